@@ -1,4 +1,5 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { createHook } from 'node:async_hooks';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
@@ -67,4 +68,19 @@ it('leaves alone what LMDB has written beyond the room that was taken for it', a
   writeFileSync(path, more);
   await reserve.take({ lastPage: 999, pageBytes }, nothing);
   expect(readFileSync(path).subarray(0, more.length).equals(more)).toBe(true);
+});
+
+it('takes room for thousands of events in a few turns of a busy event loop', async () => {
+  const folder = dataFolder();
+  writeFileSync(join(folder, 'data.mdb'), '');
+  const reserve = new Reserve(folder);
+  onTestFinished(() => reserve.close());
+  // Whoever waits for the disk loses a turn each time, however fast that is.
+  let waits = 0;
+  const hook = createHook({ init: (_id, type) => void (type === 'FSREQPROMISE' && waits++) }).enable();
+  onTestFinished(() => void hook.disable());
+  await reserve.take({ lastPage: 2_000, pageBytes: 4_096 }, { added: [], removed: [] });
+  expect(statSync(join(folder, 'data.mdb')).size).toBeGreaterThan(2_000 * 4_096);
+  expect(waits).toBeGreaterThan(0);
+  expect(waits).toBeLessThan(10);
 });

@@ -62,7 +62,7 @@ export class Reserve {
     let size = before;
     try {
       while (size < target) {
-        const { bytesWritten } = await file.write(zeros, 0, Math.min(zeros.length, target - size), size);
+        const { bytesWritten } = await file.writev(zerosOf(target - size), size);
         size += bytesWritten;
       }
     } catch (error) {
@@ -74,6 +74,12 @@ export class Reserve {
     }
     this.#size = size;
   }
+}
+
+/** For one write: each costs a turn of the event loop, which is long where a fleet comes, and subscribers wait for it. */
+function zerosOf(bytes: number): Buffer[] {
+  const length = Math.ceil(bytes / zeros.length);
+  return Array.from({ length }, (_, index) => zeros.subarray(0, bytes - index * zeros.length));
 }
 
 /** Pages of which something is always written anew: roots, branches, lists of free pages. */
