@@ -13,7 +13,8 @@ import type { MockNodeConfig } from './config.js';
 import type { MockNodeMetrics } from './metrics.js';
 import type { Cast } from './personas/cast.js';
 import { Slots } from './slots.js';
-import { diskFiles, sharingSyncs, temporaryFiles } from './state/files.js';
+import { diskFiles, type Files, sharingSyncs, temporaryFiles } from './state/files.js';
+import { isInMemory, memoryFiles } from './state/memory-files.js';
 import { NodeStore } from './state/node-store.js';
 import type { StateRoot } from './state/root.js';
 import type { Listeners } from './swarm/listeners.js';
@@ -23,6 +24,9 @@ import { Swarm } from './swarm/swarm.js';
 
 /** How many nodes use the disk at once: more than the threads that serve it keeps them all busy. */
 const diskUsers = 16;
+
+/** How many nodes boot at once: calls to those that are up do not wait behind thousands that want the disk. */
+const bootsAtOnce = 256;
 
 /** How many RSA keys are made at once: each keeps one of the threads busy that the disk is served by, too. */
 const keyMakers = 2;
@@ -44,8 +48,8 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
   const { identities, addressing, advertiseHost } = config;
   const disk = new Slots(diskUsers);
   const makers = new Slots(keyMakers);
-  const files =
-    config.directory === undefined ? temporaryFiles : sharingSyncs(diskFiles, parts.root.directory);
+  const boots = new Slots(bootsAtOnce);
+  const files = filesFor(config, parts.root);
   const version = config.release ?? productVersion();
   return new Swarm({
     count: identities.length,
@@ -65,6 +69,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         upgradable: behaviour.upgradable ?? config.upgradable,
         upgradeTimeMs: config.upgradeTimeMs,
         directory,
+        boots,
         downMs: config.downMs,
         newCredentials: () => parts.newCredentials(identity),
         newCsr: (subject, signal) => makers.use(() => newCsr(subject), signal),
@@ -82,4 +87,9 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
       });
     },
   });
+}
+
+function filesFor(config: MockNodeConfig, { directory }: StateRoot): Files {
+  if (config.directory !== undefined) return sharingSyncs(diskFiles, directory);
+  return isInMemory(directory) ? memoryFiles : temporaryFiles;
 }

@@ -50,6 +50,7 @@ export class NodeBench {
       upgradable: true,
       upgradeTimeMs: 1_000,
       directory,
+      boots: new Slots(1),
       downMs: 100,
       newCredentials: async () => this.credentials,
       newCsr: () => Promise.reject(new Error('no request is expected')),

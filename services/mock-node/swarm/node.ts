@@ -8,12 +8,15 @@ import type { Logger } from '../../../shared/logger.js';
 import type { Agent } from '../agent/agent.js';
 import type { PendingStop } from '../agent/call.js';
 import type { ServedAgent } from '../agent/served-agent.js';
+import type { Slots } from '../slots.js';
 import { Boot, type BootOptions } from './boot.js';
 
 /** DOWN: between two boots. STOPPED: shut down for good, or not started yet. */
 export type Phase = 'STOPPED' | 'DOWN' | 'PROVISIONING' | 'CONFIGURED' | 'STOPPING';
 
 export interface NodeOptions extends BootOptions {
+  /** Bounds how many nodes boot at once. */
+  readonly boots: Slots;
   /** How long the node is down between two boots, before jitter: milliseconds. */
   readonly downMs: number;
   readonly onPhase: (from: Phase, to: Phase) => void;
@@ -110,7 +113,7 @@ export class Node {
     this.#enter('DOWN');
     for (let attempt = 1; !signal.aborted; attempt++) {
       try {
-        await this.#bootOnce();
+        await this.#options.boots.use(() => this.#bootOnce());
         return;
       } catch (error) {
         this.#log.error({ err: error }, 'the node cannot start from what is on its disk');
@@ -121,6 +124,7 @@ export class Node {
   }
 
   async #bootOnce(): Promise<void> {
+    if (this.#end.signal.aborted) return;
     // What was being committed when the node went down is told after it.
     const whileUp = (act: () => void) => {
       if (this.#boot === boot) act();

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { newRunId } from '../../../shared/identity.js';
 import { silentLogger } from '../../../shared/logger.js';
 import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
+import { Slots } from '../slots.js';
 import { Swarm } from './swarm.js';
 
 let bench: NodeBench;
@@ -11,12 +12,12 @@ beforeEach(() => {
 });
 
 describe('a swarm', () => {
-  const newSwarm = (count: number) =>
+  const newSwarm = (count: number, boots = new Slots(count)) =>
     new Swarm({
       count,
       clock: bench.clock,
       log: silentLogger(),
-      newNode: (_index, onPhase) => bench.newNode({ onPhase }),
+      newNode: (_index, onPhase) => bench.newNode({ onPhase, boots }),
     });
 
   test('boots its nodes spread over the time given', async () => {
@@ -29,6 +30,18 @@ describe('a swarm', () => {
     await started;
     expect(swarm.counts.PROVISIONING).toBe(10);
     expect(swarm.started).toBe(true);
+  });
+
+  test('boots its nodes only as there is room for boots', async () => {
+    const boots = new Slots(1);
+    const release = await boots.take();
+    const swarm = newSwarm(3, boots);
+    const started = swarm.start(0);
+    await bench.clock.advance(1_000);
+    expect(swarm.counts.DOWN).toBe(3);
+    release();
+    await started;
+    expect(swarm.counts.PROVISIONING).toBe(3);
   });
 
   test('is done when the last of its nodes was shut down', async () => {

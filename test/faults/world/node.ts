@@ -182,6 +182,7 @@ export class WorldNode {
       upgradable: true,
       upgradeTimeMs,
       directory: this.directory,
+      boots: new Slots(1),
       downMs,
       newCredentials: async () => {
         const certificate = newCertificate();
