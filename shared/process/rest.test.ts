@@ -55,8 +55,24 @@ test('a collection is no work after which the heap is collected', async () => {
     },
   });
   heap.share = 0.5;
-  await lookOften(rest, 50);
+  await lookOften(rest, 35);
   expect(heap.collections).toBe(3);
+});
+
+test('what is forgotten long after the work is given back, too, and then the heap is left alone', async () => {
+  const heap = heapOf({ used: 100, size: 200 });
+  const rest = new Rest(heap);
+  heap.share = 0.5;
+  await rest.look();
+  heap.share = 0;
+  await lookOften(rest, 30);
+  heap.usedBytes = 50 * mib;
+  await lookOften(rest, 10);
+  expect(heap.sizeBytes).toBe(50 * mib);
+  await lookOften(rest, 600);
+  const { collections } = heap;
+  await lookOften(rest, 5_000);
+  expect(heap.collections).toBe(collections);
 });
 
 test('nothing is collected while there is a little to do', async () => {

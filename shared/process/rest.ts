@@ -12,6 +12,12 @@ const lookEveryMs = 20_000;
 const busyShare = 0.1;
 const restingShare = 0.03;
 
+/**
+ * What is kept of nodes is forgotten minutes and hours after the work, and V8 collects nothing in a process that is idle. So it is
+ * done again so many looks after the work: 12 minutes, and ever more seldom from there.
+ */
+const laterLooks = [36, 72, 144, 288, 576];
+
 /** A collection that makes the heap smaller by less than this share was the last one. */
 const worthwhileShare = 0.05;
 
@@ -33,8 +39,9 @@ export interface WorkingHeap {
 
 export class Rest {
   readonly #heap: WorkingHeap;
-  /** There was work since the heap was last as small as it gets. */
+  /** There was work, or time to forget, since the heap was last as small as it gets. */
   #isDue = false;
+  #looksSinceWork = Number.POSITIVE_INFINITY;
 
   constructor(heap: WorkingHeap) {
     this.#heap = heap;
@@ -48,7 +55,8 @@ export class Rest {
   async look(): Promise<void> {
     const heap = this.#heap;
     const share = heap.busyShare();
-    if (share > busyShare) this.#isDue = true;
+    this.#looksSinceWork = share > busyShare ? 0 : this.#looksSinceWork + 1;
+    if (share > busyShare || laterLooks.includes(this.#looksSinceWork)) this.#isDue = true;
     if (!this.#isDue || share > restingShare || heap.usedBytes > largestUsedBytes) return;
     const before = heap.sizeBytes;
     await heap.collect();
