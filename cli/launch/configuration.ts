@@ -11,6 +11,8 @@ export interface StackOptions {
   readonly helper: string;
   /** Whether connections are encrypted and peers known. Default insecure. */
   readonly tls?: 'required' | 'insecure';
+  /** `tls.groups` of both services. Default: the system's. */
+  readonly groups?: readonly string[];
   /** What is checked of nodes and made for them. Default: tokens and keys where TLS is required, else nothing. */
   readonly features?: StackFeatures;
   /** Settings over the stack's own. */
@@ -134,5 +136,6 @@ function tlsConfig(
     cert: join(trust.certificates, `${service}.pem`),
     key: join(trust.certificates, `${service}-key.pem`),
     ca: join(trust.certificates, 'ca.pem'),
+    ...(options.groups && { groups: options.groups }),
   };
 }

@@ -25,6 +25,7 @@ describe('tls', () => {
       cert: '/a/cert.pem',
       key: '/a/key.pem',
       ca: '/a/ca.pem',
+      groups: [],
       roles: defaultRolePatterns,
     });
   });
@@ -36,6 +37,22 @@ describe('tls', () => {
     expect(tls.key).toBe('/b/key.pem');
     expect(tls.roles.operator).toEqual(['URI:a', 'DNS:b']);
   });
+
+  it('has groups in the order in which they are written', () => {
+    expect(load(`tls: {${all}}`, { SLIPWAY_TLS_GROUPS: 'X25519, P-256' }).groups).toEqual([
+      'X25519',
+      'P-256',
+    ]);
+  });
+
+  it.each(['X25518', 'auto', 'X25519:P-256', '?X25519', 'secp256k1'])(
+    'refuses the group %s, and says which there are',
+    (name) => {
+      expect(problemsWith(`tls: {${all}, groups: ["${name}"]}`)).toEqual([
+        expect.stringMatching(/^tls\.groups.*: expected .*X25519, P-256/),
+      ]);
+    },
+  );
 
   it.each([
     ['cert: a, key: b', ['tls.ca: is required: expected a path (or set SLIPWAY_TLS_CA)']],

@@ -1,6 +1,7 @@
 // The tls settings of a service (design, sections 8 and 11).
 
 import { z } from 'zod';
+import { areGroups, groupNames } from '../tls/groups.js';
 import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.js';
 import { enumOf, listOf, path, text } from './fields.js';
 import { rule } from './rule.js';
@@ -47,6 +48,17 @@ function patterns(role: Role) {
   return listOf(pattern).default([...defaultRolePatterns[role]]);
 }
 
+function groups() {
+  return listOf(text('a group such as X25519'))
+    .refine(areGroups, {
+      error: ({ input }) => {
+        const known = groupNames.filter((name) => areGroups([name])).join(', ');
+        return `expected some of ${known}, each once, got ${JSON.stringify(input)}`;
+      },
+    })
+    .default([]);
+}
+
 /** Files are read when the service starts, not here. */
 export function tlsSettings() {
   return z
@@ -59,6 +71,8 @@ export function tlsSettings() {
       key: path().optional(),
       /** The CA certificates that clients, services and this service's own certificate lead to; PEM. */
       ca: path().optional(),
+      /** By which groups connections agree on keys, the preferred one first; empty: as the system has it. */
+      groups: groups(),
       /** Which names in a client's certificate give it which role; a role that is named replaces its default. */
       roles: z
         .object({

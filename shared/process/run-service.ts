@@ -6,12 +6,18 @@ import { ConfigError } from '../config/config-error.js';
 import type { ConfigSource, Loaded } from '../config/load.js';
 import { tellingVariables } from '../config/origin.js';
 import { createLogger, type Logger, type LoggerOptions } from '../logger.js';
+import { useGroups } from '../tls/groups.js';
 import { parseCommand } from './arguments.js';
 import { limitHeapGrowth } from './heap.js';
 import { warnOfFewFiles } from './nofile.js';
 import { giveBackAtRest } from './rest.js';
 import { type App, runProcess } from './run-process.js';
 import { productVersion } from './version.js';
+
+/** Of a service's configuration, what holds for its whole process. */
+interface ProcessConfig {
+  readonly tls: { readonly groups: readonly string[] };
+}
 
 export interface Service<Config> {
   /** `discovery`: names the default configuration file. */
@@ -32,7 +38,10 @@ export interface Service<Config> {
  * Runs a service until it is told to stop; never returns otherwise. Exit codes: 0 stopped as asked, 1 crashed
  * or could not start, 2 bad configuration or command line (design, section 11).
  */
-export async function runService<Config>(service: Service<Config>, process: NodeJS.Process): Promise<void> {
+export async function runService<Config extends ProcessConfig>(
+  service: Service<Config>,
+  process: NodeJS.Process,
+): Promise<void> {
   const command = parseCommand(service.name, process.argv.slice(2));
   switch (command.kind) {
     case 'print':
@@ -48,6 +57,7 @@ export async function runService<Config>(service: Service<Config>, process: Node
       const log = loggerOrExit(service.logging(config), process);
       log.info({ version: productVersion(), node: process.version }, 'starting');
       for (const warning of warnings) log.warn(warning);
+      useGroups(config.tls.groups);
       giveBackAtRest(systemClock, log);
       if (service.nofile !== undefined) warnOfFewFiles(service.nofile(config), log);
       const start = () => tellingVariables(process.env, () => service.start(config, log));

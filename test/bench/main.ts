@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { useGroups } from '../../shared/tls/groups.js';
 import { optionsOrExit } from './command-line.js';
 import { memoryFolder } from './fleet/memory.js';
 import { folders } from './fleet/stack.js';
@@ -25,6 +26,7 @@ process.once('exit', () => {
 const say = (text: string) => void process.stderr.write(`${text}\n`);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, interrupted);
 
+useGroups(options.fleet.groups);
 const stamp = await newStamp();
 const { measure, json, keep, ...told } = options;
 const figures = await measurements[measure](options, folders(root), say);

@@ -11,12 +11,14 @@ test('without options a measure has those that the usage names', () => {
       workers: 64,
       helper: 'exec-sh',
       tls: true,
+      groups: [],
       features: { jwt: false, ed25519: false },
     },
     personas: undefined,
     rounds: 3,
     outageMs: 30_000,
     steadyMs: 30_000,
+    restMs: 120_000,
     sizes: [],
     json: false,
     keep: false,
@@ -88,4 +90,17 @@ test('without a measure nothing is measured', () => {
 
 test('an option that there is not is named, without advice on positional arguments', () => {
   expect(() => parseBenchOptions(['provision', '--nodez', '5'])).toThrow(/^Unknown option '--nodez'$/);
+});
+
+test('growth is of fleets that start within a minute, with a helper that stays', () => {
+  expect(parseBenchOptions(['growth'])?.fleet).toMatchObject({
+    withinMs: 60_000,
+    helper: 'persistent-python',
+  });
+  expect(parseBenchOptions(['growth', '--helper', 'exec-sh'])?.fleet.helper).toBe('exec-sh');
+});
+
+test('groups are those that the services take', () => {
+  expect(parseBenchOptions(['bare', '--groups', 'X25519,P-256'])?.fleet.groups).toEqual(['X25519', 'P-256']);
+  expect(() => parseBenchOptions(['bare', '--groups', 'fast'])).toThrow('--groups fast: expected');
 });

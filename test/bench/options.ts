@@ -3,6 +3,7 @@
 import { parseArgs } from 'node:util';
 import { parseWeights } from '../../services/mock-node/personas/weights.js';
 import { durationMs } from '../../shared/durations.js';
+import { areGroups } from '../../shared/tls/groups.js';
 import { UsageError, usageErrorOf } from './command-line.js';
 import { type HelperKind, helperKinds } from './fleet/helper.js';
 
@@ -28,6 +29,8 @@ export interface FleetOptions {
   readonly workers: number;
   readonly helper: HelperKind;
   readonly tls: boolean;
+  /** As `tls.groups` of the services has them; empty: the system's. */
+  readonly groups: readonly string[];
   readonly features: { readonly jwt: boolean; readonly ed25519: boolean };
 }
 
@@ -41,6 +44,8 @@ export interface BenchOptions {
   /** How long a service is away, and how long a fleet is looked at once it is known: milliseconds. */
   readonly outageMs: number;
   readonly steadyMs: number;
+  /** How long after the last host was held growth looks at memory again: milliseconds. */
+  readonly restMs: number;
   /** Of fleets or crowds, one after the other; empty: those that the measure has by default. */
   readonly sizes: readonly number[];
   /** One JSON object on standard output, all else on standard error. */
@@ -62,20 +67,27 @@ export const usage = `usage: npm run bench -- MEASURE [options]
   overload     nodes that all report at once, and again after discovery and provisioner were away
 
   --nodes N            nodes of the swarm (3000)
-  --within DURATION    all of them start within it (1s)
+  --within DURATION    all of them start within it (1s; growth: 1m)
   --workers N          nodes that are worked on at once (64)
-  --helper KIND        ${helperKinds.join(', ')} (exec-sh)
+  --helper KIND        ${helperKinds.join(', ')}
+                       (exec-sh; growth: persistent-python)
   --tls MODE           required or insecure (required)
+  --groups LIST        by which TLS agrees on keys, as tls.groups, such as X25519 (the system's)
   --features LIST      none, or of jwt and ed25519, with commas between them (none)
   --personas LIST      as the mock node's flag, for provision, which is then measured without bare
   --rounds N           how often each side is measured; the median counts (3)
   --outage DURATION    how long discovery, and then the provisioner, is away, for overload (30s)
   --steady DURATION    how long overload looks at a fleet that is known (30s)
+  --rest DURATION      how long after the last host was held growth looks at memory again (2m)
   --sizes LIST         numbers of nodes or subscribers, for watch, subscribers, registry and growth
   --json               prints one JSON object on standard output, and all else on standard error
   --keep               keeps the folder with configuration, logs and data
   --help               prints this
 `;
+
+/** Where nothing else is said: as docs/scale.md advises for a fleet of that size. */
+const smallFleet = { within: '1s', helper: 'exec-sh' } as const;
+const largeFleet = { within: '1m', helper: 'persistent-python' } as const;
 
 /**
  * @param args the arguments after the program's name
@@ -92,8 +104,8 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   };
   const number = (flag: 'nodes' | 'workers' | 'rounds', most: number) =>
     take(`--${flag} ${values[flag]}`, countOf(values[flag], most), `a whole number from 1 to ${most}`, 1);
-  const span = (flag: 'within' | 'outage' | 'steady') => {
-    const text = values[flag] ?? '30s';
+  const span = (flag: 'within' | 'outage' | 'steady' | 'rest', otherwise = '30s') => {
+    const text = values[flag] ?? otherwise;
     return take(`--${flag} ${text}`, spanOf(text), 'a duration such as 1s', 0);
   };
 
@@ -107,20 +119,24 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   if (values.tls !== 'required' && values.tls !== 'insecure') {
     problems.push(`--tls ${values.tls}: expected required or insecure`);
   }
+  const groups = values.groups?.split(',') ?? [];
+  if (!areGroups(groups)) problems.push(`--groups ${values.groups}: expected groups such as X25519,P-256`);
   const sizes =
     values.sizes === undefined ? [] : values.sizes.split(',').map((text) => countOf(text, 200_000));
   if (sizes.includes(undefined)) problems.push(`--sizes ${values.sizes}: expected numbers from 1 to 200000`);
   if (measure !== undefined) problems.push(...without(measure, values));
   if (values.personas !== undefined) problems.push(...problemOfPersonas(values.personas));
-  const helper = helperKinds.find((kind) => kind === values.helper);
+  const usual = measure === 'growth' ? largeFleet : smallFleet;
+  const helper = helperKinds.find((kind) => kind === (values.helper ?? usual.helper));
   const options: BenchOptions = {
     measure: take(positionals[0] ?? 'the measure', measure, `one of ${measureNames.join(', ')}`, 'bare'),
     fleet: {
       nodes: number('nodes', 200_000),
-      withinMs: span('within'),
+      withinMs: span('within', usual.within),
       workers: number('workers', 10_000),
       helper: take(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
       tls: values.tls === 'required',
+      groups,
       // The one turns the other on, as in the provisioner.
       features: { jwt: features.length > 0, ed25519: features.includes('ed25519') },
     },
@@ -128,6 +144,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     rounds: number('rounds', 100),
     outageMs: span('outage'),
     steadyMs: span('steady'),
+    restMs: span('rest', '2m'),
     sizes: sizes.flatMap((size) => size ?? []),
     json: values.json,
     keep: values.keep,
@@ -137,10 +154,13 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 }
 
 /** What some measures alone go by: what the others would go without looking at is said. */
-const measuresOf: Readonly<Record<'sizes' | 'outage' | 'steady' | 'personas', readonly MeasureName[]>> = {
+const measuresOf: Readonly<
+  Record<'sizes' | 'outage' | 'steady' | 'rest' | 'personas', readonly MeasureName[]>
+> = {
   sizes: ['watch', 'subscribers', 'registry', 'growth'],
   outage: ['overload'],
   steady: ['overload'],
+  rest: ['growth'],
   personas: ['provision'],
 };
 
@@ -168,11 +188,13 @@ function read(args: readonly string[]) {
       allowPositionals: true,
       options: {
         nodes: { type: 'string', default: '3000' },
-        within: { type: 'string', default: '1s' },
+        within: { type: 'string' },
         workers: { type: 'string', default: '64' },
-        helper: { type: 'string', default: 'exec-sh' },
+        helper: { type: 'string' },
         tls: { type: 'string', default: 'required' },
         features: { type: 'string', default: 'none' },
+        groups: { type: 'string' },
+        rest: { type: 'string' },
         personas: { type: 'string' },
         rounds: { type: 'string', default: '3' },
         outage: { type: 'string' },

@@ -34,7 +34,7 @@ test(`${nodes} nodes that report at once, and again after discovery was away, ar
   });
   let { pid } = await stack.start('discovery');
   await stack.start('provisioner');
-  const fleet = await ReportingFleet.prepare(stack, nodes, true);
+  const fleet = await ReportingFleet.prepare(stack, { nodes, tls: true, groups: [] });
   onTestFinished(() => fleet.kill());
   const observer = await Observer.start({ stack, fleet, tls: true, discoveryPid: () => pid });
   onTestFinished(() => observer.kill());

@@ -25,12 +25,13 @@ export function prepareStack(
   fleet: FleetOptions,
   kept: KeptEvents = 'ALL',
 ): Promise<Stack> {
-  const { nodes, workers, tls, features, helper } = fleet;
+  const { nodes, workers, tls, groups, features, helper } = fleet;
   return Stack.prepare({
     directory,
     nodes,
     ...helperSettings(helper),
     tls: tls ? 'required' : 'insecure',
+    groups,
     features,
     discovery: kept === 'ALL' ? { ...pace, event_ring: Math.max(100_000, nodeEvents * nodes) } : pace,
     provisioner: {

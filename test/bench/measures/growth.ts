@@ -9,6 +9,8 @@ import { rounded } from '../statistics.js';
 
 export interface Grown extends Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'latencyMs'> {
   readonly nodes: number;
+  /** From the first run until all were confirmed. */
+  readonly seconds: number;
   readonly nodesPerSecond: number;
   readonly failedAttempts: ProvisionFigures['runs']['failedAttempts'];
   readonly mostRunsPerNode: number;
@@ -16,7 +18,7 @@ export interface Grown extends Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB'
   readonly startMiB: Readonly<Record<string, number>>;
   /** The most that was each part's own, and not of files: MiB. */
   readonly peakOwnMiB: Readonly<Record<string, number>>;
-  /** Two minutes after the last host was held; discovery still knows all nodes, as configured ones: MiB. */
+  /** After the rest that follows the last hold: MiB. */
   readonly afterMiB: Readonly<Record<string, number>>;
   readonly afterOwnMiB: Readonly<Record<string, number>>;
 }
@@ -26,18 +28,17 @@ const usualSizes = [1_000, 5_000, 20_000, 50_000];
 /** Hosts are held for a minute after their run. */
 const holdsOverMs = 180_000;
 
-/** V8 collects a heap that has come to rest within a minute, and more of it in the next; the event log does so each minute. */
-const restMs = 120_000;
-
 export async function measureGrowth(
-  { fleet, sizes, keep }: BenchOptions,
+  { fleet, sizes, restMs, keep }: BenchOptions,
   folder: () => string,
   say: (text: string) => void,
 ): Promise<{ readonly sizes: readonly Grown[] }> {
   const grown: Grown[] = [];
   for (const nodes of sizes.length > 0 ? sizes : usualSizes) {
     const options = { fleet: { ...fleet, nodes }, discoveryKeeps: 'AS_USUAL', keep } as const;
-    const figures = await withProvisioned(folder(), options, (provisioned) => grow(nodes, provisioned));
+    const figures = await withProvisioned(folder(), options, (provisioned) =>
+      grow(nodes, restMs, provisioned),
+    );
     grown.push(figures);
     say(
       `${nodes} nodes: ${figures.nodesPerSecond} nodes/s, ${JSON.stringify(figures.cpuMsPerNode)} ms per node`,
@@ -48,6 +49,7 @@ export async function measureGrowth(
 
 async function grow(
   nodes: number,
+  restMs: number,
   { figures, stack, atStart, costs, ownPeaksMiB }: Provisioned,
 ): Promise<Grown> {
   const noneHeld = async () =>
@@ -55,9 +57,10 @@ async function grow(
   await until(noneHeld, { what: 'no host held', timeoutMs: holdsOverMs, everyMs: 1_000 });
   await wait(restMs);
   const after = costs();
-  const { nodesPerSecond, cpuMsPerNode, peakMiB, latencyMs, runs } = figures;
+  const { seconds, nodesPerSecond, cpuMsPerNode, peakMiB, latencyMs, runs } = figures;
   return {
     nodes,
+    seconds: seconds.inService,
     nodesPerSecond: nodesPerSecond.inService,
     cpuMsPerNode,
     peakMiB,

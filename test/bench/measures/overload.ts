@@ -36,7 +36,7 @@ const patienceMs = 900_000;
 const patienceOfEachMs = 20;
 
 export async function measureOverload(
-  { fleet: { nodes, tls, helper }, outageMs, steadyMs, keep }: BenchOptions,
+  { fleet: { nodes, tls, groups, helper }, outageMs, steadyMs, keep }: BenchOptions,
   folder: () => string,
   say: (text: string) => void,
 ): Promise<Overloaded> {
@@ -45,6 +45,7 @@ export async function measureOverload(
     nodes,
     ...helperSettings(helper),
     tls: tls ? 'required' : 'insecure',
+    groups,
     // Whoever dials a node waits in vain: one host runs for ever, and all others stay in the queue.
     provisioner: {
       ...helperSettings(helper),
@@ -62,7 +63,7 @@ export async function measureOverload(
   try {
     let discoveryPid = (await stack.start('discovery')).pid;
     await stack.start('provisioner');
-    fleet = await ReportingFleet.prepare(stack, nodes, tls);
+    fleet = await ReportingFleet.prepare(stack, { nodes, tls, groups });
     observer = await Observer.start({ stack, fleet, tls, discoveryPid: () => discoveryPid });
     const looking = observer;
     const look = async (name: PhaseName, ...how: Parameters<Observer['phase']>) => {

@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { Program } from '../measure/program.js';
+import type { FleetOptions } from '../options.js';
 import type { FleetPlan } from '../programs/reporting-fleet.js';
 import type { Tally } from './report-tally.js';
 
@@ -20,7 +21,10 @@ export class ReportingFleet {
   }
 
   /** The nodes are there when this resolves, and have not begun. */
-  static async prepare(stack: Stack, nodes: number, tls: boolean): Promise<ReportingFleet> {
+  static async prepare(
+    stack: Stack,
+    { nodes, tls, groups }: Pick<FleetOptions, 'nodes' | 'tls' | 'groups'>,
+  ): Promise<ReportingFleet> {
     const { ports, trust } = stack;
     const count = Math.ceil(nodes / nodesPerProcess);
     const programs = Array.from({ length: count }, (_, index) => {
@@ -30,6 +34,7 @@ export class ReportingFleet {
         first: first ?? 0,
         nodes: (next ?? 0) - (first ?? 0),
         tls,
+        groups,
         tokenFile: trust?.provisioningToken,
         caFile: tls && trust ? join(trust.certificates, 'ca.pem') : undefined,
         listen: index === 0 ? ports.swarm : undefined,

@@ -1,6 +1,7 @@
 // grpc-js alone makes the calls of a run on each node that reports: bare-client.ts PLAN. What it is told of nodes comes
 // from a registry that does nothing else. It says READY, and in the end what it has done, as JSON.
 
+import { useGroups } from '../../../shared/tls/groups.js';
 import type { HelperKind } from '../fleet/helper.js';
 import { bareCalls, type CallsPlan, type ReportedNode } from '../sides/bare/calls.js';
 import { BareHelper } from '../sides/bare/helper.js';
@@ -10,6 +11,8 @@ import type { RegistryPlan } from './bare-registry.js';
 export interface ClientPlan {
   readonly nodes: number;
   readonly workers: number;
+  /** Of TLS, as the provisioner's. */
+  readonly groups: readonly string[];
   readonly registry: RegistryPlan;
   readonly calls: CallsPlan;
   /** Is run once for each node; undefined: none is. */
@@ -31,6 +34,7 @@ if (process.argv.length > 2) await start(JSON.parse(process.argv[2] ?? ''));
 
 async function start(plan: ClientPlan): Promise<void> {
   process.stdin.resume().on('end', () => process.exit());
+  useGroups(plan.groups);
   const registry = new Registry(plan.registry);
   await registry.ready;
   const helper = plan.helper === undefined ? undefined : new BareHelper(plan.helper);

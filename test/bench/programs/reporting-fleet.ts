@@ -20,6 +20,7 @@ import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/name
 import { type Clock, systemClock } from '../../../shared/clock.js';
 import { newBootId } from '../../../shared/identity.js';
 import { silentLogger } from '../../../shared/logger.js';
+import { useGroups } from '../../../shared/tls/groups.js';
 import { FleetTime } from '../overload/fleet-time.js';
 import { LeanRegistry } from '../overload/lean-registry.js';
 import { ReportTally } from '../overload/report-tally.js';
@@ -31,6 +32,8 @@ export interface FleetPlan {
   readonly first: number;
   readonly nodes: number;
   readonly tls: boolean;
+  /** Of TLS, as discovery's. */
+  readonly groups: readonly string[];
   /** Undefined where nodes have no token. */
   readonly tokenFile: string | undefined;
   /** Of the CA of discovery; undefined where nothing is encrypted. */
@@ -53,6 +56,7 @@ if (process.argv.length > 2) await start(JSON.parse(process.argv[2] ?? ''));
 async function start(plan: FleetPlan): Promise<void> {
   // Nodes have processors of their own: they are not to keep discovery from its core.
   setPriority(niceness);
+  useGroups(plan.groups);
   const { nodes, tls, tokenFile, listen } = plan;
   const held = await readHeld({ tokenFile, secretFile: undefined }, systemClock, silentLogger());
   const token = await held.tokenFile?.current();

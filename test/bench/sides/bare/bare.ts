@@ -63,11 +63,12 @@ async function finished(client: Program, nodes: number): Promise<Done> {
 }
 
 async function planOf({ ports, trust }: Stack, fleet: FleetOptions): Promise<ClientPlan> {
-  const { nodes, workers, tls, features, helper } = fleet;
+  const { nodes, workers, tls, groups, features, helper } = fleet;
   const inFolder = (name: string) => join(trust?.certificates ?? '', name);
   return {
     nodes,
     workers,
+    groups,
     registry: {
       port: ports.nodes,
       tls: tls

@@ -1,0 +1,36 @@
+import { once } from 'node:events';
+import { connect } from 'node:tls';
+import { expect, test } from 'vitest';
+import { untilCommitted } from './confirmed.js';
+import { prepareStack, testHelper } from './workspace.js';
+
+test('services agree on keys by tls.groups alone, also with nodes that prefer another group', async () => {
+  const stack = await prepareStack({
+    nodes: 3,
+    helper: testHelper('stamped.sh'),
+    tls: 'required',
+    groups: ['P-256'],
+  });
+  await stack.startAll();
+  await untilCommitted(stack, 3);
+  for (const port of [stack.ports.nodes, stack.ports.consumers, stack.ports.provisioner]) {
+    expect(await agreed(port, 'X25519:P-256')).toMatchObject({ name: 'prime256v1' });
+    await expect(agreed(port, 'X25519:P-384')).rejects.toThrow();
+  }
+});
+
+async function agreed(port: number, ecdhCurve: string): Promise<object | null> {
+  const socket = connect({
+    host: '127.0.0.1',
+    port,
+    ecdhCurve,
+    ALPNProtocols: ['h2'],
+    rejectUnauthorized: false,
+  });
+  try {
+    await once(socket, 'secureConnect');
+    return socket.getEphemeralKeyInfo();
+  } finally {
+    socket.destroy();
+  }
+}
