@@ -29,7 +29,7 @@ test('the defaults are those of the manual', () => {
     listen_nodes: '0.0.0.0:7410',
     monitor_host: '0.0.0.0',
     monitor_port: 7411,
-    tls: { mode: 'insecure', roles: defaultRolePatterns },
+    tls: { mode: 'insecure', groups: [], roles: defaultRolePatterns },
     shutdown_grace: 20_000,
     interval: 60_000,
     report_interval: 10_000,

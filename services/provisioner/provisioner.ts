@@ -2,7 +2,7 @@
 // nodes, and what happens into logs and metrics. How a part is made of the settings is in its create-*.ts; listening and
 // stopping are app.ts's matter.
 
-import type { Clock } from '../../shared/clock.js';
+import type { Clock, Timer } from '../../shared/clock.js';
 import type { Logger } from '../../shared/logger.js';
 import { Metrics } from '../../shared/metrics/registry.js';
 import type { Readiness } from '../../shared/monitor.js';
@@ -28,6 +28,7 @@ import type { Fleet } from './fleet/fleet.js';
 import { Freshness } from './fleet/freshness.js';
 import type { Arrival } from './fleet/node-event.js';
 import type { OperatorPause } from './fleet/pause.js';
+import { keepForgetting } from './forgetting.js';
 import type { SiteHelper } from './helper/site-helper.js';
 import { createMeters, showState } from './metrics.js';
 import type { Confirmations } from './run/confirmations.js';
@@ -71,6 +72,7 @@ export class Provisioner {
   readonly #breaker: Breaker;
   readonly #trust: Trust;
   readonly #eventLog: EventLog;
+  readonly #forgetting: Timer;
   #stopping = false;
 
   constructor(config: ProvisionerConfig, trust: Trust, log: Logger, given: Given) {
@@ -150,6 +152,7 @@ export class Provisioner {
     });
     this.#sightings = createSightings(config, trust, { listener, clock, random, log });
 
+    this.#forgetting = keepForgetting(clock, [fleet, confirmations, this.overview]);
     showState(this.metrics, {
       fleet: () => fleet.status,
       paused: () => this.pause.note !== undefined,
@@ -190,6 +193,7 @@ export class Provisioner {
 
   /** Lets go of what it holds outside the process. */
   async close(): Promise<void> {
+    this.#forgetting.cancel();
     this.#confirmations.close();
     await Promise.all([this.#sightings.stop(), this.#helper.close()]);
   }

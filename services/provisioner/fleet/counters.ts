@@ -175,7 +175,7 @@ export class Counters {
   }
 
   #live(identity: Identity): Entry | undefined {
-    this.#forgetOld();
+    this.forgetOld();
     return this.#entries.get(identity);
   }
 
@@ -183,12 +183,12 @@ export class Counters {
     const entry = this.#live(identity) ?? newEntry();
     entry.touchedAt = this.#clock.monotonic();
     this.#entries.set(identity, entry);
-    this.#forgetOld();
+    this.forgetOld();
     return entry;
   }
 
   /** Forgets who was not touched for long, and the oldest where there are too many. */
-  #forgetOld(): void {
+  forgetOld(): void {
     for (;;) {
       const { oldest, size } = this.#entries;
       if (oldest === undefined) return;

@@ -63,6 +63,7 @@ export class Fleet {
   readonly #workers: Workers;
   readonly #entry: Entry;
   readonly #incumbents: Incumbents;
+  readonly #counters: Counters;
   readonly #upgradedBoots: UpgradedBoots;
   readonly #arrived: (arrival: Arrival) => void;
   #paused = false;
@@ -88,6 +89,7 @@ export class Fleet {
     this.#sink = sink;
     this.#hosts = hosts;
     this.#entry = entry;
+    this.#counters = counters;
     this.#upgradedBoots = upgradedBoots;
     this.#incumbents = new Incumbents(options.isStillThere);
     this.#arrived = (arrival) => {
@@ -130,6 +132,12 @@ export class Fleet {
   resume(): void {
     this.#paused = false;
     this.#workers.fill();
+  }
+
+  /** Forgets what was counted of nodes long ago. */
+  forgetOld(): void {
+    this.#counters.forgetOld();
+    this.#upgradedBoots.forgetOld();
   }
 
   /** Starts nothing any more and waits for the end of the runs, which are told that they have `graceMs`. */

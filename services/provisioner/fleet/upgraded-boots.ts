@@ -30,16 +30,17 @@ export class UpgradedBoots {
   /** Remembers for a minute a boot that a run has upgraded. */
   add(identity: Identity, boot: BootId): void {
     this.#until.set(keyOf(identity, boot), this.#clock.monotonic() + this.#limits.lifeMs);
-    this.#forgetOld();
+    this.forgetOld();
   }
 
   /** Whether a sighting of this boot says nothing: it was upgraded within the last minute. */
   has(identity: Identity, boot: BootId): boolean {
-    this.#forgetOld();
+    this.forgetOld();
     return this.#until.has(keyOf(identity, boot));
   }
 
-  #forgetOld(): void {
+  /** Forgets those whose time is over, and the oldest where there are too many. */
+  forgetOld(): void {
     const now = this.#clock.monotonic();
     for (;;) {
       const { oldest, size } = this.#until;

@@ -149,6 +149,12 @@ export class Confirmations {
     if (fits) this.#confirm(expected);
   }
 
+  /** Forgets the runs that were confirmed, or given up, over an hour ago. */
+  forgetOld(): void {
+    this.#confirmed.forgetOld();
+    this.#missed.forgetOld();
+  }
+
   /** Stops waiting. */
   close(): void {
     for (const pending of this.#pending.values()) forget(pending);

@@ -22,7 +22,7 @@ export class Remembered<K, V> {
 
   set(key: K, value: V): void {
     this.#entries.set(key, { value, setAt: this.#clock.monotonic() });
-    this.#prune();
+    this.forgetOld();
   }
 
   get(key: K): V | undefined {
@@ -34,7 +34,8 @@ export class Remembered<K, V> {
     this.#entries.delete(key);
   }
 
-  #prune(): void {
+  /** Forgets those whose time is over, and the oldest where there are too many. */
+  forgetOld(): void {
     for (;;) {
       const { oldest, size } = this.#entries;
       if (oldest === undefined || (size <= this.#most && !this.#isOver(oldest.value))) return;

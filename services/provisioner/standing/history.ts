@@ -80,7 +80,7 @@ export class History implements EventSink {
 
   /** @returns undefined where nothing at all is known of the node */
   of(identity: Identity): Past | undefined {
-    this.#forget();
+    this.forgetOld();
     const entry = this.#entries.get(identity);
     if (entry === undefined) return undefined;
     const { left, loop, conflict } = entry;
@@ -181,12 +181,12 @@ export class History implements EventSink {
     const entry = this.#entries.get(identity) ?? newEntry();
     entry.touchedAt = this.#clock.monotonic();
     this.#entries.set(identity, entry);
-    this.#forget();
+    this.forgetOld();
     return entry;
   }
 
   /** Forgets who was not heard of for long, and the oldest where there are too many. */
-  #forget(): void {
+  forgetOld(): void {
     const now = this.#clock.monotonic();
     for (;;) {
       const { oldest, size } = this.#entries;

@@ -85,6 +85,11 @@ export class Overview implements EventSink {
     });
   }
 
+  /** Forgets the past of nodes that were not heard of for long. */
+  forgetOld(): void {
+    this.#history.forgetOld();
+  }
+
   #circumstances(): Circumstances {
     const { clock, bounds, pause, breaker, fleet, intervalMs, discoveryMissing, helperWaiting } =
       this.#options;
