@@ -2,6 +2,7 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
 import type { Clock } from '../../shared/clock.js';
 import type { Identity } from '../../shared/identity.js';
 import type { Logger } from '../../shared/logger.js';
@@ -25,8 +26,11 @@ import { Swarm } from './swarm/swarm.js';
 /** How many nodes use the disk at once: more than the threads that serve it keeps them all busy. */
 const diskUsers = 16;
 
-/** How many nodes boot at once: calls to those that are up do not wait behind thousands that want the disk. */
-const bootsAtOnce = 256;
+/**
+ * How many nodes boot at once, and in one turn of the event loop. Calls to those that are up wait behind them for the disk; and
+ * Node.js accepts one connection in a turn, so that the last of 64 callers waits for as many.
+ */
+const bootsAtOnce = 32;
 
 /** How many RSA keys are made at once: each keeps one of the threads busy that the disk is served by, too. */
 const keyMakers = 2;
@@ -71,7 +75,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         directory,
         boots,
         downMs: config.downMs,
-        newCredentials: () => parts.newCredentials(identity),
+        newCredentials: () => turn().then(() => parts.newCredentials(identity)),
         newCsr: (subject, signal) => makers.use(() => newCsr(subject), signal),
         newStore: () => new NodeStore({ identity, directory, files: onDisk, disk }),
         randomBytes,

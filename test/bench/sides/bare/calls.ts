@@ -32,7 +32,8 @@ export interface CallsPlan {
 
 export const sampleIdentity = 'node-00000.swarm.local';
 
-const timeoutMs = 10_000;
+/** Of a call, and of a handshake: as long as all tries of the provisioner's, for nothing is tried again here. */
+const timeoutMs = 60_000;
 const splay = toDuration(1_000);
 
 type Method<Req, Res> = (
@@ -57,7 +58,10 @@ export function bareCalls(
   let fence = BigInt(Date.now());
 
   return async ({ identity, address, certificateSha256 }) => {
-    const trusted = certificateSha256 === '' ? insecure : pinnedNodeCredentials(certificateSha256);
+    const trusted =
+      certificateSha256 === ''
+        ? insecure
+        : pinnedNodeCredentials(certificateSha256, { handshakeMs: timeoutMs });
     const client = new NodeAgentServiceClient(ipTarget(address), trusted, nodeChannelOptions);
     const runId = newRunId();
     fence += 1n;

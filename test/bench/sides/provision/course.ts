@@ -56,7 +56,7 @@ export class Course {
     return { first: this.#first, lastRestart: this.#lastRestart, lastInService: this.#lastConfirmed };
   }
 
-  /** Runs of nodes, attempts that failed by step, status and reason, and how runs ended. */
+  /** Runs of nodes, failed attempts counted by step, status and reason, and how runs ended. */
   get runs() {
     const counts = [...this.#runs.values()];
     return {
