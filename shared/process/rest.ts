@@ -9,7 +9,7 @@ import { loopUse } from './loop-use.js';
 const lookEveryMs = 20_000;
 
 /** Shares of the time between two looks in which the process did something. */
-const busyShare = 0.1;
+const workingShare = 0.1;
 const restingShare = 0.03;
 
 /**
@@ -55,8 +55,8 @@ export class Rest {
   async look(): Promise<void> {
     const heap = this.#heap;
     const share = heap.busyShare();
-    this.#looksSinceWork = share > busyShare ? 0 : this.#looksSinceWork + 1;
-    if (share > busyShare || laterLooks.includes(this.#looksSinceWork)) this.#isDue = true;
+    this.#looksSinceWork = share > workingShare ? 0 : this.#looksSinceWork + 1;
+    if (share > workingShare || laterLooks.includes(this.#looksSinceWork)) this.#isDue = true;
     if (!this.#isDue || share > restingShare || heap.usedBytes > largestUsedBytes) return;
     const before = heap.sizeBytes;
     await heap.collect();
@@ -94,6 +94,7 @@ async function collectHeap(): Promise<void> {
   const { Session } = await import('node:inspector');
   const session = new Session();
   session.connect();
-  await new Promise<void>((resolve) => session.post('HeapProfiler.collectGarbage', () => resolve()));
+  const error = await new Promise((resolve) => session.post('HeapProfiler.collectGarbage', resolve));
   session.disconnect();
+  if (error !== null) throw error;
 }
