@@ -45,7 +45,7 @@ describe('tls', () => {
     ]);
   });
 
-  it.each(['X25518', 'auto', 'X25519:P-256', '?X25519', 'secp256k1'])(
+  it.each(['X25518', 'auto', 'X25519:P-256', '?X25519', 'secp256k1', 'P-256", "P-256'])(
     'refuses the group %s, and says which there are',
     (name) => {
       expect(problemsWith(`tls: {${all}, groups: ["${name}"]}`)).toEqual([

@@ -51,10 +51,8 @@ function patterns(role: Role) {
 function groups() {
   return listOf(text('a group such as X25519'))
     .refine(areGroups, {
-      error: ({ input }) => {
-        const known = groupNames.filter((name) => areGroups([name])).join(', ');
-        return `expected some of ${known}, each once, got ${JSON.stringify(input)}`;
-      },
+      error: ({ input }) =>
+        `expected some of ${groupNames.join(', ')}, each once, got ${JSON.stringify(input)}`,
     })
     .default([]);
 }

@@ -23,7 +23,7 @@ const asService = `
   import { runService } from '${new URL('./run-service.ts', import.meta.url).href}';
   await runService({
     name: 'test',
-    load: () => ({ config: {}, warnings: [] }),
+    load: () => ({ config: { tls: { groups: [] } }, warnings: [] }),
     logging: () => ({ service: 'test', site: 'lab', level: 'error', logfile: '' }),
     start: work,
   }, process);

@@ -15,7 +15,8 @@ function script(app: string): string {
 
 const idle = `{ addresses: { api: '127.0.0.1:1' }, stop: async () => log.info('cleaned up') }`;
 
-describe('runProcess', () => {
+// Each starts a program, which takes seconds on a busy machine.
+describe('runProcess', { timeout: 30_000 }, () => {
   it.each(['SIGTERM', 'SIGINT'] as const)('stops the app on %s and exits with 0', async (signal) => {
     const run = runScript(script(idle));
     expect(await run.line(started)).toMatchObject({ addresses: { api: '127.0.0.1:1' } });

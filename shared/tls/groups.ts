@@ -3,18 +3,22 @@
 
 import tls from 'node:tls';
 
-/** Those that may be named. OpenSSL knows more, and takes some with which no handshake of TLS 1.3 succeeds. */
-export const groupNames: readonly string[] = ['X25519', 'P-256', 'P-384', 'P-521', 'X448', 'X25519MLKEM768'];
+/** By the version: to try a name that OpenSSL does not know leaves an error behind, of which the next use of a key fails. */
+const hasMlKem = process.versions.openssl.localeCompare('3.5', 'en', { numeric: true }) >= 0;
 
-/** @returns whether each is one of {@link groupNames}, and the OpenSSL of this Node.js takes them as a list */
+/** Those that may be named. OpenSSL knows more, and takes some with which no handshake of TLS 1.3 succeeds. */
+export const groupNames: readonly string[] = [
+  'X25519',
+  'P-256',
+  'P-384',
+  'P-521',
+  'X448',
+  ...(hasMlKem ? ['X25519MLKEM768'] : []),
+];
+
+/** @returns whether each is one of {@link groupNames}, and none is there twice */
 export function areGroups(names: readonly string[]): boolean {
-  if (!names.every((name) => groupNames.includes(name))) return false;
-  try {
-    tls.createSecureContext({ ecdhCurve: listOf(names), ca: [] });
-    return true;
-  } catch {
-    return false;
-  }
+  return names.every((name) => groupNames.includes(name)) && new Set(names).size === names.length;
 }
 
 /**
@@ -23,9 +27,5 @@ export function areGroups(names: readonly string[]): boolean {
  * @param names the preferred one first; none: as the system's OpenSSL configuration has it
  */
 export function useGroups(names: readonly string[]): void {
-  tls.DEFAULT_ECDH_CURVE = listOf(names);
-}
-
-function listOf(names: readonly string[]): string {
-  return names.join(':') || 'auto';
+  tls.DEFAULT_ECDH_CURVE = names.join(':') || 'auto';
 }
