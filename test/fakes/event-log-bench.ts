@@ -22,6 +22,8 @@ class Disk implements LogStore {
   isShut = false;
   /** What becomes of the file when memory may be given back. Opening it again takes as long as the disk likes, whatever the clock says. */
   refreshing: 'NOTHING' | 'REOPENED' | 'SHUT' = 'NOTHING';
+  /** Told when a write is prepared. */
+  preparing: () => void = () => {};
   /** Told of each write. */
   writing: (change: Change) => void = () => {};
   /** Told each time that memory may be given back. */
@@ -66,6 +68,12 @@ class Disk implements LogStore {
       this.#held = undefined;
       release();
     };
+  }
+
+  async prepare() {
+    this.preparing();
+    // A write that is to wait or to fail does so by the clock of the test, and not after the real disk.
+    if (!this.isFull && this.#held === undefined) await this.#store.prepare();
   }
 
   async write(change: Change) {

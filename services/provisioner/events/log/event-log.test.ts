@@ -141,3 +141,11 @@ describe('the event log', () => {
     expect([...events.newest('web', 10)]).toEqual([]);
   });
 });
+
+it('what happens while a write is prepared is part of it, and does not wait for the next', async () => {
+  const { events, disk, publish, committed } = await startEventLog();
+  disk.preparing = () => publish(2);
+  publish(1);
+  await committed(1);
+  expect(events.last).toBe(3);
+});

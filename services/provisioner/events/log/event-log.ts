@@ -221,6 +221,7 @@ export class EventLog implements EventSink, EventLogReader {
   async #work(): Promise<boolean> {
     let hasWritten = false;
     for (;;) {
+      if (this.#pending.size > 0) await this.#store.prepare();
       const most = this.#batchSize;
       const added = this.#pending.take(most);
       let removed: readonly StoredRecord[];

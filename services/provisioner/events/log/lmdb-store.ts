@@ -33,6 +33,8 @@ export class LmdbStore implements LogStore {
   #mayBeTaken = false;
   /** Records that were read or written since the file was opened. */
   #touched = 0;
+  /** Whether the disk was tried for the next write, and took it. */
+  #isPrepared = false;
 
   /** @throws RecordError where its ends are no records */
   constructor(file: LmdbFile, logId: string) {
@@ -77,9 +79,15 @@ export class LmdbStore implements LogStore {
     for (const { key } of this.#tables.timelines.getRange({ start, end, reverse, limit: max })) yield key[1];
   }
 
+  async prepare(): Promise<void> {
+    this.#isPrepared = !this.#mayBeBroken && !this.#mayBeTaken && (await this.#diskTakesWrites());
+  }
+
   async write(change: Change): Promise<void> {
     const { added, removed } = change;
     const newest = added.at(-1);
+    const isPrepared = this.#isPrepared;
+    this.#isPrepared = false;
     try {
       if (this.#mayBeBroken) {
         await this.#reserve.close();
@@ -87,7 +95,8 @@ export class LmdbStore implements LogStore {
       }
       if (this.#mayBeTaken) this.#lookWhetherTaken();
       const { file, tables } = this.#usable;
-      await this.#reserve.take(file.extent, change);
+      const { extent } = file;
+      if (!isPrepared || !this.#reserve.fits(extent, change)) await this.#reserve.take(extent, change);
       this.#mayBeBroken = true;
       if (newest !== undefined) this.#given = Math.max(this.#given, lastOf(newest));
       await committed(tables.root.batch(() => put(tables, added, removed)));
@@ -158,12 +167,17 @@ export class LmdbStore implements LogStore {
   /** A disk that takes nothing just now might not let the file be opened: what can still be read is kept open then. */
   async #canBeOpenedAgain(): Promise<boolean> {
     const { file } = this.#usable;
-    if (!file.isInPlace) return false;
     // It may have been exchanged meanwhile.
-    return this.#reserve.take(file.extent, { added: [], removed: [] }).then(
-      () => file.isInPlace,
-      () => false,
-    );
+    return file.isInPlace && (await this.#diskTakesWrites()) && file.isInPlace;
+  }
+
+  async #diskTakesWrites(): Promise<boolean> {
+    try {
+      await this.#reserve.take(this.#usable.file.extent, { added: [], removed: [] });
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   /**

@@ -13,8 +13,8 @@ export interface Extent {
   readonly pageBytes: number;
 }
 
-/** The file grows by so much more than it must, so that it seldom has to. */
-const spareBytes = 128 * 1024;
+/** The file grows by a share more than it must, so that it seldom has to: subscribers wait for that. */
+const spare = { share: 0.25, leastBytes: 128 * 1024, mostBytes: 4 * 1024 * 1024 } as const;
 const zeros = Buffer.alloc(64 * 1024);
 
 export class Reserve {
@@ -32,13 +32,16 @@ export class Reserve {
    *
    * @throws what the system throws where not
    */
-  async take({ lastPage, pageBytes }: Extent, change: Change): Promise<void> {
+  async take(extent: Extent, change: Change): Promise<void> {
     const file = await this.#opened();
-    const end = (lastPage + 1) * pageBytes;
-    const needed = end + pagesFor(change, { lastPage, pageBytes }) * pageBytes;
-    if (this.#size < needed) await this.#grow(file, needed);
+    if (!this.fits(extent, change)) await this.#grow(file, bytesWith(change, extent));
     // Of a page that is not in use. A disk that was mounted read-only, or has failed, says so here.
-    await file.write(zeros, 0, 1, end);
+    await file.write(zeros, 0, 1, (extent.lastPage + 1) * extent.pageBytes);
+  }
+
+  /** Whether the room for a change is taken already. */
+  fits(extent: Extent, change: Change): boolean {
+    return bytesWith(change, extent) <= this.#size;
   }
 
   async close(): Promise<void> {
@@ -58,7 +61,7 @@ export class Reserve {
   async #grow(file: FileHandle, needed: number): Promise<void> {
     // Behind all that LMDB has written, which may be more than there was room for.
     const before = (await file.stat()).size;
-    const target = needed + spareBytes;
+    const target = needed + Math.min(Math.max(spare.leastBytes, needed * spare.share), spare.mostBytes);
     let size = before;
     try {
       while (size < target) {
@@ -74,6 +77,11 @@ export class Reserve {
     }
     this.#size = size;
   }
+}
+
+/** How long the file may have to be for a change. */
+function bytesWith(change: Change, extent: Extent): number {
+  return (extent.lastPage + 1 + pagesFor(change, extent)) * extent.pageBytes;
 }
 
 /** For one write: each costs a turn of the event loop, which is long where a fleet comes, and subscribers wait for it. */
