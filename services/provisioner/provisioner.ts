@@ -28,7 +28,6 @@ import type { Fleet } from './fleet/fleet.js';
 import { Freshness } from './fleet/freshness.js';
 import type { Arrival } from './fleet/node-event.js';
 import type { OperatorPause } from './fleet/pause.js';
-import { keepForgetting } from './forgetting.js';
 import type { SiteHelper } from './helper/site-helper.js';
 import { createMeters, showState } from './metrics.js';
 import type { Confirmations } from './run/confirmations.js';
@@ -38,6 +37,7 @@ import type { Sightings } from './sightings/sightings.js';
 import { watchLog } from './sightings/watch-log.js';
 import type { Overview } from './standing/overview.js';
 import type { LogStanding } from './standing/status.js';
+import { keepTidying } from './tidying.js';
 import { secondsToExpiry, type Trust } from './trust.js';
 
 /** What comes from the machine, and from tests something else. */
@@ -72,7 +72,7 @@ export class Provisioner {
   readonly #breaker: Breaker;
   readonly #trust: Trust;
   readonly #eventLog: EventLog;
-  readonly #forgetting: Timer;
+  readonly #tidying: Timer;
   #stopping = false;
 
   constructor(config: ProvisionerConfig, trust: Trust, log: Logger, given: Given) {
@@ -152,7 +152,7 @@ export class Provisioner {
     });
     this.#sightings = createSightings(config, trust, { listener, clock, random, log });
 
-    this.#forgetting = keepForgetting(clock, [fleet, confirmations, this.overview]);
+    this.#tidying = keepTidying(clock, [fleet, confirmations, this.overview]);
     showState(this.metrics, {
       fleet: () => fleet.status,
       paused: () => this.pause.note !== undefined,
@@ -193,7 +193,7 @@ export class Provisioner {
 
   /** Lets go of what it holds outside the process. */
   async close(): Promise<void> {
-    this.#forgetting.cancel();
+    this.#tidying.cancel();
     this.#confirmations.close();
     await Promise.all([this.#sightings.stop(), this.#helper.close()]);
   }

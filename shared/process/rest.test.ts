@@ -33,7 +33,7 @@ test('a heap is collected after work, until it gets no smaller', async () => {
   await lookOften(rest);
   expect(heap.collections).toBe(0);
   heap.share = 0.01;
-  await lookOften(rest);
+  await lookOften(rest, 5);
   expect(heap).toMatchObject({ sizeBytes: 100 * mib, collections: 3 });
 });
 
@@ -55,7 +55,7 @@ test('a collection is no work after which the heap is collected', async () => {
     },
   });
   heap.share = 0.5;
-  await lookOften(rest, 35);
+  await lookOften(rest, 5);
   expect(heap.collections).toBe(3);
 });
 

@@ -3,8 +3,8 @@
 // its restart. Bounded in number and in time.
 
 import type { Clock } from '../../../shared/clock.js';
+import { CompressingMap } from '../../../shared/compression/compressing-map.js';
 import type { BootId, Identity, RunId } from '../../../shared/identity.js';
-import { OldestFirst } from '../../../shared/oldest-first.js';
 
 /** How long an identity is remembered after it was last counted, and how many are. */
 export interface CountersLimits {
@@ -65,15 +65,22 @@ export class Counters {
   readonly #clock: Clock;
   readonly #limits: CountersLimits;
   /** Set anew whenever it is touched. */
-  readonly #entries = new OldestFirst<Identity, Entry>();
+  readonly #entries: CompressingMap<Identity, Entry>;
 
   constructor(clock: Clock, limits: CountersLimits = countersLimits) {
     this.#clock = clock;
     this.#limits = limits;
+    this.#entries = new CompressingMap(clock);
   }
 
   get size(): number {
     return this.#entries.size;
+  }
+
+  /** Forgets what is old, and compresses what is not in use. To be called about once a second. */
+  tidy(): void {
+    this.#forgetOld();
+    this.#entries.compressIdle();
   }
 
   failuresInRow(identity: Identity): number {
@@ -175,7 +182,7 @@ export class Counters {
   }
 
   #live(identity: Identity): Entry | undefined {
-    this.forgetOld();
+    this.#forgetOld();
     return this.#entries.get(identity);
   }
 
@@ -183,12 +190,12 @@ export class Counters {
     const entry = this.#live(identity) ?? newEntry();
     entry.touchedAt = this.#clock.monotonic();
     this.#entries.set(identity, entry);
-    this.forgetOld();
+    this.#forgetOld();
     return entry;
   }
 
   /** Forgets who was not touched for long, and the oldest where there are too many. */
-  forgetOld(): void {
+  #forgetOld(): void {
     for (;;) {
       const { oldest, size } = this.#entries;
       if (oldest === undefined) return;

@@ -134,9 +134,9 @@ export class Fleet {
     this.#workers.fill();
   }
 
-  /** Forgets what was counted of nodes long ago. */
-  forgetOld(): void {
-    this.#counters.forgetOld();
+  /** Forgets what was counted of nodes long ago, and compresses the rest. */
+  tidy(): void {
+    this.#counters.tidy();
     this.#upgradedBoots.forgetOld();
   }
 

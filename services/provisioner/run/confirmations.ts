@@ -150,9 +150,9 @@ export class Confirmations {
   }
 
   /** Forgets the runs that were confirmed, or given up, over an hour ago. */
-  forgetOld(): void {
-    this.#confirmed.forgetOld();
-    this.#missed.forgetOld();
+  tidy(): void {
+    this.#confirmed.tidy();
+    this.#missed.tidy();
   }
 
   /** Stops waiting. */

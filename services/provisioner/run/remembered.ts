@@ -22,7 +22,7 @@ export class Remembered<K, V> {
 
   set(key: K, value: V): void {
     this.#entries.set(key, { value, setAt: this.#clock.monotonic() });
-    this.forgetOld();
+    this.tidy();
   }
 
   get(key: K): V | undefined {
@@ -35,7 +35,7 @@ export class Remembered<K, V> {
   }
 
   /** Forgets those whose time is over, and the oldest where there are too many. */
-  forgetOld(): void {
+  tidy(): void {
     for (;;) {
       const { oldest, size } = this.#entries;
       if (oldest === undefined || (size <= this.#most && !this.#isOver(oldest.value))) return;

@@ -2,8 +2,8 @@
 // number and in time; kept up by events and by the fleet, which tells what it forgets.
 
 import type { Clock } from '../../../shared/clock.js';
+import { CompressingMap } from '../../../shared/compression/compressing-map.js';
 import type { Identity, RunId } from '../../../shared/identity.js';
-import { OldestFirst } from '../../../shared/oldest-first.js';
 import type { EventSink, ProvisioningEvent } from '../events/event.js';
 import {
   flat,
@@ -66,21 +66,28 @@ export class History implements EventSink {
   readonly #isKnown: (identity: Identity) => boolean;
   readonly #limits: HistoryLimits;
   /** Set anew whenever it is touched. */
-  readonly #entries = new OldestFirst<Identity, Entry>();
+  readonly #entries: CompressingMap<Identity, Entry>;
 
   constructor({ clock, isKnown, limits = historyLimits }: HistoryOptions) {
     this.#clock = clock;
     this.#isKnown = isKnown;
     this.#limits = limits;
+    this.#entries = new CompressingMap(clock);
   }
 
   get size(): number {
     return this.#entries.size;
   }
 
+  /** Forgets what is old, and compresses what is not in use. To be called about once a second. */
+  tidy(): void {
+    this.#forgetOld();
+    this.#entries.compressIdle();
+  }
+
   /** @returns undefined where nothing at all is known of the node */
   of(identity: Identity): Past | undefined {
-    this.forgetOld();
+    this.#forgetOld();
     const entry = this.#entries.get(identity);
     if (entry === undefined) return undefined;
     const { left, loop, conflict } = entry;
@@ -181,12 +188,12 @@ export class History implements EventSink {
     const entry = this.#entries.get(identity) ?? newEntry();
     entry.touchedAt = this.#clock.monotonic();
     this.#entries.set(identity, entry);
-    this.forgetOld();
+    this.#forgetOld();
     return entry;
   }
 
   /** Forgets who was not heard of for long, and the oldest where there are too many. */
-  forgetOld(): void {
+  #forgetOld(): void {
     const now = this.#clock.monotonic();
     for (;;) {
       const { oldest, size } = this.#entries;

@@ -85,9 +85,9 @@ export class Overview implements EventSink {
     });
   }
 
-  /** Forgets the past of nodes that were not heard of for long. */
-  forgetOld(): void {
-    this.#history.forgetOld();
+  /** Forgets the past of nodes that were not heard of for long, and compresses that of the others. */
+  tidy(): void {
+    this.#history.tidy();
   }
 
   #circumstances(): Circumstances {
