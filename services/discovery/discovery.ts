@@ -142,6 +142,7 @@ export class Discovery {
       this.#load.tick();
       this.registry.tick(this.#load.crowded);
       this.trust.tick();
+      this.events.compressOld(clock);
       this.#refusals.tick();
     });
   }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { settle } from '../../test/fakes/fake-clock.js';
+import { FakeClock, settle } from '../../test/fakes/fake-clock.js';
 import { MemoryLog } from './memory-log.js';
 import { type Cursor, OutOfRangeError } from './replay-log.js';
 
@@ -179,4 +179,36 @@ test('whatever the order of appends and reads, each entry comes once, in order, 
     }),
     { numRuns: 150 },
   );
+});
+
+test('what was compressed is read as it was, from any place and in batches of any size', {
+  timeout: 30_000,
+}, async () => {
+  const capacities = fc.integer({ min: 4_000, max: 8_000 });
+  const waves = fc.array(fc.nat(9_000), { minLength: 2, maxLength: 4 });
+  const batches = fc.integer({ min: 50, max: 1_000 });
+  await fc.assert(
+    fc.asyncProperty(capacities, waves, fc.nat(600), batches, async (capacity, counts, skipped, max) => {
+      const log = new MemoryLog<number>(capacity);
+      for (const count of counts) {
+        for (let index = 0; index < count; index++) log.append(log.last + 1);
+        log.compressOld(new FakeClock());
+      }
+      const cursor = log.cursor(Math.min(log.first - 1 + skipped, log.last));
+      while (cursor.position < log.last) {
+        const { position } = cursor;
+        const { values, last } = await cursor.next(never(), max);
+        expect(values.every((value, index) => value === position + 1 + index)).toBe(true);
+        expect(values.at(-1)).toBe(last);
+        expect(values.length).toBeLessThanOrEqual(max);
+      }
+    }),
+  );
+});
+
+test('others have their turn before what is compressed is read, and may overtake its reader', async () => {
+  const log = filled(5_000, 5_000);
+  log.compressOld(new FakeClock());
+  setImmediate(() => log.append('one more'));
+  await expect(log.cursor(0).next(never())).rejects.toThrow(OutOfRangeError);
 });

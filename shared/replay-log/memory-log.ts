@@ -1,28 +1,28 @@
 // A replay log in memory: a ring that keeps the newest entries.
 
+import { setImmediate as othersTurn } from 'node:timers/promises';
+import type { Clock } from '../clock.js';
+import { inSpareTime } from '../compression/compressed.js';
 import { type Batch, type Cursor, defaultBatch, OutOfRangeError, type ReplayLog } from './replay-log.js';
+import { Ring } from './ring.js';
 import { type Schedule, Waiters } from './waiters.js';
 
 export class MemoryLog<T> implements ReplayLog<T> {
-  readonly #capacity: number;
   readonly #waiters: Waiters;
-  /** The entry with revision r stands at (r - 1) % capacity. */
-  readonly #ring: T[] = [];
-  #last = 0;
+  readonly #ring: Ring<T>;
 
   /** @param capacity the entries that are kept, at least 1 */
   constructor(capacity: number, schedule?: Schedule) {
-    if (!Number.isInteger(capacity) || capacity < 1) throw new RangeError(`capacity ${capacity}`);
-    this.#capacity = capacity;
+    this.#ring = new Ring(capacity);
     this.#waiters = new Waiters(schedule);
   }
 
   get first(): number {
-    return this.#last - this.#ring.length + 1;
+    return this.#ring.first;
   }
 
   get last(): number {
-    return this.#last;
+    return this.#ring.last;
   }
 
   /** How many cursors wait for an entry. */
@@ -32,10 +32,14 @@ export class MemoryLog<T> implements ReplayLog<T> {
 
   /** Adds an entry, in constant time, and wakes the readers. @returns its revision */
   append(value: T): number {
-    this.#ring[this.#last % this.#capacity] = value;
-    this.#last++;
+    this.#ring.append(value);
     this.#waiters.wake();
-    return this.#last;
+    return this.last;
+  }
+
+  /** Compresses some of the older entries, which must be plain data. To be called about once a second. */
+  compressOld(clock: Clock): void {
+    inSpareTime(clock, () => this.#ring.compressOldest());
   }
 
   cursor(after: number): Cursor<T> {
@@ -44,26 +48,20 @@ export class MemoryLog<T> implements ReplayLog<T> {
   }
 
   async #read(after: number, signal: AbortSignal, max: number): Promise<Batch<T>> {
+    // A reader that wants none of what it reads waits for nothing else.
+    if (this.#ring.isCompressed(after + 1)) await othersTurn();
     signal.throwIfAborted();
     this.#check(after);
-    while (after === this.#last) {
+    while (after === this.last) {
       await this.#waiters.wait(signal);
       this.#check(after);
     }
-    const last = Math.min(this.#last, after + Math.max(max, 1));
-    return { first: after + 1, last, values: this.#slice(after, last) };
-  }
-
-  /** The values of revisions above `after` up to `last`. */
-  #slice(after: number, last: number): T[] {
-    const start = after % this.#capacity;
-    const end = start + (last - after);
-    if (end <= this.#capacity) return this.#ring.slice(start, end);
-    return [...this.#ring.slice(start), ...this.#ring.slice(0, end - this.#capacity)];
+    const values = this.#ring.read(after + 1, Math.max(max, 1));
+    return { first: after + 1, last: after + values.length, values };
   }
 
   #check(after: number): void {
-    if (!Number.isInteger(after) || after < this.first - 1 || after > this.#last) {
+    if (!Number.isInteger(after) || after < this.first - 1 || after > this.last) {
       throw new OutOfRangeError(after, this);
     }
   }

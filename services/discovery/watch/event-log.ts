@@ -1,5 +1,6 @@
 // The events of this process, newest last, as many as the ring holds.
 
+import type { Clock } from '../../../shared/clock.js';
 import { MemoryLog } from '../../../shared/replay-log/memory-log.js';
 import type { Cursor } from '../../../shared/replay-log/replay-log.js';
 import type { NodeEvent } from '../nodes/node-event.js';
@@ -23,6 +24,11 @@ export class EventLog {
 
   append(event: NodeEvent): void {
     this.#log.append(event);
+  }
+
+  /** Compresses some of the events that only a watcher who was away may ask for. To be called about once a second. */
+  compressOld(clock: Clock): void {
+    this.#log.compressOld(clock);
   }
 
   /** Revision of the newest event; 0 where there is none yet. */
