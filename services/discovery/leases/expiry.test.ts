@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { heapBytesOf } from '../../../test/fakes/heap.js';
 import { type Expiring, Expiry, unscheduled } from './expiry.js';
 
 interface Item extends Expiring {
@@ -85,4 +86,18 @@ test('time that stands still does not count', async () => {
   expect(expired).toEqual([2]);
   await pass(2, false);
   expect(expired).toEqual([2, 1]);
+});
+
+test('what is gone is not held until the time at which it was once to expire', { timeout: 30_000 }, () => {
+  const bytes = heapBytesOf(() => {
+    const expiry = new Expiry<Item>(new FakeClock());
+    for (let name = 0; name < 50_000; name++) {
+      const gone = item(name);
+      expiry.schedule(gone, 3_600_000);
+      expiry.schedule(gone, 30_000);
+      expiry.cancel(gone);
+    }
+    return expiry;
+  });
+  expect(bytes).toBeLessThan(500_000);
 });

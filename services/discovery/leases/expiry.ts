@@ -21,7 +21,7 @@ const longestStepMs = 5000;
 
 export class Expiry<T extends Expiring> {
   readonly #clock: Clock;
-  readonly #buckets = new Map<number, T[]>();
+  readonly #buckets = new Map<number, Set<T>>();
   #time = 0;
   #measuredAt: number;
   #done = 0;
@@ -47,8 +47,9 @@ export class Expiry<T extends Expiring> {
     return item.expiresAt - this.#now();
   }
 
-  /** The item does not expire any more. */
+  /** The item does not expire any more, and is not held here. */
   cancel(item: T): void {
+    this.#buckets.get(item.bucket)?.delete(item);
     item.bucket = unscheduled;
   }
 
@@ -78,14 +79,15 @@ export class Expiry<T extends Expiring> {
     else expired(item);
   }
 
-  /** An item that now expires before its bucket is due is filed again; where it waited, it is not found. */
+  /** An item that now expires before its bucket is due moves to an earlier one. */
   #file(item: T): void {
     const bucket = Math.max(Math.ceil(item.expiresAt / bucketMs), this.#done + 1);
     if (item.bucket !== unscheduled && item.bucket <= bucket) return;
+    this.cancel(item);
     item.bucket = bucket;
     const items = this.#buckets.get(bucket);
-    if (items === undefined) this.#buckets.set(bucket, [item]);
-    else items.push(item);
+    if (items === undefined) this.#buckets.set(bucket, new Set([item]));
+    else items.add(item);
   }
 
   #now(): number {
