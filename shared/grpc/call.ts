@@ -49,12 +49,23 @@ export function callUnary<Req, Res>(
     let call: ClientUnaryCall | undefined;
     try {
       const deadline = Date.now() + options.timeoutMs;
-      call = invoke(request, options.metadata ?? new Metadata(), { deadline }, callback);
+      call = withoutStacks(() => invoke(request, options.metadata ?? new Metadata(), { deadline }, callback));
       signal?.addEventListener('abort', onAbort, { once: true });
     } catch (error) {
       reject(notStarted(error));
     }
   });
+}
+
+/** grpc-js notes the stack of every call, in case that it fails: a fortieth of a provisioner's time, for what nobody is shown. */
+function withoutStacks<T>(begin: () => T): T {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return begin();
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }
 
 /** A client that was closed throws at once, so do arguments that it cannot take: nothing was sent. */

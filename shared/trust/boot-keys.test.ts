@@ -8,10 +8,12 @@ const { publicKey: key } = generateKeyPairSync('ed25519');
 test.each([
   ['ed25519', generateKeyPairSync('ed25519')],
   ['P-384', generateKeyPairSync('ec', { namedCurve: 'P-384' })],
-])('a key of %s is given back as it was', (_kind, { publicKey }) => {
-  const keys = new BootKeys(new FakeClock(), 10);
-  keys.use('a', publicKey);
-  expect(keys.get('a')?.equals(publicKey)).toBe(true);
+])('a key of %s is given back as it was, among few and among many', (_kind, { publicKey }) => {
+  const keys = new BootKeys(new FakeClock(), 10_000);
+  for (let index = 0; index <= 2_000; index++) keys.use(String(index), publicKey);
+  expect(keys.get('0')).toBe(publicKey);
+  expect(keys.get('2000')).not.toBe(publicKey);
+  expect(keys.get('2000')?.equals(publicKey)).toBe(true);
   expect(keys.get('b')).toBeUndefined();
 });
 

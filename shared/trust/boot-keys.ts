@@ -1,16 +1,21 @@
 // The keys of the boots that report, by their certificates: to read a certificate takes as long as to verify a signature,
 // and boots say again and again that they are there.
 
-import { createPublicKey, type JsonWebKey, type KeyObject } from 'node:crypto';
+import { createPublicKey, type JsonWebKey, KeyObject } from 'node:crypto';
 import type { Clock } from '../clock.js';
 import { OldestFirst } from '../oldest-first.js';
 
 /** How long a key is kept that is not asked for: as long as the lease of boots that say seldom that they are there. Milliseconds. */
 const keptMs = 1_800_000;
 
+/**
+ * A key that is ready for use takes 1 to 3 kB. As JWK it takes a tenth of it, and to make it ready most of the time of a signature.
+ * So many are kept ready: small fleets are those that report most often.
+ */
+const mostReady = 2_000;
+
 interface Kept {
-  /** A key that is ready for use takes 1 to 3 kB; this, of an elliptic curve, a tenth of it. */
-  readonly jwk: JsonWebKey;
+  readonly key: KeyObject | JsonWebKey;
   /** Monotonic. */
   readonly usedAt: number;
 }
@@ -33,8 +38,8 @@ export class BootKeys {
 
   /** @param certificateSha256 lower case hex */
   get(certificateSha256: string): KeyObject | undefined {
-    const jwk = this.#kept.get(certificateSha256)?.jwk;
-    return jwk && createPublicKey({ format: 'jwk', key: jwk });
+    const key = this.#kept.get(certificateSha256)?.key;
+    return key === undefined || key instanceof KeyObject ? key : createPublicKey({ format: 'jwk', key });
   }
 
   /**
@@ -43,8 +48,9 @@ export class BootKeys {
    */
   use(certificateSha256: string, key: KeyObject): void {
     if (key.asymmetricKeyType === 'rsa') return;
-    const jwk = this.#kept.get(certificateSha256)?.jwk ?? key.export({ format: 'jwk' });
-    this.#kept.set(certificateSha256, { jwk, usedAt: this.#clock.monotonic() });
+    const kept =
+      this.#kept.get(certificateSha256)?.key ?? (this.size < mostReady ? key : key.export({ format: 'jwk' }));
+    this.#kept.set(certificateSha256, { key: kept, usedAt: this.#clock.monotonic() });
     if (this.#kept.size > this.#capacity) this.#forgetOldest();
   }
 
