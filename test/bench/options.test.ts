@@ -19,6 +19,7 @@ test('without options a measure has those that the usage names', () => {
     outageMs: 30_000,
     steadyMs: 30_000,
     restMs: 120_000,
+    longRestMs: 720_000,
     sizes: [],
     json: false,
     keep: false,

@@ -46,6 +46,8 @@ export interface BenchOptions {
   readonly steadyMs: number;
   /** How long after the last host was held growth looks at memory again: milliseconds. */
   readonly restMs: number;
+  /** And at that of the last fleet once more, where this is longer. */
+  readonly longRestMs: number;
   /** Of fleets or crowds, one after the other; empty: those that the measure has by default. */
   readonly sizes: readonly number[];
   /** One JSON object on standard output, all else on standard error. */
@@ -79,6 +81,7 @@ export const usage = `usage: npm run bench -- MEASURE [options]
   --outage DURATION    how long discovery, and then the provisioner, is away, for overload (30s)
   --steady DURATION    how long overload looks at a fleet that is known (30s)
   --rest DURATION      how long after the last host was held growth looks at memory again (2m)
+  --long-rest DURATION and at that of the last fleet once more (12m; not at all with --sizes or --rest)
   --sizes LIST         numbers of nodes or subscribers, for watch, subscribers, registry and growth
   --json               prints one JSON object on standard output, and all else on standard error
   --keep               keeps the folder with configuration, logs and data
@@ -104,7 +107,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   };
   const number = (flag: 'nodes' | 'workers' | 'rounds', most: number) =>
     take(`--${flag} ${values[flag]}`, countOf(values[flag], most), `a whole number from 1 to ${most}`, 1);
-  const span = (flag: 'within' | 'outage' | 'steady' | 'rest', otherwise = '30s') => {
+  const span = (flag: 'within' | 'outage' | 'steady' | 'rest' | 'long-rest', otherwise = '30s') => {
     const text = values[flag] ?? otherwise;
     return take(`--${flag} ${text}`, spanOf(text), 'a duration such as 1s', 0);
   };
@@ -145,6 +148,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     outageMs: span('outage'),
     steadyMs: span('steady'),
     restMs: span('rest', '2m'),
+    longRestMs: span('long-rest', (values.sizes ?? values.rest) === undefined ? '12m' : '0s'),
     sizes: sizes.flatMap((size) => size ?? []),
     json: values.json,
     keep: values.keep,
@@ -155,12 +159,13 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 
 /** What some measures alone go by: what the others would go without looking at is said. */
 const measuresOf: Readonly<
-  Record<'sizes' | 'outage' | 'steady' | 'rest' | 'personas', readonly MeasureName[]>
+  Record<'sizes' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'personas', readonly MeasureName[]>
 > = {
   sizes: ['watch', 'subscribers', 'registry', 'growth'],
   outage: ['overload'],
   steady: ['overload'],
   rest: ['growth'],
+  'long-rest': ['growth'],
   personas: ['provision'],
 };
 
@@ -195,6 +200,7 @@ function read(args: readonly string[]) {
         features: { type: 'string', default: 'none' },
         groups: { type: 'string' },
         rest: { type: 'string' },
+        'long-rest': { type: 'string' },
         personas: { type: 'string' },
         rounds: { type: 'string', default: '3' },
         outage: { type: 'string' },

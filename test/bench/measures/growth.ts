@@ -21,6 +21,8 @@ export interface Grown extends Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB'
   /** After the rest that follows the last hold: MiB. */
   readonly afterMiB: Readonly<Record<string, number>>;
   readonly afterOwnMiB: Readonly<Record<string, number>>;
+  /** After the long rest, where there was one: discovery keeps configured nodes for ten minutes. MiB. */
+  readonly longAfterMiB?: Readonly<Record<string, number>>;
 }
 
 const usualSizes = [1_000, 5_000, 20_000, 50_000];
@@ -29,15 +31,17 @@ const usualSizes = [1_000, 5_000, 20_000, 50_000];
 const holdsOverMs = 180_000;
 
 export async function measureGrowth(
-  { fleet, sizes, restMs, keep }: BenchOptions,
+  { fleet, sizes, restMs, longRestMs, keep }: BenchOptions,
   folder: () => string,
   say: (text: string) => void,
 ): Promise<{ readonly sizes: readonly Grown[] }> {
   const grown: Grown[] = [];
-  for (const nodes of sizes.length > 0 ? sizes : usualSizes) {
+  const fleets = sizes.length > 0 ? sizes : usualSizes;
+  for (const [index, nodes] of fleets.entries()) {
+    const rests = { restMs, longRestMs: index === fleets.length - 1 ? longRestMs : 0 };
     const options = { fleet: { ...fleet, nodes }, discoveryKeeps: 'AS_USUAL', keep } as const;
     const figures = await withProvisioned(folder(), options, (provisioned) =>
-      grow(nodes, restMs, provisioned),
+      grow(nodes, rests, provisioned),
     );
     grown.push(figures);
     say(
@@ -49,7 +53,7 @@ export async function measureGrowth(
 
 async function grow(
   nodes: number,
-  restMs: number,
+  { restMs, longRestMs }: Pick<BenchOptions, 'restMs' | 'longRestMs'>,
   { figures, stack, atStart, costs, ownPeaksMiB }: Provisioned,
 ): Promise<Grown> {
   const noneHeld = async () =>
@@ -57,6 +61,7 @@ async function grow(
   await until(noneHeld, { what: 'no host held', timeoutMs: holdsOverMs, everyMs: 1_000 });
   await wait(restMs);
   const after = costs();
+  const longAfter = longRestMs > restMs ? await wait(longRestMs - restMs).then(costs) : undefined;
   const { seconds, nodesPerSecond, cpuMsPerNode, peakMiB, latencyMs, runs } = figures;
   return {
     nodes,
@@ -68,6 +73,7 @@ async function grow(
     peakOwnMiB: roundedAll(Object.entries(ownPeaksMiB())),
     afterMiB: memoryOf(after, 'residentMiB'),
     afterOwnMiB: memoryOf(after, 'ownMiB'),
+    ...(longAfter && { longAfterMiB: memoryOf(longAfter, 'residentMiB') }),
     latencyMs,
     failedAttempts: runs.failedAttempts,
     mostRunsPerNode: runs.mostPerNode,
