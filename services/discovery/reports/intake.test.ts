@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { announcement, type Boot, RegistryBench } from '../../../test/fakes/registry-bench.js';
 import type { Report } from '../nodes/announcement.js';
 import { Intake, type IntakeOptions } from './intake.js';
@@ -159,14 +158,4 @@ test('a node that is known is told no longer a wait than its lease has room for,
   // It may wait as long again; it is then one of those that would be forgotten, and is taken.
   await bench.clock.advance(2 * 10_000);
   expect(await intake.take(reportOf(known, 'ALIVE'), '10.0.0.1')).toMatchObject({ kind: 'ACCEPTED' });
-});
-
-test('however slow the pace, a configured node is not kept for much longer than it repeats itself', async () => {
-  const settings = { reportIntervalMs: 3_600_000, maxReportsPerSecond: 500 };
-  const { bench, intake } = setUp({ pace: new Pace(new FakeClock(), settings, new Load(() => 0)) });
-  await intake.take(reportOf(bench.boot('a'), 'STARTUP'), '10.0.0.5');
-  const outcome = await intake.take(reportOf(bench.boot('b'), 'PROVISIONED'), '10.0.0.6');
-  expect(outcome).toMatchObject({ reply: { leaseMs: 630_000 } });
-  await bench.pass(631_000);
-  expect(bench.registry).toMatchObject({ liveCount: 1, configuredCount: 0 });
 });

@@ -4,7 +4,7 @@
 import { formatHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
 import type { Registry } from '../leases/registry.js';
-import type { Outcome, Refused, Reply, Report } from '../nodes/announcement.js';
+import type { Outcome, Refused, Report } from '../nodes/announcement.js';
 import type { Load } from './load.js';
 import type { Pace } from './pace.js';
 import { originOf, type SourceRates } from './source-rates.js';
@@ -18,12 +18,6 @@ export interface IntakeOptions {
   readonly nodeNetworks: readonly Cidr[];
   readonly lookup: Lookup;
 }
-
-/**
- * A configured node repeats itself for ten minutes (design, section 4); this has half a minute on top for one that is late. A longer
- * lease would count a node that is heard no more against the pace of the others, and against max_nodes. Milliseconds.
- */
-const longestConfiguredLeaseMs = 630_000;
 
 export class Intake {
   readonly #options: IntakeOptions;
@@ -79,16 +73,8 @@ export class Intake {
       source: 'REPORTED',
       address: target.address,
       origin,
-      reply: this.#replyTo(report, usual),
+      // A node that stops does not come again.
+      reply: report.type === 'SHUTDOWN' ? usual : pace.reply(registry.reporting),
     });
-  }
-
-  #replyTo({ type }: Report, usual: Reply): Reply {
-    // A node that stops does not come again.
-    if (type === 'SHUTDOWN') return usual;
-    const { registry, pace } = this.#options;
-    const reply = pace.reply(registry.reporting);
-    const outlastsRepeats = type === 'PROVISIONED' && reply.leaseMs > longestConfiguredLeaseMs;
-    return outlastsRepeats ? { ...reply, leaseMs: longestConfiguredLeaseMs } : reply;
   }
 }

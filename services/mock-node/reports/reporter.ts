@@ -121,10 +121,8 @@ export class Reporter {
     const event = this.#newEvent('PROVISIONED');
     let paceMs = await this.#deliver(event, signal);
     const end = clock.monotonic() + repeatProvisionedMs;
-    for (;;) {
-      const pauseMs = this.#pause(paceMs);
-      if (clock.monotonic() + pauseMs > end) return;
-      await sleep(clock, pauseMs, signal);
+    while (clock.monotonic() < end) {
+      await sleep(clock, this.#pause(paceMs), signal);
       paceMs = await this.#deliver(event, signal);
     }
   }
