@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/clock.js';
 import type { Logger } from '../../../../shared/logger.js';
 import type { EventSink, ProvisioningEvent } from '../event.js';
-import type { EventHeader, EventLogReader, LogItem, Stretch } from '../watch/log-reader.js';
+import type { EventHeader, EventLogReader, LogItem, OnCommitted, Stretch } from '../watch/log-reader.js';
 import { headerOf } from './header.js';
 import { Pace } from './pace.js';
 import { type Moment, Pending } from './pending.js';
@@ -60,7 +60,7 @@ export class EventLog implements EventSink, EventLogReader {
   readonly #pending: Pending;
   readonly #retention: Retention;
   readonly #pace: Pace;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Set<OnCommitted>();
   #given: number;
   #first: number;
   #last: number;
@@ -152,7 +152,7 @@ export class EventLog implements EventSink, EventLogReader {
     }
   }
 
-  onCommitted(listener: () => void): () => void {
+  onCommitted(listener: OnCommitted): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -221,7 +221,7 @@ export class EventLog implements EventSink, EventLogReader {
   async #work(): Promise<boolean> {
     let hasWritten = false;
     for (;;) {
-      if (this.#pending.size > 0) await this.#store.prepare();
+      if (this.#pending.size > 0 && this.#error === undefined) await this.#store.prepare();
       const most = this.#batchSize;
       const added = this.#pending.take(most);
       let removed: readonly StoredRecord[];
@@ -240,12 +240,12 @@ export class EventLog implements EventSink, EventLogReader {
       }
       hasWritten = true;
       this.#batchSize = Math.min(batch.most, this.#batchSize * 2);
-      this.#pending.written();
+      const since = this.#pending.written();
       this.#first = this.#store.removed + 1;
       const newest = added.at(-1);
       if (newest !== undefined) this.#last = lastOf(newest);
       this.#succeeded();
-      for (const listener of this.#listeners) listener();
+      for (const listener of this.#listeners) listener(since);
       if (added.length < most && removed.length < most) return true;
     }
   }

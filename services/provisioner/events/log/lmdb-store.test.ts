@@ -7,7 +7,7 @@ import { LmdbFile } from './lmdb-file.js';
 import { LmdbStore } from './lmdb-store.js';
 import { eventRecord } from './record.js';
 
-it('takes room in the file that it opens again, which may be another one', async () => {
+async function setUp() {
   const folder = dataFolder();
   const path = join(folder, 'data.mdb');
   const file = new LmdbFile(folder);
@@ -21,6 +21,25 @@ it('takes room in the file that it opens again, which may be another one', async
     );
     return store.write({ added, removed: [] });
   };
+  return { path, store, write };
+}
+
+it('takes room for a change that is larger than it was prepared for', async () => {
+  const { path, store, write } = await setUp();
+  await store.prepare();
+  await write(2_000);
+  expect(statSync(path).size - usedBytes(path)).toBeGreaterThanOrEqual(128 * 1024);
+});
+
+it('leaves it to the write to say what went wrong when it was prepared', async () => {
+  const { path, store, write } = await setUp();
+  renameSync(path, `${path}.away`);
+  await store.prepare();
+  await expect(write(1)).rejects.toThrow('cannot be written');
+});
+
+it('takes room in the file that it opens again, which may be another one', async () => {
+  const { path, write } = await setUp();
   await write(1);
   // As a disk that is mounted anew would have it: the path leads to another file.
   copyFileSync(path, `${path}.copy`);

@@ -69,11 +69,10 @@ export class Reserve {
         size += bytesWritten;
       }
     } catch (error) {
-      if (size < needed) {
-        // What is left on the disk is not kept from others who may do with it.
-        await file.truncate(before).catch(() => {});
-        throw error;
-      }
+      // What is left on the disk is not kept from others who may do with it.
+      size = size < needed ? before : Math.max(before, needed);
+      await file.truncate(size).catch(() => {});
+      if (size < needed) throw error;
     }
     this.#size = size;
   }

@@ -63,7 +63,7 @@ test('a full message is told of at once, and what is more than that in time', as
 });
 
 test('the more of them there are, the longer is gathered for them, but never for more than half a second', () => {
-  expect([0, 1, 10, 40, 100, 200, 1_000].map(paceMs)).toEqual([0, 100, 100, 100, 250, 500, 500]);
+  expect([0, 1, 10, 40, 100, 200, 1_000].map(paceMs)).toEqual([0, 100, 100, 200, 500, 500, 500]);
 });
 
 test('many are told less often', async () => {
@@ -73,7 +73,7 @@ test('many are told less often', async () => {
     log.append(plain(1));
     await clock.advance(5);
   }
-  expect(told.length).toBe(100 * 4);
+  expect(told.length).toBe(100 * 2);
 });
 
 test('what fills no message waits for more, also while all are still at the last one', async () => {
@@ -83,11 +83,29 @@ test('what fills no message waits for more, also while all are still at the last
   log.append(plain(1));
   await Promise.all(waits);
   log.append(plain(300));
-  await clock.advance(240);
+  await clock.advance(490);
   expect(commits.told).toBe(257);
   await clock.advance(10);
   expect(commits.told).toBe(301);
 });
+
+test.each([
+  { committedAfterMs: 0, toldAt: 500 },
+  { committedAfterMs: 300, toldAt: 250 },
+  { committedAfterMs: 900, toldAt: 125 },
+])(
+  'what has waited $committedAfterMs ms for its commit waits so much less for more',
+  async ({ committedAfterMs, toldAt }) => {
+    const { log, clock, told, follow } = setUp();
+    for (let waiting = 0; waiting < 100; waiting += 1) void follow();
+    log.append(plain(1));
+    await clock.advance(50);
+    log.since = clock.monotonic() - committedAfterMs;
+    log.append(plain(1));
+    await clock.advance(1_000);
+    expect(told.at(-1)).toEqual({ at: toldAt, last: 2 });
+  },
+);
 
 test('where nobody waits, all may be told at any time', () => {
   const { log, clock, commits } = setUp();

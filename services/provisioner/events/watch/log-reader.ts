@@ -41,6 +41,9 @@ export interface Stretch {
   readonly max: number;
 }
 
+/** @param since when the oldest event of the commit happened, monotonic milliseconds; absent where it has none */
+export type OnCommitted = (since?: number) => void;
+
 export interface EventLogReader {
   readonly logId: string;
   readonly first: number;
@@ -51,5 +54,5 @@ export interface EventLogReader {
    * not.
    */
   readOf(identity: string, stretch: Stretch): LogItem[];
-  onCommitted(listener: () => void): () => void;
+  onCommitted(listener: OnCommitted): () => void;
 }
