@@ -68,14 +68,20 @@ export class CompressingMap<K extends string, V> {
     if (block === this.#filling) this.#filling = undefined;
   }
 
-  /** Compresses some of what was not used of late. To be called about once a second. */
-  compressIdle(): void {
+  /**
+   * Compresses some of what was not used of late. To be called about once a second.
+   *
+   * @param isWanted whether an entry is to be at hand all the same
+   */
+  compressIdle(isWanted: (key: K) => boolean = () => false): void {
     const until = this.#clock.monotonic() - idleMs;
     inSpareTime(this.#clock, () => {
       const { oldest } = this.#expanded;
       if (oldest === undefined || oldest.value > until) return false;
       const block = oldest.key;
-      block.entries = new Compressed(this.#use(block));
+      const entries = this.#use(block);
+      if ([...entries.keys()].some(isWanted)) return true;
+      block.entries = new Compressed(entries);
       this.#expanded.delete(block);
       return true;
     });

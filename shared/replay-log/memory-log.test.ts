@@ -192,7 +192,7 @@ test('what was compressed is read as it was, from any place and in batches of an
       const log = new MemoryLog<number>(capacity);
       for (const count of counts) {
         for (let index = 0; index < count; index++) log.append(log.last + 1);
-        log.compressOld(new FakeClock());
+        log.compressOld(new FakeClock(), ([first = 0]) => first % 3 > 0);
       }
       const cursor = log.cursor(Math.min(log.first - 1 + skipped, log.last));
       while (cursor.position < log.last) {
@@ -208,7 +208,18 @@ test('what was compressed is read as it was, from any place and in batches of an
 
 test('others have their turn before what is compressed is read, and may overtake its reader', async () => {
   const log = filled(5_000, 5_000);
-  log.compressOld(new FakeClock());
+  log.compressOld(new FakeClock(), () => true);
   setImmediate(() => log.append('one more'));
   await expect(log.cursor(0).next(never())).rejects.toThrow(OutOfRangeError);
+});
+
+test('readers of what is compressed take turns', async () => {
+  const log = filled(5_000, 5_000);
+  log.compressOld(new FakeClock(), () => true);
+  const cursors = Array.from({ length: 10 }, () => log.cursor(0));
+  const reads = cursors.map((cursor) => cursor.next(never()));
+  await reads[0];
+  await settle();
+  expect(cursors.at(-1)?.position).toBe(0);
+  await Promise.all(reads);
 });

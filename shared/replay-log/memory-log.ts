@@ -10,6 +10,7 @@ import { type Schedule, Waiters } from './waiters.js';
 export class MemoryLog<T> implements ReplayLog<T> {
   readonly #waiters: Waiters;
   readonly #ring: Ring<T>;
+  #lastTurn: Promise<void> = Promise.resolve();
 
   /** @param capacity the entries that are kept, at least 1 */
   constructor(capacity: number, schedule?: Schedule) {
@@ -37,9 +38,13 @@ export class MemoryLog<T> implements ReplayLog<T> {
     return this.last;
   }
 
-  /** Compresses some of the older entries, which must be plain data. To be called about once a second. */
-  compressOld(clock: Clock): void {
-    inSpareTime(clock, () => this.#ring.compressOldest());
+  /**
+   * Compresses some of the older entries, which must be plain data. To be called about once a second.
+   *
+   * @param isWorthIt asked once for each block: what its values share with others, it would have a copy of
+   */
+  compressOld(clock: Clock, isWorthIt: (values: readonly T[]) => boolean): void {
+    inSpareTime(clock, () => this.#ring.compressNext(isWorthIt));
   }
 
   cursor(after: number): Cursor<T> {
@@ -48,8 +53,7 @@ export class MemoryLog<T> implements ReplayLog<T> {
   }
 
   async #read(after: number, signal: AbortSignal, max: number): Promise<Batch<T>> {
-    // A reader that wants none of what it reads waits for nothing else.
-    if (this.#ring.isCompressed(after + 1)) await othersTurn();
+    if (this.#ring.isCompressed(after + 1)) await this.#turnToExpand();
     signal.throwIfAborted();
     this.#check(after);
     while (after === this.last) {
@@ -58,6 +62,12 @@ export class MemoryLog<T> implements ReplayLog<T> {
     }
     const values = this.#ring.read(after + 1, Math.max(max, 1));
     return { first: after + 1, last: after + values.length, values };
+  }
+
+  /** One block in each turn of the event loop, however many readers there are, and however fast. */
+  #turnToExpand(): Promise<void> {
+    this.#lastTurn = this.#lastTurn.then(() => othersTurn());
+    return this.#lastTurn;
   }
 
   #check(after: number): void {

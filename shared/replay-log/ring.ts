@@ -11,7 +11,7 @@ export class Ring<T> {
   /** By their numbers, which count from 0. */
   readonly #blocks = new Map<number, T[] | Compressed<T[]>>();
   #newest: T[] = [];
-  /** Number of the block that follows the last one that was compressed. */
+  /** Number of the block that follows the last one that was compressed, or passed over. */
   #nextToCompress = 0;
   #last = 0;
 
@@ -49,7 +49,7 @@ export class Ring<T> {
 
   /**
    * @param from a revision that is kept
-   * @returns up to `max` values from there on, and none beyond the end of a compressed block
+   * @returns up to `max` values from there on, all from one compressed block or none of them
    */
   read(from: number, max: number): T[] {
     const values: T[] = [];
@@ -57,19 +57,19 @@ export class Ring<T> {
       const block = this.#blocks.get(blockOf(next));
       if (block === undefined) throw new RangeError(`revision ${next} is not kept`);
       const start = (next - 1) % blockSize;
-      // All before a compressed block are compressed, too: it is the first that is read.
-      if (block instanceof Compressed) return block.expand().slice(start, start + max);
+      if (block instanceof Compressed)
+        return next === from ? block.expand().slice(start, start + max) : values;
       values.push(...block.slice(start, start + max - values.length));
     }
     return values;
   }
 
-  /** Compresses the oldest block that is not compressed yet. @returns false where only recent ones are left */
-  compressOldest(): boolean {
+  /** Compresses the next block, where it is worth it. @returns false where only recent ones are left */
+  compressNext(isWorthIt: (values: readonly T[]) => boolean): boolean {
     const number = Math.max(this.#nextToCompress, blockOf(this.first));
     const block = this.#blocks.get(number);
     if (number > blockOf(this.#last) - recentBlocks || !Array.isArray(block)) return false;
-    this.#blocks.set(number, new Compressed(block));
+    if (isWorthIt(block)) this.#blocks.set(number, new Compressed(block));
     this.#nextToCompress = number + 1;
     return true;
   }

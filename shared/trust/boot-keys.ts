@@ -9,8 +9,8 @@ import { OldestFirst } from '../oldest-first.js';
 const keptMs = 1_800_000;
 
 /**
- * A key that is ready for use takes 1 to 3 kB. As JWK it takes a tenth of it, and to make it ready most of the time of a signature.
- * So many are kept ready: small fleets are those that report most often.
+ * A key that is ready for use takes 1 to 3 kB. A JWK takes a tenth of that, but reading it nearly doubles
+ * the time to verify. So many are kept ready: small fleets are those that report most often.
  */
 const mostReady = 2_000;
 

@@ -11,6 +11,9 @@ export interface Position {
   readonly revision: number;
 }
 
+/** Characters that nodes say of themselves, on average, up to which their events are compressed. */
+const shortLength = 256;
+
 export class EventLog {
   /** Names this process's events: revisions mean nothing without it. */
   readonly epoch: string;
@@ -28,7 +31,7 @@ export class EventLog {
 
   /** Compresses some of the events that only a watcher who was away may ask for. To be called about once a second. */
   compressOld(clock: Clock): void {
-    this.#log.compressOld(clock);
+    this.#log.compressOld(clock, areShort);
   }
 
   /** Revision of the newest event; 0 where there is none yet. */
@@ -46,4 +49,12 @@ export class EventLog {
   cursor(after: number): Cursor<NodeEvent> {
     return this.#log.cursor(after);
   }
+}
+
+/** All events of a node share its labels, and compressed ones do not: long ones would take more memory so. */
+function areShort(events: readonly NodeEvent[]): boolean {
+  const texts = events
+    .flatMap((event) => (event.type === 'CONFLICT' ? [event.node, event.newcomer] : event.node))
+    .flatMap(({ version, component, labels }) => [version, component, ...Object.entries(labels).flat()]);
+  return texts.reduce((sum, text) => sum + text.length, 0) <= shortLength * events.length;
 }

@@ -82,7 +82,8 @@ export class History implements EventSink {
   /** Forgets what is old, and compresses what is not in use. To be called about once a second. */
   tidy(): void {
     this.#forgetOld();
-    this.#entries.compressIdle();
+    // A page of known hosts may have one of every block.
+    this.#entries.compressIdle(this.#isKnown);
   }
 
   /** @returns undefined where nothing at all is known of the node */
