@@ -8,6 +8,7 @@ test('without options a measure has those that the usage names', () => {
     fleet: {
       nodes: 3_000,
       withinMs: 1_000,
+      paceMs: 3_600_000,
       workers: 64,
       helper: 'exec-sh',
       tls: true,
@@ -19,7 +20,7 @@ test('without options a measure has those that the usage names', () => {
     outageMs: 30_000,
     steadyMs: 30_000,
     restMs: 120_000,
-    longRestMs: 720_000,
+    longRestMs: 0,
     sizes: [],
     json: false,
     keep: false,

@@ -25,6 +25,8 @@ export interface FleetOptions {
   readonly nodes: number;
   /** All nodes start within it: milliseconds. */
   readonly withinMs: number;
+  /** How often nodes report: milliseconds. Within the usual hour they only say that they are there, stop, and came up. */
+  readonly paceMs: number;
   /** Nodes that are worked on at once. */
   readonly workers: number;
   readonly helper: HelperKind;
@@ -81,7 +83,8 @@ export const usage = `usage: npm run bench -- MEASURE [options]
   --outage DURATION    how long discovery, and then the provisioner, is away, for overload (30s)
   --steady DURATION    how long overload looks at a fleet that is known (30s)
   --rest DURATION      how long after the last host was held growth looks at memory again (2m)
-  --long-rest DURATION and at that of the last fleet once more (12m; not at all with --sizes or --rest)
+  --long-rest DURATION and at that of the last fleet once more (not at all)
+  --pace DURATION      report_interval in growth; discovery keeps a node for three times as long (1h)
   --sizes LIST         numbers of nodes or subscribers, for watch, subscribers, registry and growth
   --json               prints one JSON object on standard output, and all else on standard error
   --keep               keeps the folder with configuration, logs and data
@@ -107,7 +110,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   };
   const number = (flag: 'nodes' | 'workers' | 'rounds', most: number) =>
     take(`--${flag} ${values[flag]}`, countOf(values[flag], most), `a whole number from 1 to ${most}`, 1);
-  const span = (flag: 'within' | 'outage' | 'steady' | 'rest' | 'long-rest', otherwise = '30s') => {
+  const span = (flag: 'within' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace', otherwise = '30s') => {
     const text = values[flag] ?? otherwise;
     return take(`--${flag} ${text}`, spanOf(text), 'a duration such as 1s', 0);
   };
@@ -136,6 +139,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     fleet: {
       nodes: number('nodes', 200_000),
       withinMs: span('within', usual.within),
+      paceMs: span('pace', '1h'),
       workers: number('workers', 10_000),
       helper: take(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
       tls: values.tls === 'required',
@@ -148,7 +152,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     outageMs: span('outage'),
     steadyMs: span('steady'),
     restMs: span('rest', '2m'),
-    longRestMs: span('long-rest', (values.sizes ?? values.rest) === undefined ? '12m' : '0s'),
+    longRestMs: span('long-rest', '0s'),
     sizes: sizes.flatMap((size) => size ?? []),
     json: values.json,
     keep: values.keep,
@@ -159,11 +163,12 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 
 /** What some measures alone go by: what the others would go without looking at is said. */
 const measuresOf: Readonly<
-  Record<'sizes' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'personas', readonly MeasureName[]>
+  Record<'sizes' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace' | 'personas', readonly MeasureName[]>
 > = {
   sizes: ['watch', 'subscribers', 'registry', 'growth'],
   outage: ['overload'],
   steady: ['overload'],
+  pace: ['growth'],
   rest: ['growth'],
   'long-rest': ['growth'],
   personas: ['provision'],
@@ -199,6 +204,7 @@ function read(args: readonly string[]) {
         tls: { type: 'string', default: 'required' },
         features: { type: 'string', default: 'none' },
         groups: { type: 'string' },
+        pace: { type: 'string' },
         rest: { type: 'string' },
         'long-rest': { type: 'string' },
         personas: { type: 'string' },

@@ -6,11 +6,8 @@ import { Stack } from '../../../cli/launch/stack.js';
 import type { FleetOptions } from '../options.js';
 import { helperSettings } from './helper.js';
 
-/**
- * Discovery takes all reports of a fleet that starts at once, and asks for none in between: each node says that it is
- * there, that it stops and that it came up, on both sides.
- */
-const pace = { report_interval: '1h', max_reports_per_second: 100_000 } as const;
+/** Discovery takes all reports of a fleet that starts at once. */
+const reportsPerSecond = 100_000;
 
 /** Events of one node, with room: of discovery, and of the provisioner. */
 const nodeEvents = 8;
@@ -25,7 +22,8 @@ export function prepareStack(
   fleet: FleetOptions,
   kept: KeptEvents = 'ALL',
 ): Promise<Stack> {
-  const { nodes, workers, tls, groups, features, helper } = fleet;
+  const { nodes, workers, tls, groups, features, helper, paceMs } = fleet;
+  const pace = { report_interval: `${paceMs}ms`, max_reports_per_second: reportsPerSecond };
   return Stack.prepare({
     directory,
     nodes,

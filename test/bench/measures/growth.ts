@@ -1,13 +1,14 @@
 // What a node costs, and what memory goes up to and comes down to, as fleets grow.
 
 import { setTimeout as wait } from 'node:timers/promises';
+import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
-import type { Cost } from '../measure/processes.js';
+import type { Cost, Costs } from '../measure/processes.js';
 import type { BenchOptions } from '../options.js';
 import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';
 import { rounded } from '../statistics.js';
 
-export interface Grown extends Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'latencyMs'> {
+export interface Grown extends Rested, Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'latencyMs'> {
   readonly nodes: number;
   /** From the first run until all were confirmed. */
   readonly seconds: number;
@@ -18,10 +19,13 @@ export interface Grown extends Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB'
   readonly startMiB: Readonly<Record<string, number>>;
   /** The most that was each part's own, and not of files: MiB. */
   readonly peakOwnMiB: Readonly<Record<string, number>>;
+}
+
+interface Rested {
   /** After the rest that follows the last hold: MiB. */
   readonly afterMiB: Readonly<Record<string, number>>;
   readonly afterOwnMiB: Readonly<Record<string, number>>;
-  /** After the long rest, where there was one: discovery keeps configured nodes for ten minutes. MiB. */
+  /** After the long rest, where there was one: MiB. */
   readonly longAfterMiB?: Readonly<Record<string, number>>;
 }
 
@@ -39,9 +43,13 @@ export async function measureGrowth(
   const fleets = sizes.length > 0 ? sizes : usualSizes;
   for (const [index, nodes] of fleets.entries()) {
     const rests = { restMs, longRestMs: index === fleets.length - 1 ? longRestMs : 0 };
-    const options = { fleet: { ...fleet, nodes }, discoveryKeeps: 'AS_USUAL', keep } as const;
-    const figures = await withProvisioned(folder(), options, (provisioned) =>
-      grow(nodes, rests, provisioned),
+    let rested: Rested = { afterMiB: {}, afterOwnMiB: {} };
+    const afterNodes = async (stack: Stack, costs: Costs) => {
+      rested = await rest(stack, costs, rests, say);
+    };
+    const options = { fleet: { ...fleet, nodes }, discoveryKeeps: 'AS_USUAL', keep, afterNodes } as const;
+    const figures = await withProvisioned(folder(), options, async (provisioned) =>
+      figuresOf(nodes, provisioned, rested),
     );
     grown.push(figures);
     say(
@@ -51,17 +59,24 @@ export async function measureGrowth(
   return { sizes: grown };
 }
 
-async function grow(
-  nodes: number,
+async function rest(
+  stack: Stack,
+  costs: Costs,
   { restMs, longRestMs }: Pick<BenchOptions, 'restMs' | 'longRestMs'>,
-  { figures, stack, atStart, costs, ownPeaksMiB }: Provisioned,
-): Promise<Grown> {
-  const noneHeld = async () =>
-    ((await stack.metrics('provisioner'))?.sum('slipway_provisioner_hosts') ?? nodes) === 0;
+  say: (text: string) => void,
+): Promise<Rested> {
+  say(`all are confirmed; resting for ${Math.max(restMs, longRestMs) / 1000} s after the last hold`);
+  const noneHeld = async () => (await stack.metrics('provisioner'))?.sum('slipway_provisioner_hosts') === 0;
   await until(noneHeld, { what: 'no host held', timeoutMs: holdsOverMs, everyMs: 1_000 });
   await wait(restMs);
-  const after = costs();
-  const longAfter = longRestMs > restMs ? await wait(longRestMs - restMs).then(costs) : undefined;
+  const after = costs.now;
+  const rested = { afterMiB: memoryOf(after, 'residentMiB'), afterOwnMiB: memoryOf(after, 'ownMiB') };
+  if (longRestMs <= restMs) return rested;
+  await wait(longRestMs - restMs);
+  return { ...rested, longAfterMiB: memoryOf(costs.now, 'residentMiB') };
+}
+
+function figuresOf(nodes: number, { figures, atStart, ownPeaksMiB }: Provisioned, rested: Rested): Grown {
   const { seconds, nodesPerSecond, cpuMsPerNode, peakMiB, latencyMs, runs } = figures;
   return {
     nodes,
@@ -71,9 +86,7 @@ async function grow(
     peakMiB,
     startMiB: memoryOf(atStart, 'residentMiB'),
     peakOwnMiB: roundedAll(Object.entries(ownPeaksMiB())),
-    afterMiB: memoryOf(after, 'residentMiB'),
-    afterOwnMiB: memoryOf(after, 'ownMiB'),
-    ...(longAfter && { longAfterMiB: memoryOf(longAfter, 'residentMiB') }),
+    ...rested,
     latencyMs,
     failedAttempts: runs.failedAttempts,
     mostRunsPerNode: runs.mostPerNode,

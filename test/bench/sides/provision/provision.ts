@@ -21,8 +21,6 @@ export interface Provisioned {
   readonly stack: Stack;
   /** What the services held before there was any node. */
   readonly atStart: Readonly<Record<string, Cost>>;
-  /** What its parts hold and have cost by now. */
-  costs(): Readonly<Record<string, Cost>>;
   /** The most that was each part's own memory: MiB. */
   ownPeaksMiB(): Readonly<Record<string, number>>;
 }
@@ -37,6 +35,8 @@ export interface ProvisionOptions {
   readonly keep: boolean;
   /** What is done once the services are there and the nodes are not; what it costs does not count. */
   readonly beforeNodes?: (stack: Stack) => Promise<void>;
+  /** What is done once all are confirmed, before the whole event log is read, which takes memory of its own. */
+  readonly afterNodes?: (stack: Stack, costs: Costs) => Promise<void>;
 }
 
 export async function runProvision(directory: string, options: ProvisionOptions): Promise<ProvisionFigures> {
@@ -46,7 +46,15 @@ export async function runProvision(directory: string, options: ProvisionOptions)
 /** Gives the stack to `use`; after that it is ended, and its folder removed unless it is to be kept. */
 export async function withProvisioned<T>(
   directory: string,
-  { fleet, personas, keep, beforeNodes, discoveryKeeps = 'ALL', confirmed = fleet.nodes }: ProvisionOptions,
+  {
+    fleet,
+    personas,
+    keep,
+    beforeNodes,
+    afterNodes,
+    discoveryKeeps = 'ALL',
+    confirmed = fleet.nodes,
+  }: ProvisionOptions,
   use: (provisioned: Provisioned) => Promise<T>,
 ): Promise<T> {
   const { tls } = fleet;
@@ -71,6 +79,7 @@ export async function withProvisioned<T>(
     await untilConfirmed(stack, running, confirmed);
     const spent = costs.now;
     const samples = await running.metrics();
+    await afterNodes?.(stack, costs);
     const course = await readCourse(stack, tls);
     const reported: ReadonlyMap<string, number> =
       discoveryKeeps === 'ALL' ? await firstReports(stack, tls, begun) : new Map();
@@ -83,7 +92,6 @@ export async function withProvisioned<T>(
       figures,
       stack,
       atStart,
-      costs: () => costs.now,
       ownPeaksMiB: () => peaks.now,
     });
   } finally {
