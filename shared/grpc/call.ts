@@ -57,7 +57,7 @@ export function callUnary<Req, Res>(
   });
 }
 
-/** grpc-js notes the stack of every call, in case that it fails: a fortieth of a provisioner's time, for what nobody is shown. */
+/** grpc-js notes the stack of every call in case that it fails, which is a fortieth of a provisioner's time. */
 function withoutStacks<T>(begin: () => T): T {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;

@@ -13,8 +13,9 @@ const workingShare = 0.1;
 const restingShare = 0.03;
 
 /**
- * What is kept of nodes is compressed and forgotten minutes and hours after the work, and V8 collects nothing in a process that is idle. So it is
- * done again so many looks after the work: 2 minutes, and ever more seldom from there.
+ * What is kept of nodes is compressed and forgotten minutes and hours after the work, and V8 collects nothing
+ * in a process that is idle. So it is done again so many looks after the work: 2 minutes,
+ * and ever more seldom from there.
  */
 const laterLooks = [6, 36, 72, 144, 288, 576];
 

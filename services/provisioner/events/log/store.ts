@@ -30,8 +30,8 @@ export interface LogStore {
   /** Numbers of the events of one node; with '' as its identity, those with which gaps begin. */
   numbers(identity: string, span: NumberSpan): Iterable<number>;
   /**
-   * Does that part of a write which need not know the change, so that what happens meanwhile can still be part of it. The write
-   * must follow at once. Never rejects: what is wrong, the write says.
+   * Does that part of a write which need not know the change, so that what happens meanwhile can still
+   * be part of it. The write must follow at once. Never rejects: what is wrong, the write says.
    */
   prepare(): Promise<void>;
   /**

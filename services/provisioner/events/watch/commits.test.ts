@@ -73,7 +73,7 @@ test('many are told less often', async () => {
     log.append(plain(1));
     await clock.advance(5);
   }
-  expect(told.length).toBe(100 * 2);
+  expect(told.length).toBe(100 * 3);
 });
 
 test('what fills no message waits for more, also while all are still at the last one', async () => {
@@ -83,15 +83,15 @@ test('what fills no message waits for more, also while all are still at the last
   log.append(plain(1));
   await Promise.all(waits);
   log.append(plain(300));
-  await clock.advance(490);
+  await clock.advance(340);
   expect(commits.told).toBe(257);
   await clock.advance(10);
   expect(commits.told).toBe(301);
 });
 
 test.each([
-  { committedAfterMs: 0, toldAt: 500 },
-  { committedAfterMs: 300, toldAt: 250 },
+  { committedAfterMs: 0, toldAt: 400 },
+  { committedAfterMs: 200, toldAt: 200 },
   { committedAfterMs: 900, toldAt: 125 },
 ])(
   'what has waited $committedAfterMs ms for its commit waits so much less for more',

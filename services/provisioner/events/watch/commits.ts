@@ -14,7 +14,7 @@ const pace = { least: 100, most: 500, each: 5 } as const;
 const hurried = { ...pace, each: 1.25 } as const;
 
 /** An event is late so long after it happened: milliseconds. */
-const lateMs = pace.most;
+const lateMs = 350;
 
 type Pace = Readonly<Record<keyof typeof pace, number>>;
 
