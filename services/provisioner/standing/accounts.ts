@@ -155,9 +155,9 @@ export class Accounts {
   }
 
   #full(host: HostAccount, standing: Standing, past: Past, view: HostView | undefined): FullAccount {
-    const { circumstances, pendingConfirmation } = this.#options;
+    const { circumstances } = this.#options;
     const runs = past.runs.map((run) => this.#account(run, view));
-    const waiting = past.runs.find(({ runId, outcome }) => outcome && pendingConfirmation(runId));
+    const waiting = runs.find(({ outcome, confirmed }) => outcome && confirmed?.state === 'PENDING');
     const waits = waitsOf(
       {
         standing,
@@ -165,7 +165,7 @@ export class Accounts {
         isStale: view?.isStale ?? false,
         failuresInRow: host.failuresInRow,
         past,
-        pending: waiting && { run: waiting, until: pendingConfirmation(waiting.runId)?.until },
+        pending: waiting && { run: waiting, until: waiting.confirmed?.at },
       },
       circumstances(),
     );

@@ -105,9 +105,10 @@ describe('the event log', () => {
     publish(14);
     const write = disk.write.bind(disk);
     let goOn = () => {};
+    const mayGoOn = new Promise<void>((resolve) => (goOn = resolve));
     disk.write = async (change) => {
       await write(change);
-      if (change.removed.length > 0) await new Promise<void>((resolve) => (goOn = resolve));
+      if (change.removed.length > 0) await mayGoOn;
     };
     await committed(14);
     while (disk.record(1) !== undefined) await nextTurn();
