@@ -1,8 +1,8 @@
 // A replay log in memory: a ring that keeps the newest entries.
 
-import { setImmediate as othersTurn } from 'node:timers/promises';
 import type { Clock } from '../clock.js';
 import { inSpareTime } from '../compression/compressed.js';
+import { Turnstile } from '../turnstile.js';
 import { type Batch, type Cursor, defaultBatch, OutOfRangeError, type ReplayLog } from './replay-log.js';
 import { Ring } from './ring.js';
 import { type Schedule, Waiters } from './waiters.js';
@@ -10,7 +10,8 @@ import { type Schedule, Waiters } from './waiters.js';
 export class MemoryLog<T> implements ReplayLog<T> {
   readonly #waiters: Waiters;
   readonly #ring: Ring<T>;
-  #lastTurn: Promise<void> = Promise.resolve();
+  /** One block in each turn of the event loop, however many readers there are, and however fast. */
+  readonly #expanding = new Turnstile(1);
 
   /** @param capacity the entries that are kept, at least 1 */
   constructor(capacity: number, schedule?: Schedule) {
@@ -53,7 +54,7 @@ export class MemoryLog<T> implements ReplayLog<T> {
   }
 
   async #read(after: number, signal: AbortSignal, max: number): Promise<Batch<T>> {
-    if (this.#ring.isCompressed(after + 1)) await this.#turnToExpand();
+    if (this.#ring.isCompressed(after + 1)) await this.#expanding.pass();
     signal.throwIfAborted();
     this.#check(after);
     while (after === this.last) {
@@ -62,12 +63,6 @@ export class MemoryLog<T> implements ReplayLog<T> {
     }
     const values = this.#ring.read(after + 1, Math.max(max, 1));
     return { first: after + 1, last: after + values.length, values };
-  }
-
-  /** One block in each turn of the event loop, however many readers there are, and however fast. */
-  #turnToExpand(): Promise<void> {
-    this.#lastTurn = this.#lastTurn.then(() => othersTurn());
-    return this.#lastTurn;
   }
 
   #check(after: number): void {
