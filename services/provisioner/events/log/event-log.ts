@@ -45,7 +45,7 @@ const defaultPendingBytes = 64 * 1024 * 1024;
 /** Events that are written at once, and as many may be removed: fewer where there is no room for more. */
 const batch = { most: 1_000, least: 16 } as const;
 /** A write costs about as much with one event as with fifty, and may wake readers: milliseconds between two. */
-const defaultGatherMs = 20;
+const defaultGatherMs = 50;
 const retryMs = 1_000;
 /** How long an event waits for a log that cannot be written: a short failure loses nothing. */
 const patienceMs = 5_000;

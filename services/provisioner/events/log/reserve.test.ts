@@ -70,17 +70,17 @@ it('leaves alone what LMDB has written beyond the room that was taken for it', a
   expect(readFileSync(path).subarray(0, more.length).equals(more)).toBe(true);
 });
 
-it('takes room for thousands of events in a few turns of a busy event loop', async () => {
+it('takes room for thousands of events in one turn of a busy event loop', async () => {
   const folder = dataFolder();
   writeFileSync(join(folder, 'data.mdb'), '');
   const reserve = new Reserve(folder);
   onTestFinished(() => reserve.close());
+  await reserve.take({ lastPage: 0, pageBytes: 4_096 }, { added: [], removed: [] });
   // Whoever waits for the disk loses a turn each time, however fast that is.
   let waits = 0;
   const hook = createHook({ init: (_id, type) => void (type === 'FSREQPROMISE' && waits++) }).enable();
   onTestFinished(() => void hook.disable());
   await reserve.take({ lastPage: 2_000, pageBytes: 4_096 }, { added: [], removed: [] });
   expect(statSync(join(folder, 'data.mdb')).size).toBeGreaterThan(2_000 * 4_096);
-  expect(waits).toBeGreaterThan(0);
-  expect(waits).toBeLessThan(10);
+  expect(waits).toBe(1);
 });

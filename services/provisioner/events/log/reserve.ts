@@ -34,9 +34,12 @@ export class Reserve {
    */
   async take(extent: Extent, change: Change): Promise<void> {
     const file = await this.#opened();
-    if (!this.fits(extent, change)) await this.#grow(file, bytesWith(change, extent));
+    const used = (extent.lastPage + 1) * extent.pageBytes;
+    // LMDB may have written more than there was room for.
+    this.#size = Math.max(this.#size, used);
+    if (!this.fits(extent, change)) return await this.#grow(file, bytesWith(change, extent));
     // Of a page that is not in use. A disk that was mounted read-only, or has failed, says so here.
-    await file.write(zeros, 0, 1, (extent.lastPage + 1) * extent.pageBytes);
+    await file.write(zeros, 0, 1, used);
   }
 
   /** Whether the room for a change is taken already. */
@@ -59,8 +62,7 @@ export class Reserve {
   }
 
   async #grow(file: FileHandle, needed: number): Promise<void> {
-    // Behind all that LMDB has written, which may be more than there was room for.
-    const before = (await file.stat()).size;
+    const before = this.#size;
     const target = needed + Math.min(Math.max(spare.leastBytes, needed * spare.share), spare.mostBytes);
     let size = before;
     try {
