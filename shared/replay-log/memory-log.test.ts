@@ -206,11 +206,13 @@ test('what was compressed is read as it was, from any place and in batches of an
   );
 });
 
-test('others have their turn before what is compressed is read, and may overtake its reader', async () => {
+test('others have their turn between two reads of what is compressed, and may overtake a reader', async () => {
   const log = filled(5_000, 5_000);
   log.compressOld(new FakeClock(), () => true);
   setImmediate(() => log.append('one more'));
-  await expect(log.cursor(0).next(never())).rejects.toThrow(OutOfRangeError);
+  const [first, second] = [log.cursor(0).next(never()), log.cursor(0).next(never())];
+  await expect(first).resolves.toMatchObject({ first: 1 });
+  await expect(second).rejects.toThrow(OutOfRangeError);
 });
 
 test('readers of what is compressed take turns', async () => {
