@@ -15,9 +15,9 @@ const restingShare = 0.03;
 /**
  * What is kept of nodes is compressed and forgotten minutes and hours after the work, and V8 collects nothing
  * in a process that is idle. So it is done again so many looks after the work: 2 minutes,
- * and ever more seldom from there.
+ * and ever more seldom from there; and after 123, when the past of hosts has just been forgotten.
  */
-const laterLooks = [6, 36, 72, 144, 288, 576];
+const laterLooks = [6, 36, 72, 144, 288, 369, 576];
 
 /** A collection that makes the heap smaller by less than this share was the last one. */
 const worthwhileShare = 0.05;
