@@ -80,7 +80,7 @@ export class LmdbStore implements LogStore {
   }
 
   async prepare(): Promise<void> {
-    this.#isPrepared = !this.#mayBeBroken && !this.#mayBeTaken && (await this.#diskTakesWrites());
+    this.#isPrepared = await this.#diskTakesWrites();
   }
 
   async write(change: Change): Promise<void> {
@@ -171,7 +171,9 @@ export class LmdbStore implements LogStore {
     return file.isInPlace && (await this.#diskTakesWrites()) && file.isInPlace;
   }
 
+  /** False without a try where the file is not ours to write to just now. */
   async #diskTakesWrites(): Promise<boolean> {
+    if (this.#mayBeBroken || this.#mayBeTaken) return false;
     try {
       await this.#reserve.take(this.#usable.file.extent, { added: [], removed: [] });
       return true;

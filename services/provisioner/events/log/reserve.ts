@@ -35,8 +35,9 @@ export class Reserve {
   async take(extent: Extent, change: Change): Promise<void> {
     const file = await this.#opened();
     const used = (extent.lastPage + 1) * extent.pageBytes;
-    // LMDB may have written more than there was room for.
+    // LMDB may have written more than there was room for: zeros must go behind that.
     this.#size = Math.max(this.#size, used);
+    // Growing tries the disk as well.
     if (!this.fits(extent, change)) return await this.#grow(file, bytesWith(change, extent));
     // Of a page that is not in use. A disk that was mounted read-only, or has failed, says so here.
     await file.write(zeros, 0, 1, used);
