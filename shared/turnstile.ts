@@ -1,5 +1,5 @@
-// Lets a few pass in each turn of the event loop, so that turns stay short however many come at once. For work that goes
-// on by promises, whose time cannot be taken as turns.ts takes it.
+// Lets a few pass in each turn of the event loop, so that turns stay short however many come at once. It counts, where
+// turns.ts measures time: asynchronous work cannot be timed.
 
 import type { Defer } from './turns.js';
 

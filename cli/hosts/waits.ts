@@ -4,7 +4,7 @@ import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.j
 
 const words: Readonly<Record<WaitCause, string>> = {
   [WaitCause.UNSPECIFIED]: 'something that is not known',
-  [WaitCause.TURN]: 'its turn in the queue',
+  [WaitCause.TURN]: 'its turn',
   [WaitCause.PAUSED]: 'the end of the pause',
   [WaitCause.NOT_LEADER]: 'this provisioner to become the leader',
   [WaitCause.BREAKER]: 'the helper to work again',

@@ -25,7 +25,7 @@ export interface RunParts extends Pick<RunnerDependencies, Shared> {
 
 /**
  * Runs that begin together stay together, and a turn of the event loop with a call of each takes so long that events and
- * answers to operators are late. It is no bound on calls a second: short turns are more.
+ * answers to operators are late. This does not limit calls a second: the loop turns more often instead.
  */
 const callsPerTurn = 2;
 

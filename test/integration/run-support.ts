@@ -170,7 +170,7 @@ export function createBench(options: BenchOptions = {}) {
   });
   cleanups.push(async () => confirmations.close());
   const startRun = createRunner({
-    turnstile: new Turnstile(1),
+    turnstile: new Turnstile(2),
     dial: options.wrap?.(dial) ?? dial,
     helper,
     breaker: new Breaker({ limit: 20, clock, random, sink }),

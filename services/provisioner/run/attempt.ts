@@ -53,11 +53,6 @@ export async function attemptOnce<T>(
   try {
     const limits = { timeoutMs: Math.min(timeoutMs, hurriedMs(run, step)), signal: aborter.signal };
     progress.waitForReply(limits.timeoutMs, rpc);
-    // A call that changes the node, or asks whether one did, waits for nobody: the node may be half done.
-    if (!hasEffects) {
-      await run.turnstile.pass();
-      aborter.signal.throwIfAborted();
-    }
     return { kind: 'REPLY', value: await call(limits) };
   } catch (error) {
     if (error instanceof NodeCallError) return { kind: 'FAILED', failure: error.failure };

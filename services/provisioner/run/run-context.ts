@@ -38,7 +38,7 @@ export interface RunSettings {
   readonly identifyTimeoutMs: number;
   /** For one attempt of every other call. */
   readonly rpcTimeoutMs: number;
-  /** For a whole run, without its waits for a helper slot. */
+  /** For a whole run, without its waits for a helper slot and for its turn. */
   readonly runTimeoutMs: number;
   readonly restartSplayMs: number;
   readonly upgrades: UpgradeSettings;

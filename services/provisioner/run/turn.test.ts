@@ -3,11 +3,11 @@ import { sleep } from '../../../shared/clock.js';
 import { dropped } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
 
-/** Longer than any call may take. */
-const turnMs = 60_000;
+/** Longer than any call may take, and than a run. */
+const turnMs = 20_000;
 
 function crowdedBench(): RunBench {
-  const bench: RunBench = new RunBench({ turn: () => sleep(bench.clock, turnMs) });
+  const bench: RunBench = new RunBench({ runTimeoutMs: turnMs / 4, turn: () => sleep(bench.clock, turnMs) });
   return bench;
 }
 
@@ -26,12 +26,16 @@ describe('a run among many', () => {
     expect(durationMs).toBeLessThan(3 * turnMs);
   });
 
-  it('makes no call where it was interrupted while it waited', async () => {
+  it('says that it waits, and ends at once and without a call where it is interrupted then', async () => {
     const bench = crowdedBench();
     const run = bench.start();
     await bench.clock.advance(turnMs / 2);
+    expect(run.progress).toMatchObject({ step: 'IDENTIFY', wait: { kind: 'TURN' } });
     run.interrupt('PAUSED');
-    expect((await bench.finish(run)).outcome).toEqual({ kind: 'CANCELLED', cause: 'PAUSED' });
+    expect(await bench.finish(run)).toMatchObject({
+      outcome: { kind: 'CANCELLED', cause: 'PAUSED' },
+      durationMs: turnMs / 2,
+    });
     expect(bench.node.calls).toEqual([]);
   });
 });
