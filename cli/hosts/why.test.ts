@@ -73,7 +73,7 @@ Its runs, newest first:
     const waits = [{ cause: WaitCause.TURN, message: '11 hosts are before it in the queue' }];
     const text = why({ host, waits });
     expect(text).toContain('n1.example.net waits for its turn (#12), for 3 s, since 11:59:57.');
-    expect(text).toContain('It waits for its turn in the queue.\n  11 hosts are before it in the queue.');
+    expect(text).toContain('It waits for its turn.\n  11 hosts are before it in the queue.');
     expect(text).toContain('No run of it is known.');
   });
 
