@@ -25,6 +25,8 @@ export interface Beside {
   readonly cpuMsPerNode: Sides;
   /** The latter, watched ÷ alone. */
   readonly ratioOfCpu: { readonly median: number; readonly least: number; readonly most: number };
+  /** The same of the swarm, whose work is the same on both sides: as far as it is not 1, the machine changed its pace. */
+  readonly ratioOfSwarmCpu: number;
   /** Of the provisioner, at the most. */
   readonly peakMiB: Sides;
   /** From an event to when a reader had it: milliseconds. */
@@ -119,7 +121,7 @@ function figuresOf(rounds: readonly Round[]): Omit<Beside, 'nodes' | 'subscriber
     alone: of(({ alone }) => figure(alone) ?? Number.NaN),
     watched: of(({ watched }) => figure(watched) ?? Number.NaN),
   });
-  const ratios = rounds.map(ratioOf);
+  const ratios = rounds.map((round) => ratioOf(round));
   const lag = (figure: 'p50' | 'p99' | 'max') => of(({ watched }) => watched.noted[figure]);
   return {
     nodesPerSecond: sides(({ nodesPerSecond }) => nodesPerSecond.inService),
@@ -129,6 +131,7 @@ function figuresOf(rounds: readonly Round[]): Omit<Beside, 'nodes' | 'subscriber
       least: rounded(Math.min(...ratios)),
       most: rounded(Math.max(...ratios)),
     },
+    ratioOfSwarmCpu: of((round) => ratioOf(round, 'swarm')),
     peakMiB: sides(({ peakMiB }) => peakMiB.provisioner),
     lagMs: { p50: lag('p50'), p99: lag('p99'), max: lag('max') },
     events: Math.round(median(rounds.map(({ watched }) => watched.events))),
@@ -136,12 +139,12 @@ function figuresOf(rounds: readonly Round[]): Omit<Beside, 'nodes' | 'subscriber
   };
 }
 
-function ratioOf({ alone, watched }: Round): number {
-  return cpuOf(watched) / cpuOf(alone);
+function ratioOf({ alone, watched }: Round, part = 'provisioner'): number {
+  return cpuOf(watched, part) / cpuOf(alone, part);
 }
 
-function cpuOf({ cpuMsPerNode }: SideFigures): number {
-  return cpuMsPerNode.provisioner ?? Number.NaN;
+function cpuOf({ cpuMsPerNode }: SideFigures, part = 'provisioner'): number {
+  return cpuMsPerNode[part] ?? Number.NaN;
 }
 
 function lineOf(round: Round): string {
@@ -149,6 +152,7 @@ function lineOf(round: Round): string {
   const { p50, p99 } = watched.noted;
   return (
     `${watched.nodesPerSecond.inService} nodes/s, ${cpuOf(watched)} ms of CPU per node (alone ` +
-    `${alone.nodesPerSecond.inService}, ${cpuOf(alone)}), ratio ${rounded(ratioOf(round))}, lag p50 ${p50}, p99 ${p99} ms`
+    `${alone.nodesPerSecond.inService}, ${cpuOf(alone)}), ratio ${rounded(ratioOf(round))} ` +
+    `(of the swarm ${rounded(ratioOf(round, 'swarm'))}), lag p50 ${p50}, p99 ${p99} ms`
   );
 }
