@@ -69,7 +69,8 @@ test('peers that accept and say nothing cost their deadline and no socket', asyn
     client.close();
   });
   await Promise.all(closed);
-  expect(sockets).toHaveLength(20);
+  // The peer accepts one in a turn of the event loop, and may not be through when the deadlines are.
+  await expect.poll(() => sockets.length, { timeout: 5_000 }).toBe(20);
   await allClosed();
 });
 
