@@ -105,9 +105,8 @@ for (const { what, second, killed } of [
       tls: 'required',
       helper: stampedBy('first'),
       discovery: { interval: '2s' },
-      provisioner: { interval: '2s', identify_timeout: '10s' },
-      // A listener accepts one connection in a turn of the event loop: twice 64 workers would wait at one for too long.
-      swarm: ['--addresses', 'ports', '--listen', '127.0.0.1:0'],
+      // One process plays all nodes: on a slow machine it cannot shake hands with twice 64 workers in time.
+      provisioner: { interval: '2s', identify_timeout: '10s', workers: 16 },
     });
     const two = await TwoProvisioners.start(stack, { helper: stampedBy('second'), ...second });
     if (killed) {
