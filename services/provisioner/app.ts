@@ -6,7 +6,7 @@ import { type RunningServer, startServer } from '../../shared/grpc/server.js';
 import type { Logger } from '../../shared/logger.js';
 import type { Metrics } from '../../shared/metrics/registry.js';
 import { type Monitor, startMonitor } from '../../shared/monitor.js';
-import type { App } from '../../shared/process/run-process.js';
+import type { ServiceApp } from '../../shared/process/run-service.js';
 import { systemRandom } from '../../shared/random.js';
 import { Phases } from '../../shared/shutdown.js';
 import { eventEncoder } from './api/convert-event.js';
@@ -21,7 +21,7 @@ import { openStore } from './events/log/open.js';
 import { Provisioner, type Surroundings } from './provisioner.js';
 import { openTrust } from './trust.js';
 
-export interface ProvisionerApp extends App, AsyncDisposable {
+export interface ProvisionerApp extends ServiceApp, AsyncDisposable {
   readonly metrics: Metrics;
 }
 
@@ -112,7 +112,8 @@ export async function createApp(
     api: server.address,
     ...(monitor !== undefined && { monitor: monitor.address }),
   };
-  return { addresses, metrics, stop, [Symbol.asyncDispose]: stop };
+  const rememberedNodes = () => provisioner.overview.remembered;
+  return { addresses, metrics, rememberedNodes, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** @throws StartError where another process has it open, or it cannot be made */

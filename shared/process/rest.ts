@@ -13,11 +13,13 @@ const workingShare = 0.1;
 const restingShare = 0.03;
 
 /**
- * What is kept of nodes is compressed and forgotten minutes and hours after the work, and V8 collects nothing
- * in a process that is idle. So it is done again so many looks after the work: 2 minutes,
- * and ever more seldom from there; and after 123, when the past of hosts has just been forgotten.
+ * What is kept of nodes shrinks for a long time after the work, and V8 collects nothing in a process that is idle.
+ * So it is done again so many looks after the work: 2 minutes, and ever more seldom from there.
  */
-const laterLooks = [6, 36, 72, 144, 288, 369, 576];
+const laterLooks = [6, 36, 72, 144, 288, 576];
+
+/** And whenever a service has forgotten half of its nodes, if they were at least so many: about a MiB. */
+const fewestForgotten = 1_000;
 
 /** A collection that makes the heap smaller by less than this share was the last one. */
 const worthwhileShare = 0.05;
@@ -40,16 +42,21 @@ export interface WorkingHeap {
 
 export class Rest {
   readonly #heap: WorkingHeap;
+  readonly #remembered: () => number;
+  /** Since the last collection. */
+  #mostRemembered = 0;
   /** There was work, or time to forget, since the heap was last as small as it gets. */
   #isDue = false;
   #looksSinceWork = Number.POSITIVE_INFINITY;
 
-  constructor(heap: WorkingHeap) {
+  /** @param remembered of how many nodes the service keeps something */
+  constructor(heap: WorkingHeap, remembered: () => number) {
     this.#heap = heap;
+    this.#remembered = remembered;
   }
 
   /**
-   * To be called now and then: collects where there was much to do before, and is nothing to do now.
+   * To be called now and then: collects where there was much to do or much was forgotten, and there is nothing to do now.
    *
    * @throws what collecting does
    */
@@ -58,18 +65,26 @@ export class Rest {
     const share = heap.busyShare();
     this.#looksSinceWork = share > workingShare ? 0 : this.#looksSinceWork + 1;
     if (share > workingShare || laterLooks.includes(this.#looksSinceWork)) this.#isDue = true;
+    const remembered = this.#remembered();
+    this.#mostRemembered = Math.max(this.#mostRemembered, remembered);
+    if (this.#mostRemembered - remembered >= Math.max(remembered, fewestForgotten)) this.#isDue = true;
     if (!this.#isDue || share > restingShare || heap.usedBytes > largestUsedBytes) return;
     const before = heap.sizeBytes;
     await heap.collect();
+    this.#mostRemembered = remembered;
     this.#isDue = heap.sizeBytes < before * (1 - worthwhileShare);
     // To collect is no work after which there is something to give back.
     heap.busyShare();
   }
 }
 
-/** Looks after the heap of this process for as long as it lives. */
-export function giveBackAtRest(clock: Clock, log: Logger): void {
-  const rest = new Rest(heapOfProcess());
+/**
+ * Looks after the heap of this process for as long as it lives.
+ *
+ * @param remembered of how many nodes the service keeps something
+ */
+export function giveBackAtRest(clock: Clock, log: Logger, remembered: () => number): void {
+  const rest = new Rest(heapOfProcess(), remembered);
   const giveUp = (error: unknown) => log.warn({ err: error }, 'memory is not given back at rest');
   const lookAgain = () => clock.setTimer(lookEveryMs, () => void rest.look().then(lookAgain, giveUp));
   lookAgain();

@@ -19,6 +19,12 @@ interface ProcessConfig {
   readonly tls: { readonly groups: readonly string[] };
 }
 
+/** A service that runs. */
+export interface ServiceApp extends App {
+  /** Of how many nodes it keeps something in memory. O(1). */
+  rememberedNodes(): number;
+}
+
 export interface Service<Config> {
   /** `discovery`: names the default configuration file. */
   readonly name: string;
@@ -31,7 +37,7 @@ export interface Service<Config> {
    * @throws ListenError, StartError where whoever runs the service can mend it: shown as a sentence, exit 1
    * @throws ConfigError exit 2
    */
-  start(config: Config, log: Logger): Promise<App>;
+  start(config: Config, log: Logger): Promise<ServiceApp>;
 }
 
 /**
@@ -58,9 +64,12 @@ export async function runService<Config extends ProcessConfig>(
       log.info({ version: productVersion(), node: process.version }, 'starting');
       for (const warning of warnings) log.warn(warning);
       useGroups(config.tls.groups);
-      giveBackAtRest(systemClock, log);
       if (service.nofile !== undefined) warnOfFewFiles(service.nofile(config), log);
-      const start = () => tellingVariables(process.env, () => service.start(config, log));
+      const start = async () => {
+        const app = await tellingVariables(process.env, () => service.start(config, log));
+        giveBackAtRest(systemClock, log, () => app.rememberedNodes());
+        return app;
+      };
       await runProcess({ log, start }, process);
     }
   }

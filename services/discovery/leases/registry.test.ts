@@ -242,6 +242,18 @@ describe('a node that came up configured', () => {
     expect([...bench.registry.arrivals()]).toHaveLength(0);
   });
 
+  it.each([leaseMs / 2, leaseMs * 2])(
+    'is remembered until its lease and a retention of %d ms are over',
+    async (provisionedRetentionMs) => {
+      const bench = new RegistryBench({ provisionedRetentionMs });
+      bench.report(bench.boot('a.example'), 'PROVISIONED');
+      await bench.pass(Math.max(leaseMs, provisionedRetentionMs) - 1000);
+      expect(bench.registry.remembered).toBe(1);
+      await bench.pass(2000);
+      expect(bench.registry.remembered).toBe(0);
+    },
+  );
+
   it('takes the place of its boot in provisioning mode, also where that did not say that it stops', async () => {
     const bench = new RegistryBench();
     bench.report(bench.boot('a.example'), 'STARTUP');

@@ -184,6 +184,11 @@ export class Registry {
     return this.#leases.count('CONFIGURED');
   }
 
+  /** Of how many nodes something is kept, at least: a lease or an arrival, either of which may outlast the other. */
+  get remembered(): number {
+    return Math.max(this.liveCount + this.configuredCount, this.#provisioned.size);
+  }
+
   /** How many nodes report. */
   get reporting(): number {
     return this.#leases.reporting;
