@@ -120,6 +120,18 @@ describe('the file of an event log that is refreshed', () => {
     expect(store.read(1, 100)).toHaveLength(11);
   });
 
+  it('is given no more room while another process may have it open', async () => {
+    const { store, write } = await newStore();
+    await write(10);
+    vi.spyOn(LmdbFile.prototype, 'isTaken').mockReturnValue(true);
+    onTestFinished(() => void vi.restoreAllMocks());
+    await store.refresh(1);
+    const take = vi.spyOn(Reserve.prototype, 'take');
+    await store.prepare();
+    await expect(write(1)).rejects.toThrow('is open in another process');
+    expect(take).not.toHaveBeenCalled();
+  });
+
   it('is written no more once another process has written to it', async () => {
     const { folder, store, write } = await newStore();
     await write(10);
