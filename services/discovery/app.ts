@@ -70,6 +70,6 @@ export async function createApp(
   const stop = async () => {
     await phases.run(config.shutdown_grace, log);
   };
-  const rememberedNodes = () => discovery.registry.remembered;
-  return { addresses: doors.addresses, rememberedNodes, stop, [Symbol.asyncDispose]: stop };
+  const remembered = () => discovery.registry.remembered + discovery.trust.remembered;
+  return { addresses: doors.addresses, remembered, stop, [Symbol.asyncDispose]: stop };
 }

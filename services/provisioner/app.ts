@@ -112,8 +112,8 @@ export async function createApp(
     api: server.address,
     ...(monitor !== undefined && { monitor: monitor.address }),
   };
-  const rememberedNodes = () => provisioner.overview.remembered;
-  return { addresses, metrics, rememberedNodes, stop, [Symbol.asyncDispose]: stop };
+  const remembered = () => provisioner.overview.remembered;
+  return { addresses, metrics, remembered, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** @throws StartError where another process has it open, or it cannot be made */

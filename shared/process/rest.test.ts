@@ -80,9 +80,9 @@ test('what is forgotten long after the work is given back, too, and then the hea
 
 test.each([
   { what: 'all at once', counts: [50_000, 0], collections: 1 },
-  { what: 'little by little', counts: [8_000, 6_000, 4_000, 3_000, 2_000, 1_000, 500, 0], collections: 4 },
+  { what: 'little by little', counts: [8_000, 7_000, 6_000, 5_000, 4_000, 3_500], collections: 2 },
   { what: 'of two fleets', counts: [5_000, 0, 5_000, 0], collections: 2 },
-  { what: 'while most stay', counts: [50_000, 30_000, 50_000, 30_000], collections: 0 },
+  { what: 'while most stay', counts: [50_000, 40_000, 50_000, 40_000], collections: 0 },
   { what: 'that were few', counts: [999, 0, 999, 0], collections: 0 },
 ])('to forget nodes $what is worth $collections collections', async ({ counts, collections }) => {
   const heap = heapOf({ used: 100, size: 100 });
@@ -90,6 +90,16 @@ test.each([
   const rest = new Rest(heap, () => remembered);
   for (remembered of counts) await lookOften(rest, 1_000);
   expect(heap.collections).toBe(collections);
+});
+
+test('peers that come and go for an hour have the heap collected once in five minutes at most', async () => {
+  const heap = heapOf({ used: 100, size: 100 });
+  let remembered = 0;
+  const rest = new Rest(heap, () => remembered);
+  for (let minute = 0; minute < 60; minute++) {
+    for (remembered of [5_000, 5_000, 0]) await rest.look();
+  }
+  expect(heap.collections).toBe(12);
 });
 
 test('what was forgotten while there was a little to do is given back at the next rest', async () => {

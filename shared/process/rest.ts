@@ -18,8 +18,11 @@ const restingShare = 0.03;
  */
 const laterLooks = [6, 36, 72, 144, 288, 576];
 
-/** And whenever a service has forgotten half of its nodes, if they were at least so many: about a MiB. */
-const fewestForgotten = 1_000;
+/**
+ * What a service must have forgotten since the last collection for another to be worth it, and how long ago that must be:
+ * 5 minutes, for peers can make it remember and forget.
+ */
+const muchForgotten = { share: 0.25, records: 1_000, looks: 15 } as const;
 
 /** A collection that makes the heap smaller by less than this share was the last one. */
 const worthwhileShare = 0.05;
@@ -45,11 +48,12 @@ export class Rest {
   readonly #remembered: () => number;
   /** Since the last collection. */
   #mostRemembered = 0;
+  #looksSinceCollection = Number.POSITIVE_INFINITY;
   /** There was work, or time to forget, since the heap was last as small as it gets. */
   #isDue = false;
   #looksSinceWork = Number.POSITIVE_INFINITY;
 
-  /** @param remembered of how many nodes the service keeps something */
+  /** @param remembered how many records of nodes the service keeps */
   constructor(heap: WorkingHeap, remembered: () => number) {
     this.#heap = heap;
     this.#remembered = remembered;
@@ -65,23 +69,32 @@ export class Rest {
     const share = heap.busyShare();
     this.#looksSinceWork = share > workingShare ? 0 : this.#looksSinceWork + 1;
     if (share > workingShare || laterLooks.includes(this.#looksSinceWork)) this.#isDue = true;
-    const remembered = this.#remembered();
-    this.#mostRemembered = Math.max(this.#mostRemembered, remembered);
-    if (this.#mostRemembered - remembered >= Math.max(remembered, fewestForgotten)) this.#isDue = true;
+    this.#looksSinceCollection += 1;
+    this.#mostRemembered = Math.max(this.#mostRemembered, this.#remembered());
+    if (this.#hasForgottenMuch) this.#isDue = true;
     if (!this.#isDue || share > restingShare || heap.usedBytes > largestUsedBytes) return;
     const before = heap.sizeBytes;
     await heap.collect();
-    this.#mostRemembered = remembered;
+    this.#mostRemembered = this.#remembered();
+    this.#looksSinceCollection = 0;
     this.#isDue = heap.sizeBytes < before * (1 - worthwhileShare);
     // To collect is no work after which there is something to give back.
     heap.busyShare();
+  }
+
+  get #hasForgottenMuch(): boolean {
+    const { share, records, looks } = muchForgotten;
+    const forgotten = this.#mostRemembered - this.#remembered();
+    return (
+      this.#looksSinceCollection >= looks && forgotten >= Math.max(records, share * this.#mostRemembered)
+    );
   }
 }
 
 /**
  * Looks after the heap of this process for as long as it lives.
  *
- * @param remembered of how many nodes the service keeps something
+ * @param remembered how many records of nodes the service keeps
  */
 export function giveBackAtRest(clock: Clock, log: Logger, remembered: () => number): void {
   const rest = new Rest(heapOfProcess(), remembered);

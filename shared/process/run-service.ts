@@ -21,8 +21,8 @@ interface ProcessConfig {
 
 /** A service that runs. */
 export interface ServiceApp extends App {
-  /** Of how many nodes it keeps something in memory. O(1). */
-  rememberedNodes(): number;
+  /** How many records of nodes it keeps in memory for a time: when they get fewer, memory is given back. O(1). */
+  remembered(): number;
 }
 
 export interface Service<Config> {
@@ -65,9 +65,10 @@ export async function runService<Config extends ProcessConfig>(
       for (const warning of warnings) log.warn(warning);
       useGroups(config.tls.groups);
       if (service.nofile !== undefined) warnOfFewFiles(service.nofile(config), log);
+      let app: ServiceApp | undefined;
+      giveBackAtRest(systemClock, log, () => app?.remembered() ?? 0);
       const start = async () => {
-        const app = await tellingVariables(process.env, () => service.start(config, log));
-        giveBackAtRest(systemClock, log, () => app.rememberedNodes());
+        app = await tellingVariables(process.env, () => service.start(config, log));
         return app;
       };
       await runProcess({ log, start }, process);

@@ -184,9 +184,9 @@ export class Registry {
     return this.#leases.count('CONFIGURED');
   }
 
-  /** Of how many nodes something is kept, at least: a lease or an arrival, either of which may outlast the other. */
+  /** How many leases and arrivals are kept. */
   get remembered(): number {
-    return Math.max(this.liveCount + this.configuredCount, this.#provisioned.size);
+    return this.#leases.size + this.#provisioned.size;
   }
 
   /** How many nodes report. */
