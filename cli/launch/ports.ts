@@ -1,6 +1,8 @@
 // Ports for services that are started, killed and started again at the same address.
 
-import { createServer, type Server } from 'node:net';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 
 /**
  * Below the ports that a system gives to outgoing connections: none of those takes a service's port while the
@@ -11,31 +13,47 @@ const highest = 31_999;
 
 const mostTries = 100;
 
-/** Finds a port for each name that is free now on every address. Nothing reserves them. */
-export async function freePorts<Name extends string>(
-  names: readonly Name[],
-  random: () => number = Math.random,
-): Promise<Record<Name, number>> {
-  const held = await Promise.all(names.map(async (name) => ({ name, ...(await listenSomewhere(random)) })));
-  await Promise.all(held.map(({ server }) => new Promise((resolve) => server.close(resolve))));
-  return Object.fromEntries(held.map(({ name, port }) => [name, port])) as Record<Name, number>;
+export interface PortOptions {
+  /** Gives the ports back; without it they are reserved until this process ends. */
+  readonly signal?: AbortSignal;
+  readonly random?: () => number;
 }
 
-async function listenSomewhere(random: () => number): Promise<{ server: Server; port: number }> {
+/**
+ * Finds a TCP port for each name that is free now on every address, and that no other call gives out, in whatever process.
+ *
+ * @throws Error of the last port that was tried, where none is found
+ */
+export async function freePorts<Name extends string>(
+  names: readonly Name[],
+  options: PortOptions = {},
+): Promise<Record<Name, number>> {
+  const ports = await Promise.all(names.map(async (name) => [name, await reserveSome(options)]));
+  return Object.fromEntries(ports);
+}
+
+async function reserveSome({ signal, random = Math.random }: PortOptions): Promise<number> {
   for (let tries = 1; ; tries++) {
     const port = lowest + Math.floor(random() * (highest - lowest + 1));
     try {
-      return { server: await listen(port), port };
+      await reserve(port, signal);
+      return port;
     } catch (error) {
       if (tries >= mostTries) throw error;
     }
   }
 }
 
-function listen(port: number): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(port, '0.0.0.0', () => resolve(server));
-  });
+/** The UDP port of the same number is the reservation: it is not in the service's way, and ends with this process. */
+async function reserve(port: number, signal: AbortSignal | undefined): Promise<void> {
+  const reservation = createSocket({ type: 'udp4', signal }).unref();
+  try {
+    await once(reservation.bind(port, '127.0.0.1'), 'listening');
+    const server = createServer().listen(port, '0.0.0.0');
+    await once(server, 'listening');
+    await once(server.close(), 'close');
+  } catch (error) {
+    reservation.close();
+    throw error;
+  }
 }

@@ -29,6 +29,7 @@ export class Rack implements NodesTogether {
   readonly #options: RackOptions;
   /** One that loses its power says nothing; the others say that they go. */
   readonly #off: NodeJS.Signals;
+  readonly #left = new AbortController();
   #port = 0;
   #process: ServiceProcess | undefined;
 
@@ -39,7 +40,7 @@ export class Rack implements NodesTogether {
 
   async come(): Promise<void> {
     mkdirSync(this.#options.directory, { recursive: true });
-    this.#port = (await freePorts(['rack'])).rack;
+    this.#port = (await freePorts(['rack'], { signal: this.#left.signal })).rack;
     await this.#start();
   }
 
@@ -50,9 +51,12 @@ export class Rack implements NodesTogether {
   }
 
   async leave(): Promise<void> {
-    await this.#end().finally(() =>
-      rm(this.#options.directory, { recursive: true, force: true, maxRetries: 10 }),
-    );
+    try {
+      await this.#end();
+    } finally {
+      this.#left.abort();
+      await rm(this.#options.directory, { recursive: true, force: true, maxRetries: 10 });
+    }
   }
 
   async #start(): Promise<void> {
