@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { addCounts, countSuite, formatCounts } from './counts.js';
+import { addCounts, countSuite, failuresOf, formatCounts } from './counts.js';
 
 let folder: string;
 
@@ -12,13 +12,19 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true }));
 
-function report(passed: number, failed: number, pending: number): string {
+function report(
+  passed: number,
+  failed: number,
+  pending: number,
+  testResults: readonly object[] = [],
+): string {
   const path = join(folder, 'report.json');
   const counts = {
     numPassedTests: passed,
     numFailedTests: failed,
     numPendingTests: pending,
     numTodoTests: 0,
+    testResults,
   };
   writeFileSync(path, JSON.stringify(counts));
   return path;
@@ -42,4 +48,17 @@ test('skipped tests are named only where there are any', () => {
   expect(formatCounts(addCounts(some, { passed: 1, failed: 1, skipped: 3 }))).toBe(
     '3 passed, 1 failed, 3 skipped',
   );
+});
+
+test('each error is named once, by the first test or the file that failed by it', () => {
+  const assertionResults = [
+    { fullName: 'one', failureMessages: [] },
+    { fullName: 'two', failureMessages: ['Error: no port\n    at listen'] },
+    { fullName: 'three', failureMessages: ['Error: no port\n    at listen'] },
+  ];
+  const path = report(1, 2, 0, [
+    { name: 'a.test.ts', message: '', assertionResults },
+    { name: 'b.test.ts', message: 'cannot be loaded', assertionResults: [] },
+  ]);
+  expect(failuresOf(path)).toEqual(['two: Error: no port at listen', 'b.test.ts: cannot be loaded']);
 });

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { addCounts, type Counts, countSuite, failed, formatCounts, passed } from './counts.js';
+import { addCounts, type Counts, countSuite, failed, failuresOf, formatCounts, passed } from './counts.js';
 
 /** A check passes or fails as a whole; a suite counts its own tests. */
 type Part = { readonly script: string; readonly kind: 'check' | 'suite' };
@@ -29,6 +29,9 @@ const onRequest: ReadonlyMap<string, Part> = new Map([
   ['--containers', { script: 'test:containers', kind: 'suite' }],
 ]);
 
+/** Of each suite, in the summary: the end of a long output may be all that is kept of it. */
+const mostFailuresNamed = 5;
+
 function npmRun(script: string, options: readonly string[]): boolean {
   process.stdout.write(`\n== ${script}\n`);
   const { status } = spawnSync('npm', ['run', '--silent', script, '--', ...options], {
@@ -37,11 +40,11 @@ function npmRun(script: string, options: readonly string[]): boolean {
   return status === 0;
 }
 
-function run(part: Part, reports: string): Counts {
-  if (part.kind === 'check') return npmRun(part.script, []) ? passed : failed;
+function run(part: Part, reports: string): { counts: Counts; failures: readonly string[] } {
+  if (part.kind === 'check') return { counts: npmRun(part.script, []) ? passed : failed, failures: [] };
   const report = join(reports, `${part.script.replace(':', '-')}.json`);
   const ok = npmRun(part.script, ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]);
-  return countSuite(report, ok);
+  return { counts: countSuite(report, ok), failures: failuresOf(report) };
 }
 
 function main(chosen: readonly Part[]): void {
@@ -49,14 +52,16 @@ function main(chosen: readonly Part[]): void {
   try {
     const results = chosen.map((part) => {
       const startedAt = performance.now();
-      const counts = run(part, reports);
-      return { part, counts, seconds: (performance.now() - startedAt) / 1000 };
+      const outcome = run(part, reports);
+      return { part, ...outcome, seconds: (performance.now() - startedAt) / 1000 };
     });
     const total = results.map((result) => result.counts).reduce(addCounts);
     process.stdout.write('\n');
-    for (const { part, counts, seconds } of results) {
+    for (const { part, counts, failures, seconds } of results) {
       const verdict = counts.failed === 0 ? 'ok    ' : 'FAILED';
       process.stdout.write(`${verdict} ${part.script}: ${formatCounts(counts)} (${seconds.toFixed(1)} s)\n`);
+      for (const failure of failures.slice(0, mostFailuresNamed))
+        process.stdout.write(`         ${failure}\n`);
     }
     process.stdout.write(`${formatCounts(total)}\n`);
     process.exitCode = total.failed === 0 ? 0 : 1;
