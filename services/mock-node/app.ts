@@ -56,8 +56,8 @@ export async function createApp(
 ): Promise<MockNodeApp> {
   const { clock = systemClock, random = systemRandom } = overrides;
   const { caFile, discovery } = config;
-  const held = await readHeld(config, clock, log);
-  const caPem = caFile === undefined ? undefined : await readCa(caFile);
+  const held = readHeld(config, clock, log);
+  const caPem = caFile === undefined ? undefined : readCa(caFile);
   const root = await openRoot(config.directory);
   const cast = new Cast(config.personas, random);
   if (cast.counts !== undefined) log.info(cast.counts, 'the personas of the nodes');
@@ -104,11 +104,10 @@ export async function createApp(
     swarm = createSwarm(config, { newCredentials, root, cast, listeners, metrics, clock, random, log });
     const monitor = await startMonitorOf(config, swarm, metrics, log);
     const booting = swarm.start(config.startWithinMs);
-    return asApp({ swarm, cast, listeners, orders, registries, monitor, root, booting, log });
+    return asApp({ swarm, cast, listeners, orders, registries, monitor, booting, log });
   } catch (error) {
     orders?.close();
     await listeners?.stop(0);
-    await root.dispose();
     throw error;
   }
 }
@@ -149,11 +148,10 @@ function asApp(parts: {
   readonly orders: Orders;
   readonly registries: Registries | undefined;
   readonly monitor: Monitor | undefined;
-  readonly root: StateRoot;
   readonly booting: Promise<void>;
   readonly log: Logger;
 }): MockNodeApp {
-  const { swarm, cast, listeners, orders, registries, monitor, root, booting, log } = parts;
+  const { swarm, cast, listeners, orders, registries, monitor, booting, log } = parts;
   const stopping = new Phases()
     .add('nodes', async () => {
       orders.close();
@@ -162,8 +160,7 @@ function asApp(parts: {
       registries?.close();
     })
     .add('listeners', (leftMs) => listeners.stop(leftMs))
-    .add('monitor', () => monitor?.close())
-    .add('files', () => root.dispose());
+    .add('monitor', () => monitor?.close());
   return {
     swarm,
     personaOf: (index) => cast.part(index),

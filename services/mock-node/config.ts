@@ -29,7 +29,7 @@ export interface MockNodeConfig {
   readonly addressing: Addressing;
   /** What all nodes report as their host; empty: the address that they report from, or their loopback address. */
   readonly advertiseHost: string;
-  /** Absolute; undefined: a temporary folder that is removed at the end. */
+  /** Absolute; undefined: state is kept in memory. */
   readonly directory: string | undefined;
   readonly tls: boolean;
   /** One certificate for all boots of the process. */

@@ -16,7 +16,7 @@ Plays one node that wants provisioning, or a swarm of them.
   --addresses loopback      nodes of a swarm differ by loopback address, 127.1.0.1 and up; default
               ports         nodes of a swarm differ by port, from that of --listen on
   --advertise-host HOST     the host that nodes report, where discovery trusts advertised hosts
-  --dir PATH                keeps state in PATH/IDENTITY; without it, in a temporary folder
+  --dir PATH                keeps state in PATH/IDENTITY; without it, in memory, until the process ends
   --jwt-file PATH           the provisioning token, read anew at each boot; its cht is the secret
   --secret-file PATH        the provisioning secret of nodes without a token; without either, any proof is accepted
   --ca PATH                 the CA certificate of discovery; without it, the token names it. A node that knows it from

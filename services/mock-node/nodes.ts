@@ -14,8 +14,6 @@ import type { MockNodeConfig } from './config.js';
 import type { MockNodeMetrics } from './metrics.js';
 import type { Cast } from './personas/cast.js';
 import { Slots } from './slots.js';
-import { diskFiles, type Files, sharingSyncs, temporaryFiles } from './state/files.js';
-import { isInMemory, memoryFiles } from './state/memory-files.js';
 import { NodeStore } from './state/node-store.js';
 import type { StateRoot } from './state/root.js';
 import type { Listeners } from './swarm/listeners.js';
@@ -53,7 +51,6 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
   const disk = new Slots(diskUsers);
   const makers = new Slots(keyMakers);
   const boots = new Slots(bootsAtOnce);
-  const files = filesFor(config, parts.root);
   const version = config.release ?? productVersion();
   return new Swarm({
     count: identities.length,
@@ -64,7 +61,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
       if (identity === undefined) throw new Error(`node ${index} has no name`);
       const behaviour = parts.cast.behaviourOf(index);
       const directory = join(parts.root.directory, parts.cast.part(index)?.machine ?? identity);
-      const onDisk = behaviour.onDisk(files);
+      const onDisk = behaviour.onDisk(parts.root.files);
       return new Node({
         identity,
         host: addressing === 'LOOPBACK' ? loopbackHost(index) : advertiseHost,
@@ -91,9 +88,4 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
       });
     },
   });
-}
-
-function filesFor(config: MockNodeConfig, { directory }: StateRoot): Files {
-  if (config.directory !== undefined) return sharingSyncs(diskFiles, directory);
-  return isInMemory(directory) ? memoryFiles : temporaryFiles;
 }

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { useGroups } from '../../shared/tls/groups.js';
 import { optionsOrExit } from './command-line.js';
-import { memoryFolder } from './fleet/memory.js';
 import { folders } from './fleet/stack.js';
 import { killDescendantsOf } from './measure/processes.js';
 import { measurements } from './measures/measurements.js';
@@ -15,13 +14,10 @@ import { newStamp } from './stamp.js';
 
 const options = optionsOrExit(parseBenchOptions, usage);
 const root = mkdtempSync(join(tmpdir(), 'slipway-bench-'));
-const memory = mkdtempSync(join(memoryFolder() ?? root, 'slipway-bench-'));
-// Where the swarm keeps its nodes; and what a process that is killed leaves in temporary folders goes with it.
-process.env.TMPDIR = memory;
+// What a process that is killed leaves in temporary folders goes with it.
+process.env.TMPDIR = root;
 process.once('exit', () => {
-  for (const folder of options.keep ? [memory] : [memory, root]) {
-    rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
-  }
+  if (!options.keep) rmSync(root, { recursive: true, force: true, maxRetries: 10 });
 });
 const say = (text: string) => void process.stderr.write(`${text}\n`);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, interrupted);

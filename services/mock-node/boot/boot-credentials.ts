@@ -54,7 +54,8 @@ export function bootCredentials(
   }
 
   return async (identity) => {
-    const [certificate, token] = await Promise.all([certificateOf(identity), tokenFile?.current()]);
+    const certificate = await certificateOf(identity);
+    const token = tokenFile?.current();
     const caSha256 = token?.caSha256 ?? '';
     return {
       certificate,

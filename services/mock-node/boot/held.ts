@@ -13,15 +13,15 @@ import { readText, TokenFile } from './token-file.js';
  *
  * @throws StartError where a file cannot be used
  */
-export async function readHeld(
+export function readHeld(
   { tokenFile, secretFile }: Pick<MockNodeConfig, 'tokenFile' | 'secretFile'>,
   clock: Clock,
   log: Logger,
-): Promise<{ readonly tokenFile: TokenFile | undefined; readonly secret: Secret | undefined }> {
-  const secret = secretFile === undefined ? undefined : new Secret(await readText('secret-file', secretFile));
+): { readonly tokenFile: TokenFile | undefined; readonly secret: Secret | undefined } {
+  const secret = secretFile === undefined ? undefined : new Secret(readText('secret-file', secretFile));
   if (tokenFile === undefined) return { tokenFile: undefined, secret };
-  const file = await TokenFile.open(tokenFile, secret, (message) => log.warn(message));
-  const { expiresAt } = await file.current();
+  const file = TokenFile.open(tokenFile, secret, (message) => log.warn(message));
+  const { expiresAt } = file.current();
   if (expiresAt !== undefined && expiresAt * 1000 <= clock.now()) {
     log.warn({ expired_at: new Date(expiresAt * 1000).toISOString() }, 'the provisioning token has expired');
   }
@@ -29,8 +29,8 @@ export async function readHeld(
 }
 
 /** @returns PEM. @throws StartError where the file holds no certificate */
-export async function readCa(file: string): Promise<string> {
-  const pem = await readText('ca', file);
+export function readCa(file: string): string {
+  const pem = readText('ca', file);
   try {
     new X509Certificate(pem);
   } catch {

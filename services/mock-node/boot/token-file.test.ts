@@ -21,51 +21,52 @@ beforeEach(() => {
   warnings = [];
 });
 
-async function open(text: string, secret?: string): Promise<TokenFile> {
+function open(text: string, secret?: string): TokenFile {
   writeFileSync(path, text);
   const own = secret === undefined ? undefined : new Secret(secret);
-  return await TokenFile.open(path, own, (message) => warnings.push(message));
+  return TokenFile.open(path, own, (message) => warnings.push(message));
 }
 
-async function problemOf(text: string, secret?: string): Promise<string> {
-  const error = await open(text, secret).then(
-    () => expect.fail('it was taken'),
-    (refused: unknown) => refused,
-  );
-  if (!(error instanceof StartError)) throw error;
-  expect(error.message).toContain(path);
-  return error.message;
+function problemOf(text: string, secret?: string): string {
+  try {
+    open(text, secret);
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    expect(error.message).toContain(path);
+    return error.message;
+  }
+  return expect.fail('it was taken');
 }
 
 test('a token tells the secret, the CA and the default mode', async () => {
   const token = await site.token(now, { provisioningByDefault: true, caSha256, expiresAt: now + 60 });
-  const file = await open(`\n${token}\n`);
-  const read = await file.current();
+  const file = open(`\n${token}\n`);
+  const read = file.current();
   expect(read).toMatchObject({ provisioningByDefault: true, caSha256, expiresAt: now + 60 });
   expect(read.text.reveal()).toBe(token);
   expect(read.secret?.reveal()).toBe('s3cret');
-  expect((await (await open(token, 's3cret')).current()).secret?.reveal()).toBe('s3cret');
+  expect(open(token, 's3cret').current().secret?.reveal()).toBe('s3cret');
 });
 
 describe('a file that cannot be used is named, with what to do', () => {
-  test('that is missing or empty', async () => {
-    await expect(TokenFile.open(join(path, 'x'), undefined, () => {})).rejects.toThrow(
+  test('that is missing or empty', () => {
+    expect(() => TokenFile.open(join(path, 'x'), undefined, () => {})).toThrow(
       /--jwt-file .* cannot be read/,
     );
-    expect(await problemOf(' \n')).toContain('is empty');
+    expect(problemOf(' \n')).toContain('is empty');
   });
 
   test('that holds no token, or one for something else', async () => {
-    expect(await problemOf('s3cret')).toContain('holds no provisioning token');
+    expect(problemOf('s3cret')).toContain('holds no provisioning token');
     const [header, , signature] = (await site.token(now)).split('.');
     const claims = Buffer.from('{"purpose":"choria_server","cht":"hunter2"}').toString('base64url');
-    const problem = await problemOf([header, claims, signature].join('.'));
+    const problem = problemOf([header, claims, signature].join('.'));
     expect(problem).toContain('choria_server');
     expect(problem).not.toContain('hunter2');
   });
 
   test('whose secret is not that of --secret-file', async () => {
-    const problem = await problemOf(await site.token(now), 'hunter2');
+    const problem = problemOf(await site.token(now), 'hunter2');
     expect(problem).toContain('leave out --secret-file');
     expect(problem).not.toMatch(/hunter2|s3cret/);
   });
@@ -73,21 +74,21 @@ describe('a file that cannot be used is named, with what to do', () => {
 
 describe('a file that changes', () => {
   test('is read anew', async () => {
-    const file = await open(await site.token(now));
+    const file = open(await site.token(now));
     writeFileSync(path, await site.token(now + 1, { secret: new Secret('next') }));
-    expect((await file.current()).secret?.reveal()).toBe('next');
+    expect(file.current().secret?.reveal()).toBe('next');
   });
 
   test('into one that cannot be used is warned of once, and what it held stays', async () => {
-    const file = await open(await site.token(now));
+    const file = open(await site.token(now));
     writeFileSync(path, 'junk');
-    expect((await file.current()).secret?.reveal()).toBe('s3cret');
-    await file.current();
+    expect(file.current().secret?.reveal()).toBe('s3cret');
+    file.current();
     expect(warnings).toEqual([expect.stringContaining('the token that was there before stays in use')]);
     writeFileSync(path, await site.token(now + 1));
-    await file.current();
+    file.current();
     rmSync(path);
-    await file.current();
+    file.current();
     expect(warnings).toHaveLength(2);
   });
 });

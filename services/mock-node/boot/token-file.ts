@@ -1,6 +1,6 @@
 // The provisioning token that the nodes of this process hold: read from its file, and again at each boot.
 
-import { readFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { StartError } from '../../../shared/process/start-error.js';
 import { Secret } from '../../../shared/secret.js';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
@@ -37,20 +37,16 @@ export class TokenFile {
    * @param warn told when a changed file cannot be used; what it held before stays
    * @throws StartError that names the file and says what to do
    */
-  static async open(
-    path: string,
-    secret: Secret | undefined,
-    warn: (message: string) => void,
-  ): Promise<TokenFile> {
+  static open(path: string, secret: Secret | undefined, warn: (message: string) => void): TokenFile {
     const file = new TokenFile(path, secret, warn);
-    file.#last = await file.#read();
+    file.#last = file.#read();
     return file;
   }
 
   /** The token as the file has it now. */
-  async current(): Promise<NodeToken> {
+  current(): NodeToken {
     try {
-      this.#last = await this.#read();
+      this.#last = this.#read();
       this.#complaint = '';
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
@@ -66,8 +62,8 @@ export class TokenFile {
     this.#warn(`${message}; the token that was there before stays in use`);
   }
 
-  async #read(): Promise<NodeToken> {
-    const text = await readText('jwt-file', this.#path);
+  #read(): NodeToken {
+    const text = readText('jwt-file', this.#path);
     if (text === this.#last.text.reveal()) return this.#last;
     const claims = parse(this.#path, text);
     const own = this.#secret;
@@ -97,15 +93,18 @@ const noToken: NodeToken = {
 };
 
 /**
- * Reads a file that a flag names.
+ * Reads a file that a flag names, on the spot: each boot does, and to hand it to another thread costs more than to read.
  *
  * @returns its text without white space around it, never empty
  * @throws StartError
  */
-export async function readText(flag: string, path: string): Promise<string> {
-  const text = await readFile(path, 'utf8').catch((cause) => {
+export function readText(flag: string, path: string): string {
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch (cause) {
     throw new StartError(`--${flag} ${path} cannot be read: ${reasonOf(cause)}`, { cause });
-  });
+  }
   if (text.trim() === '') throw new StartError(`--${flag} ${path} is empty`);
   return text.trim();
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type FaultedRpc, rpcOfWord } from '../faults/fault.js';
-import { temporaryFiles } from '../state/files.js';
+import { diskFiles } from '../state/files.js';
 import { personasOf } from './assignment.js';
 import { Cast } from './cast.js';
 import type { PersonaName } from './persona.js';
@@ -41,7 +41,7 @@ test('others are struck by what is ordered for all, and by their own lies', () =
 test('behaves as its persona has it', () => {
   expect(only('ageing').behaviourOf(0)).toMatchObject({ release: '0.0.1-old', upgradable: true });
   expect(only('flapping').behaviourOf(0)).toMatchObject({ crashesEveryMs: 5_000 });
-  expect(only('healthy').behaviourOf(0).onDisk(temporaryFiles)).toBe(temporaryFiles);
+  expect(only('healthy').behaviourOf(0).onDisk(diskFiles)).toBe(diskFiles);
   expect(only('dead').connectionsOf(0)).toBe('RESET');
   expect(only('flapping').connectionsOf(0)).toBe('SERVED');
 });

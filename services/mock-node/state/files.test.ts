@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { diskFiles, sharingSyncs } from './files.js';
-import { memoryFiles } from './memory-files.js';
+import { MemoryFiles } from './memory-files.js';
 
 let folder: string;
 
@@ -14,14 +14,16 @@ beforeEach(() => {
 
 describe.each([
   ['on a disk', diskFiles],
-  ['in memory', memoryFiles],
+  ['in memory', new MemoryFiles()],
 ])('%s', (_where, files) => {
+  beforeEach(() => files.makeDirectory(folder));
+
   test('files are written, listed, renamed, read and removed', async () => {
     const at = (name: string) => join(folder, 'a/b', name);
     await files.makeDirectory(join(folder, 'a/b'));
     await files.write(at('x'), 'first', 0o600);
     await files.write(at('x'), 'next', 0o600);
-    expect(statSync(at('x')).mode & 0o777).toBe(0o600);
+    expect(await files.mode(at('x'))).toBe(0o600);
     await files.write(at('y'), Buffer.from('other'), 0o644);
     await files.rename(at('x'), at('y'));
     await files.sync(join(folder, 'a/b'));

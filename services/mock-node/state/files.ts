@@ -24,76 +24,67 @@ export interface Files {
 }
 
 /** The machine's own disk. */
-export const diskFiles: Files = filesSyncedBy((descriptor) =>
-  done((callback) => fs.fsync(descriptor, callback)),
-);
+export const diskFiles: Files = {
+  read: (path) =>
+    new Promise((resolve, reject) => {
+      fs.readFile(path, (error, content) => {
+        if (error === null) resolve(content);
+        else if (isMissing(error)) resolve(undefined);
+        else reject(error);
+      });
+    }),
 
-/** The same without syncs, for a folder that does not outlive the process. */
-export const temporaryFiles: Files = { ...filesSyncedBy(async () => {}), sync: async () => {} };
+  list: (path) =>
+    new Promise((resolve, reject) => {
+      fs.readdir(path, (error, names) => {
+        if (error === null) resolve(names);
+        else if (isMissing(error)) resolve([]);
+        else reject(error);
+      });
+    }),
 
-function filesSyncedBy(syncContent: (descriptor: number) => Promise<void>): Files {
-  return {
-    read: (path) =>
-      new Promise((resolve, reject) => {
-        fs.readFile(path, (error, content) => {
-          if (error === null) resolve(content);
-          else if (isMissing(error)) resolve(undefined);
-          else reject(error);
-        });
-      }),
+  mode: (path) =>
+    new Promise((resolve, reject) => {
+      fs.stat(path, (error, stats) => {
+        if (error === null) resolve(stats.mode & 0o7777);
+        else if (isMissing(error)) resolve(undefined);
+        else reject(error);
+      });
+    }),
 
-    list: (path) =>
-      new Promise((resolve, reject) => {
-        fs.readdir(path, (error, names) => {
-          if (error === null) resolve(names);
-          else if (isMissing(error)) resolve([]);
-          else reject(error);
-        });
-      }),
+  makeDirectory: async (path) => {
+    await done((callback) => fs.mkdir(path, { recursive: true, mode: 0o700 }, callback));
+  },
 
-    mode: (path) =>
-      new Promise((resolve, reject) => {
-        fs.stat(path, (error, stats) => {
-          if (error === null) resolve(stats.mode & 0o7777);
-          else if (isMissing(error)) resolve(undefined);
-          else reject(error);
-        });
-      }),
+  write: async (path, content, mode) => {
+    const descriptor = await open(path, 'w', mode);
+    try {
+      // The process's umask may have taken away what others are to have.
+      if ((mode & 0o077) !== 0) await done((callback) => fs.fchmod(descriptor, mode, callback));
+      await done((callback) => fs.writeFile(descriptor, content, callback));
+      await done((callback) => fs.fsync(descriptor, callback));
+    } finally {
+      await done((callback) => fs.close(descriptor, callback));
+    }
+  },
 
-    makeDirectory: async (path) => {
-      await done((callback) => fs.mkdir(path, { recursive: true, mode: 0o700 }, callback));
-    },
+  rename: (from, to) => done((callback) => fs.rename(from, to, callback)),
 
-    write: async (path, content, mode) => {
-      const descriptor = await open(path, 'w', mode);
-      try {
-        // The process's umask may have taken away what others are to have.
-        if ((mode & 0o077) !== 0) await done((callback) => fs.fchmod(descriptor, mode, callback));
-        await done((callback) => fs.writeFile(descriptor, content, callback));
-        await syncContent(descriptor);
-      } finally {
-        await done((callback) => fs.close(descriptor, callback));
-      }
-    },
+  // Most often an empty folder: one operation instead of the many of a removal in depth.
+  remove: (path) =>
+    done((callback) => fs.rmdir(path, callback)).catch(() =>
+      done((callback) => fs.rm(path, { recursive: true, force: true }, callback)),
+    ),
 
-    rename: (from, to) => done((callback) => fs.rename(from, to, callback)),
-
-    // Most often an empty folder: one operation instead of the many of a removal in depth.
-    remove: (path) =>
-      done((callback) => fs.rmdir(path, callback)).catch(() =>
-        done((callback) => fs.rm(path, { recursive: true, force: true }, callback)),
-      ),
-
-    sync: async (directory) => {
-      const descriptor = await open(directory, 'r');
-      try {
-        await syncContent(descriptor);
-      } finally {
-        await done((callback) => fs.close(descriptor, callback));
-      }
-    },
-  };
-}
+  sync: async (directory) => {
+    const descriptor = await open(directory, 'r');
+    try {
+      await done((callback) => fs.fsync(descriptor, callback));
+    } finally {
+      await done((callback) => fs.close(descriptor, callback));
+    }
+  },
+};
 
 /**
  * Syncs of folders that many nodes wait for: who comes while one is under way shares the next.

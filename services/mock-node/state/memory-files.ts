@@ -1,41 +1,83 @@
-// File operations where the file system is in memory. Nothing waits there, so each is done on the spot: to hand it to
-// another thread costs more than the operation.
+// The disk of nodes that have no folder: it outlives their boots, and goes with the process. System calls would be a
+// large part of what a swarm costs.
 
-import fs from 'node:fs';
+import { basename, dirname } from 'node:path';
 import type { Files } from './files.js';
-import { isMissing } from './missing.js';
 
-/** TMPFS_MAGIC of statfs(2). */
-const tmpfs = 0x01021994;
-
-/** @throws errors of the file system */
-export function isInMemory(directory: string): boolean {
-  return fs.statfsSync(directory).type === tmpfs;
+interface File {
+  readonly content: string | Buffer;
+  readonly mode: number;
 }
 
-export const memoryFiles: Files = {
-  read: async (path) => (modeOf(path) === undefined ? undefined : fs.readFileSync(path)),
-  list: async (path) => (modeOf(path) === undefined ? [] : fs.readdirSync(path)),
-  mode: async (path) => modeOf(path),
-  makeDirectory: async (path) => void fs.mkdirSync(path, { recursive: true, mode: 0o700 }),
-  write: async (path, content, mode) => {
-    fs.writeFileSync(path, content, { mode });
-    // The process's umask may have taken away what others are to have.
-    if ((mode & 0o077) !== 0) fs.chmodSync(path, mode);
-  },
-  rename: async (from, to) => fs.renameSync(from, to),
-  remove: async (path) => {
-    if (modeOf(path) !== undefined) fs.rmSync(path, { recursive: true });
-  },
-  sync: async () => {},
-};
+type Folder = Map<string, File | Folder>;
 
-function modeOf(path: string): number | undefined {
-  try {
-    const stats = fs.statSync(path, { throwIfNoEntry: false });
-    return stats && stats.mode & 0o7777;
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw error;
+const folderMode = 0o700;
+
+/** Paths are absolute and normalised. What cannot be done fails with ENOENT. */
+export class MemoryFiles implements Files {
+  readonly #root: Folder = new Map();
+
+  async read(path: string): Promise<Buffer | undefined> {
+    const entry = this.#find(path);
+    return entry === undefined || entry instanceof Map ? undefined : Buffer.from(entry.content);
   }
+
+  async list(path: string): Promise<string[]> {
+    const entry = this.#find(path);
+    return entry instanceof Map ? [...entry.keys()] : [];
+  }
+
+  async mode(path: string): Promise<number | undefined> {
+    const entry = this.#find(path);
+    return entry instanceof Map ? folderMode : entry?.mode;
+  }
+
+  async makeDirectory(path: string): Promise<void> {
+    let folder = this.#root;
+    for (const name of namesOf(path)) {
+      const entry = folder.get(name) ?? new Map();
+      if (!(entry instanceof Map)) throw missing('folder', path);
+      folder.set(name, entry);
+      folder = entry;
+    }
+  }
+
+  async write(path: string, content: string | Buffer, mode: number): Promise<void> {
+    this.#folderOf(path).set(basename(path), { content, mode });
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    const entry = this.#find(from);
+    if (entry === undefined) throw missing('file', from);
+    const folder = this.#folderOf(to);
+    this.#folderOf(from).delete(basename(from));
+    folder.set(basename(to), entry);
+  }
+
+  async remove(path: string): Promise<void> {
+    const folder = this.#find(dirname(path));
+    if (folder instanceof Map) folder.delete(basename(path));
+  }
+
+  async sync(): Promise<void> {}
+
+  #find(path: string): File | Folder | undefined {
+    let entry: File | Folder | undefined = this.#root;
+    for (const name of namesOf(path)) entry = entry instanceof Map ? entry.get(name) : undefined;
+    return entry;
+  }
+
+  #folderOf(path: string): Folder {
+    const folder = this.#find(dirname(path));
+    if (folder instanceof Map) return folder;
+    throw missing('folder', dirname(path));
+  }
+}
+
+function namesOf(path: string): string[] {
+  return path.split('/').filter((name) => name !== '');
+}
+
+function missing(what: string, path: string): Error {
+  return Object.assign(new Error(`ENOENT: there is no ${what} ${path}`), { code: 'ENOENT' });
 }

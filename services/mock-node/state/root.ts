@@ -1,24 +1,23 @@
-// The folder that holds the nodes' folders: the one given, or a temporary one that goes with the process.
+// Where the nodes' folders are: in the one that is given, or in memory.
 
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { mkdir } from 'node:fs/promises';
+import { diskFiles, type Files, sharingSyncs } from './files.js';
+import { MemoryFiles } from './memory-files.js';
 
 export interface StateRoot {
   readonly directory: string;
-  /** Removes the folder where it was temporary. */
-  dispose(): Promise<void>;
+  readonly files: Files;
 }
 
+/** Where nodes say that their files are, when these are in memory. */
+const memoryDirectory = '/var/lib/slipway-node';
+
 /**
- * @param directory undefined for a temporary folder
+ * @param directory undefined: nothing is written to a disk
  * @throws errors of the file system
  */
 export async function openStateRoot(directory: string | undefined): Promise<StateRoot> {
-  if (directory !== undefined) {
-    await mkdir(directory, { recursive: true, mode: 0o700 });
-    return { directory, dispose: async () => {} };
-  }
-  const temporary = await mkdtemp(join(tmpdir(), 'slipway-mock-node-'));
-  return { directory: temporary, dispose: () => rm(temporary, { recursive: true, force: true }) };
+  if (directory === undefined) return { directory: memoryDirectory, files: new MemoryFiles() };
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  return { directory, files: sharingSyncs(diskFiles, directory) };
 }
