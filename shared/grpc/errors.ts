@@ -78,16 +78,25 @@ export function toStatus(error: unknown): StatusObject {
   return { code, details: message, metadata };
 }
 
-/** Reads what a failed call tells. Details that cannot be read are left out: a peer may send anything. */
-export function fromServiceError(error: ServiceError): RpcError {
-  const [bytes] = error.metadata?.get(detailsKey) ?? [];
+/** Reads the status of a call that failed. Details that cannot be read are left out: a peer may send anything. */
+export function fromStatus(
+  failed: Pick<StatusObject, 'code' | 'details'> & { readonly metadata?: Metadata },
+  known: Pick<RpcErrorOptions, 'neverConnected' | 'cause'> = {},
+): RpcError {
+  const [bytes] = failed.metadata?.get(detailsKey) ?? [];
   const details = Buffer.isBuffer(bytes) ? decodeDetails(bytes) : {};
-  const code = isCode(error.code) && error.code !== status.OK ? error.code : status.UNKNOWN;
-  return new RpcError(code, clip(error.details || error.message || statusName(code), longestMessage), {
+  const code = isCode(failed.code) && failed.code !== status.OK ? failed.code : status.UNKNOWN;
+  return new RpcError(code, clip(failed.details || statusName(code), longestMessage), {
     ...details,
-    neverConnected: wasNeverSent(error),
-    cause: error,
+    ...known,
   });
+}
+
+/** Reads what a call over a channel tells of its failure. */
+export function fromServiceError(error: ServiceError): RpcError {
+  const { code, metadata, details, message } = error;
+  const known = { neverConnected: wasNeverSent(error), cause: error };
+  return fromStatus({ code, metadata, details: details || message }, known);
 }
 
 function isCode(code: number): code is status {

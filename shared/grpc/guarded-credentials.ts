@@ -1,6 +1,6 @@
 // Channel credentials that let no peer keep a socket. grpc-js keeps the one of a peer that accepts a connection and
 // then says nothing, even after the channel was closed; these free it. They rest on _createSecureConnector, which
-// grpc-js does not promise to keep: its version is pinned exactly, nothing else uses it, and
+// grpc-js does not promise to keep: its version is pinned exactly, only direct/ uses it as well, and
 // test/integration/grpc-credentials.test.ts shows that it still does what is said here.
 
 import type { Socket } from 'node:net';

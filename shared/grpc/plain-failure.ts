@@ -22,7 +22,12 @@ function lateness(cause: string): string | undefined {
   if (cause === 'Deadline exceeded') return 'no answer in time';
   const [, seconds, course = ''] = /^Deadline exceeded after ([\d.]+)s(,.*)?$/.exec(cause) ?? [];
   if (seconds === undefined) return undefined;
-  const within = `within ${Number(Number(seconds).toFixed(1))} s`;
-  if (course.endsWith('waiting for name resolution')) return `its name was not resolved ${within}`;
-  return course.endsWith('Waiting for LB pick') ? `no connection ${within}` : `no answer ${within}`;
+  const time = Number(seconds);
+  if (course.endsWith('waiting for name resolution')) return notInTime('its name was not resolved', time);
+  return notInTime(course.endsWith('Waiting for LB pick') ? 'no connection' : 'no answer', time);
+}
+
+/** @returns "no answer within 2.5 s" */
+export function notInTime(what: string, seconds: number): string {
+  return `${what} within ${Number(seconds.toFixed(1))} s`;
 }

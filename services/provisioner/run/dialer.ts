@@ -1,14 +1,15 @@
 // Opens the channel to a node: where it may be dialled, and whom it trusts there. What is called over it is
 // node-client.ts's matter.
 
-import { type ChannelCredentials, type ChannelOptions, Client } from '@grpc/grpc-js';
+import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/clock.js';
-import { ipTarget, nodeChannelOptions } from '../../../shared/grpc/channel.js';
+import { nodeChannelOptions } from '../../../shared/grpc/channel.js';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
   pinnedNodeCredentials,
 } from '../../../shared/grpc/credentials.js';
+import { DirectConnection } from '../../../shared/grpc/direct/connection.js';
 import { AddressError, parseHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, dialRefusal } from '../../../shared/net/dial-policy.js';
 import { type Dial, type FirstContact, type NodeAddress, type NodeAgent, NodeCallError } from './node.js';
@@ -81,18 +82,19 @@ function open(target: string, { credentials, certificateSha256 }: Trust, options
   const channelOptions: ChannelOptions = {
     ...nodeChannelOptions,
     'grpc.max_receive_message_length': Math.max(options.maxInventoryBytes, replyBytes),
-    // The run's own pauses say when there is another try: the channel must be ready to dial by then.
-    'grpc.initial_reconnect_backoff_ms': 100,
-    'grpc.max_reconnect_backoff_ms': 1_000,
   };
-  return new NodeClient(new Client(target, credentials, channelOptions), certificateSha256, options);
+  return new NodeClient(
+    new DirectConnection(target, credentials, channelOptions),
+    certificateSha256,
+    options,
+  );
 }
 
 function dialable(address: string, networks: readonly Cidr[]): string {
   try {
     const { host, port } = parseHostPort(address);
     const refusal = port === 0 ? `${address} has port 0` : dialRefusal(host, networks);
-    if (refusal === undefined) return ipTarget(address);
+    if (refusal === undefined) return address;
     throw notSent(refusal);
   } catch (error) {
     if (error instanceof AddressError) throw notSent(error.message, error);

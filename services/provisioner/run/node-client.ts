@@ -1,7 +1,7 @@
-// Calls to a node over gRPC: metadata with proof and fence, and bounds on what comes back. How the channel is made
+// Calls to a node over gRPC: metadata with proof and fence, and bounds on what comes back. How the connection is made
 // is dialer.ts's matter; tries, and what a failure means, are the callers'.
 
-import { type Client, Metadata } from '@grpc/grpc-js';
+import { Metadata } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/clock.js';
 import {
   ConfigureResponse,
@@ -18,7 +18,7 @@ import {
   NodeAgentServiceService as service,
   UpdateReleaseResponse,
 } from '../../../shared/gen/slipway/node/v1/node.js';
-import { callUnary, type UnaryMethod } from '../../../shared/grpc/call.js';
+import type { DirectConnection } from '../../../shared/grpc/direct/connection.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import { toDuration } from '../../../shared/wire/time.js';
@@ -102,16 +102,16 @@ interface Exchange<Req, T> {
   readonly read: (reply: Buffer) => T;
 }
 
-/** The agent at the other end of a client. */
+/** The agent at the other end of a connection. */
 export class NodeClient implements NodeAgent {
-  readonly #client: Client;
+  readonly #connection: DirectConnection;
   readonly #certificateSha256: () => string;
   readonly #options: NodeClientOptions;
   readonly #proof = new CallerProof();
 
   /** @param certificateSha256 gives the hash of the certificate that the node shows; empty without TLS */
-  constructor(client: Client, certificateSha256: () => string, options: NodeClientOptions) {
-    this.#client = client;
+  constructor(connection: DirectConnection, certificateSha256: () => string, options: NodeClientOptions) {
+    this.#connection = connection;
     this.#certificateSha256 = certificateSha256;
     this.#options = options;
   }
@@ -190,7 +190,7 @@ export class NodeClient implements NodeAgent {
   }
 
   close(): void {
-    this.#client.close();
+    this.#connection.close();
   }
 
   async #call<Req, T>(exchange: Exchange<Req, T>, limits: CallLimits): Promise<T> {
@@ -213,18 +213,11 @@ export class NodeClient implements NodeAgent {
 
   /** Gives the reply as it came, so that its size is what was received. */
   #send<Req, T>({ method, request, caller }: Exchange<Req, T>, limits: CallLimits): Promise<Buffer> {
-    const invoke: UnaryMethod<Req, Buffer> = (message, metadata, options, callback) =>
-      this.#client.makeUnaryRequest(
-        method.path,
-        method.requestSerialize,
-        (reply) => reply,
-        message,
-        metadata,
-        options,
-        (error, reply = Buffer.alloc(0)) => callback(error, reply),
-      );
     const metadata = caller === undefined ? new Metadata() : this.#metadata(caller);
-    return callUnary(invoke, request, { ...limits, metadata });
+    return this.#connection.call(
+      { path: method.path, message: method.requestSerialize(request), metadata },
+      limits,
+    );
   }
 
   #metadata(caller: Caller): Metadata {

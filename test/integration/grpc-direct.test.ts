@@ -1,0 +1,293 @@
+// A direct connection rests on parts of grpc-js that may change with any version. Whatever a peer does, a call over it
+// must end as one over a channel does.
+
+import { once } from 'node:events';
+import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
+import type { Socket } from 'node:net';
+import { gzipSync } from 'node:zlib';
+import { Client, Metadata, status } from '@grpc/grpc-js';
+import { expect, onTestFinished, test } from 'vitest';
+import { callUnary, type UnaryMethod } from '../../shared/grpc/call.js';
+import { ipTarget, nodeChannelOptions } from '../../shared/grpc/channel.js';
+import { insecureNodeCredentials } from '../../shared/grpc/credentials.js';
+import { DirectConnection } from '../../shared/grpc/direct/connection.js';
+import { RpcError, toStatus } from '../../shared/grpc/errors.js';
+import { plainFailure } from '../../shared/grpc/plain-failure.js';
+import { deferred } from './grpc-support.js';
+import { startPeer } from './peers.js';
+
+type Answer = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
+
+const path = '/slipway.test.Service/Call';
+const message = Buffer.from('request');
+const patiently = { timeoutMs: 20_000 };
+const grpcHeaders = { ':status': 200, 'content-type': 'application/grpc' };
+
+function framed(content: string | Buffer, compressed = 0): Buffer {
+  const head = Buffer.of(compressed, 0, 0, 0, 0);
+  head.writeUInt32BE(Buffer.byteLength(content), 1);
+  return Buffer.concat([head, Buffer.from(content)]);
+}
+
+function replying(
+  body: Buffer,
+  headers = {},
+  trailers: IncomingHttpHeaders = { 'grpc-status': '0' },
+): Answer {
+  return (stream) => {
+    stream.respond({ ...grpcHeaders, ...headers }, { waitForTrailers: true });
+    stream.once('wantTrailers', () => stream.sendTrailers(trailers));
+    stream.end(body);
+  };
+}
+
+function refusing(error: RpcError): Answer {
+  const { code, details, metadata } = toStatus(error);
+  const told = { ...metadata.toHttp2Headers(), 'grpc-status': code, 'grpc-message': encodeURI(details) };
+  return (stream) => stream.respond({ ...grpcHeaders, ...told }, { endStream: true });
+}
+
+/** Speaks HTTP/2, and answers each request once it is whole. */
+async function serve(answer: Answer) {
+  const requests: { readonly headers: IncomingHttpHeaders; readonly body: Buffer }[] = [];
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
+    const chunks: Buffer[] = [];
+    stream.on('error', () => {});
+    stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+    stream.once('end', () => {
+      requests.push({ headers, body: Buffer.concat(chunks) });
+      answer(stream, headers);
+    });
+  });
+  const peer = await startPeer((socket) => server.emit('connection', socket));
+  return { ...peer, requests };
+}
+
+function connect(address: string) {
+  const connection = new DirectConnection(address, insecureNodeCredentials(), nodeChannelOptions);
+  onTestFinished(() => connection.close());
+  return {
+    call: (limits: Parameters<DirectConnection['call']>[1] = patiently) =>
+      connection.call({ path, message, metadata: new Metadata() }, limits),
+    close: () => connection.close(),
+  };
+}
+
+function callOverChannel(address: string): Promise<Buffer> {
+  const client = new Client(ipTarget(address), insecureNodeCredentials(), nodeChannelOptions);
+  onTestFinished(() => client.close());
+  const same = (bytes: Buffer) => bytes;
+  const invoke: UnaryMethod<Buffer, Buffer> = (request, metadata, options, callback) =>
+    client.makeUnaryRequest(path, same, same, request, metadata, options, (error, reply = Buffer.of()) =>
+      callback(error, reply),
+    );
+  return callUnary(invoke, message, patiently);
+}
+
+/** All that callers look at. */
+function endOf(call: Promise<Buffer>): Promise<object> {
+  return call.then(
+    (reply) => ({ code: status.OK, reply: reply.toString() }),
+    ({ code, message, reason, retryAfterMs, neverConnected }: RpcError) => ({
+      code,
+      message: plainFailure(message),
+      reason,
+      retryAfterMs,
+      neverConnected,
+    }),
+  );
+}
+
+const gzip = { 'grpc-encoding': 'gzip' };
+const locked = new RpcError(status.ABORTED, 'it is held – wait', { reason: 'LOCKED', retryAfterMs: 1500 });
+
+const answers: readonly (readonly [what: string, code: status, answer: Answer])[] = [
+  ['a reply', status.OK, replying(framed('reply'))],
+  ['an empty reply', status.OK, replying(framed(''))],
+  ['a reply of many frames', status.OK, replying(framed('x'.repeat(1 << 20)))],
+  ['a compressed reply', status.OK, replying(framed(gzipSync('reply'), 1), gzip)],
+  ['a refusal with details', status.ABORTED, refusing(locked)],
+  [
+    'a reply and then a failure',
+    status.DATA_LOSS,
+    replying(framed('reply'), {}, { 'grpc-status': '15', 'grpc-message': 'lost' }),
+  ],
+  [
+    'a code that there is not',
+    status.UNKNOWN,
+    replying(Buffer.of(), {}, { 'grpc-status': '99', 'grpc-message': 'odd' }),
+  ],
+  ['no reply', status.UNIMPLEMENTED, replying(Buffer.of())],
+  ['half a reply', status.UNIMPLEMENTED, replying(framed('reply').subarray(0, 7))],
+  ['a reply without a status', status.UNKNOWN, replying(framed('reply'), {}, { other: 'trailer' })],
+  ['too large a reply', status.RESOURCE_EXHAUSTED, replying(framed('x'.repeat((1 << 20) + 1)))],
+  [
+    'a reply that inflates too far',
+    status.RESOURCE_EXHAUSTED,
+    replying(framed(gzipSync(Buffer.alloc(2 << 20)), 1), gzip),
+  ],
+  ['a reply that does not inflate', status.INTERNAL, replying(framed('reply', 1), gzip)],
+  [
+    'the page of a proxy',
+    status.UNAVAILABLE,
+    (stream) => stream.respond({ ':status': 503 }, { endStream: true }),
+  ],
+  ['a refused stream', status.UNAVAILABLE, (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM)],
+  ['a broken stream', status.INTERNAL, (stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR)],
+  [
+    'the words of a call never sent',
+    status.UNAVAILABLE,
+    refusing(new RpcError(status.UNAVAILABLE, 'No connection established')),
+  ],
+];
+
+test.each(answers)('%s ends a call as it does over a channel', async (_what, code, answer) => {
+  const { address, requests } = await serve(answer);
+  const direct = await endOf(connect(address).call());
+  expect(requests).toHaveLength(1);
+  expect(direct).toMatchObject(code === status.OK ? { code } : { code, neverConnected: false });
+  expect(direct).toEqual(await endOf(callOverChannel(address)));
+});
+
+test('a request is what a channel sends', async () => {
+  const { address, requests } = await serve(replying(framed('reply')));
+  await connect(address).call();
+  await callOverChannel(address);
+  const [direct, overChannel] = requests;
+  const { 'accept-encoding': _ofHttp, ...headers } = overChannel?.headers ?? {};
+  expect({ ...direct?.headers }).toEqual({
+    ...headers,
+    'grpc-timeout': expect.stringMatching(/^(1\d|20)\d{3}m$/),
+  });
+  expect(direct?.body).toEqual(overChannel?.body);
+});
+
+test('a compression that is not known is named', async () => {
+  const { address } = await serve(replying(framed('reply', 1), { 'grpc-encoding': 'snappy' }));
+  await expect(connect(address).call()).rejects.toMatchObject({
+    code: status.INTERNAL,
+    message: expect.stringContaining('snappy'),
+  });
+});
+
+test('a peer that replies without end is cut off at its second reply', async () => {
+  const { address } = await serve((stream) => {
+    stream.respond(grpcHeaders);
+    stream.write(Buffer.concat([framed('one'), framed('two'), framed('three')]));
+  });
+  await expect(connect(address).call()).rejects.toMatchObject({
+    code: status.UNIMPLEMENTED,
+    neverConnected: false,
+  });
+});
+
+test.each([
+  ['hangs up', (socket: Socket) => socket.destroy()],
+  ['speaks another protocol', (socket: Socket) => socket.write('220 mail.example.net ESMTP\r\n')],
+])('a peer that %s was never called, and costs no socket', async (_what, onConnection) => {
+  const { address, sockets, allClosed } = await startPeer(onConnection);
+  const connection = connect(address);
+  await expect(connection.call()).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: true });
+  connection.close();
+  for (const socket of sockets) socket.resume();
+  await allClosed();
+});
+
+test('a connection that is refused is told as a channel tells it', async () => {
+  const address = '127.0.0.1:1';
+  const direct = await endOf(connect(address).call());
+  expect(direct).toMatchObject({ neverConnected: true, message: `connect ECONNREFUSED ${address}` });
+  expect(direct).toEqual(await endOf(callOverChannel(address)));
+});
+
+test('calls share one connection, which is closed with it', async () => {
+  const { address, sockets } = await serve(replying(framed('reply')));
+  const connection = connect(address);
+  await Promise.all([connection.call(), connection.call()]);
+  await connection.call();
+  expect(sockets).toHaveLength(1);
+  connection.close();
+  await expect(connection.call()).rejects.toMatchObject({ neverConnected: true });
+  await expect.poll(() => sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
+});
+
+test('a call whose connection broke may have had an effect, is not sent again, and the next one connects anew', async () => {
+  const peer = await serve((stream, headers) => {
+    if (peer.requests.length === 1) peer.sockets[0]?.resetAndDestroy();
+    else replying(framed('reply'))(stream, headers);
+  });
+  const connection = connect(peer.address);
+  await expect(connection.call()).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: false });
+  await expect(connection.call()).resolves.toEqual(Buffer.from('reply'));
+  expect([peer.requests.length, peer.sockets.length]).toEqual([2, 2]);
+});
+
+test('a peer that goes away answers the call that it has, and the next one connects anew', async () => {
+  const { address, sockets } = await serve((stream, headers) => {
+    stream.session?.close();
+    replying(framed('reply'))(stream, headers);
+  });
+  const connection = connect(address);
+  await connection.call();
+  await connection.call();
+  expect(sockets).toHaveLength(2);
+});
+
+test('a call that was given up before there was a connection is not sent once there is one', async () => {
+  const seen: unknown[] = [];
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
+    seen.push(stream.id);
+    replying(framed('reply'))(stream, headers);
+  });
+  const { address, sockets, connected } = await startPeer((socket) => socket.pause());
+  const connection = connect(address);
+  await expect(connection.call({ timeoutMs: 100 })).rejects.toMatchObject({
+    code: status.DEADLINE_EXCEEDED,
+    message: 'no connection within 0.1 s',
+    neverConnected: true,
+  });
+  await connected;
+  server.emit('connection', sockets[0]);
+  await connection.call();
+  expect(seen).toEqual([1]);
+});
+
+test('a call that the peer had in hand at its deadline may have had an effect', async () => {
+  const { address, requests } = await serve((stream, headers) => {
+    if (requests.length === 1) replying(framed('reply'))(stream, headers);
+  });
+  const connection = connect(address);
+  await connection.call();
+  await expect(connection.call({ timeoutMs: 100 })).rejects.toMatchObject({
+    code: status.DEADLINE_EXCEEDED,
+    message: 'no answer within 0.1 s',
+    neverConnected: false,
+  });
+});
+
+test('an abort ends a call at once with its reason, and the peer is told', async () => {
+  const held = deferred<ServerHttp2Stream>();
+  const { address } = await serve((stream) => held.resolve(stream));
+  const connection = connect(address);
+  const aborter = new AbortController();
+  const limits = { ...patiently, signal: aborter.signal };
+  const failed = expect(connection.call(limits)).rejects.toThrow('superseded');
+  const stream = await held.promise;
+  aborter.abort(new Error('superseded'));
+  await Promise.all([failed, once(stream, 'close')]);
+  expect(stream.rstCode).toBe(constants.NGHTTP2_CANCEL);
+  await expect(connection.call(limits)).rejects.toThrow('superseded');
+});
+
+test('a connection that is closed while its peer says nothing fails its call at once, and costs no socket', async () => {
+  const { address, connected, allClosed } = await startPeer((socket) => socket.resume());
+  const connection = connect(address);
+  const failed = expect(connection.call()).rejects.toMatchObject({
+    code: status.UNAVAILABLE,
+    neverConnected: true,
+  });
+  await connected;
+  connection.close();
+  await failed;
+  await allClosed();
+});
