@@ -41,7 +41,7 @@ async function report(
   const oversized = oversizedParts(request);
   if (oversized.length > 0) throw invalid(options, peerHost, oversized);
   const authorization = metadata.get('authorization').map(String);
-  const trusted = await trust.check({ ...request, authorization });
+  const trusted = await trust.check({ authorization, ...request });
   if (trusted.kind === 'REFUSED') throw refuse(options, peerHost, trusted);
   const parsed = parseReport(request.report, trusted.certificateSha256);
   if (!parsed.ok) throw invalid(options, peerHost, parsed.violations);

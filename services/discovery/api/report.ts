@@ -48,7 +48,7 @@ export function parseReport(bytes: Uint8Array, certificateSha256: string): Parse
   const parsed = reportSchema.safeParse(message);
   if (!parsed.success) return { ok: false, violations: parsed.error.issues.map(violationOf) };
   const digest = hash('sha256', bytes, 'base64');
-  return { ok: true, report: { ...parsed.data, digest, certificateSha256 } };
+  return { ok: true, report: { digest, ...parsed.data, certificateSha256 } };
 }
 
 /** What is wrong with the sizes of an envelope's parts: looked at before anything is done with them. */

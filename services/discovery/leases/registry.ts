@@ -73,7 +73,7 @@ export class Registry {
    */
   standing(report: Report & Pick<Announcement, 'origin' | 'reply'>): Standing {
     const lease = this.#leases.get(report.identity);
-    const speaker = { ...report, source: 'REPORTED', address: lease?.address ?? '' } as const;
+    const speaker = { source: 'REPORTED', ...report, address: lease?.address ?? '' } as const;
     const claim = claimOf(lease, speaker);
     const unlessFull = () =>
       this.#bounds.refusal(lease, speaker) ?? ({ kind: 'NEW', urgent: false } as const);

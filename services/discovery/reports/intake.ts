@@ -47,7 +47,7 @@ export class Intake {
     const { registry, pace } = this.#options;
     const origin = originOf(peerIp);
     const usual = pace.usual(registry.reporting);
-    const standing = registry.standing({ ...report, origin, reply: usual });
+    const standing = registry.standing({ reply: usual, ...report, origin });
     if (standing.kind !== 'NEW') return standing;
     // Configured nodes repeat themselves for a while: they are not to keep new ones out.
     const retryAfterMs = report.type === 'PROVISIONED' ? undefined : pace.admit(standing.urgent);
@@ -69,8 +69,8 @@ export class Intake {
       return target.kind === 'UNRESOLVED' ? { ...refused, retryAfterMs: usual.nextReportMs } : refused;
     }
     return registry.take({
-      ...report,
       source: 'REPORTED',
+      ...report,
       address: target.address,
       origin,
       // A node that stops does not come again.

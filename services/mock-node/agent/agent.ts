@@ -46,19 +46,19 @@ export class Agent {
     this.#admission = new Admission(options, options.store.state);
     const admission = this.#admission;
     this.#turns = new Turns({
-      ...options,
       admission,
       readiness: () => ({
         directory: options.directory,
         enablesProvisioning: this.#configuring.enablesProvisioning,
       }),
-    });
-    this.#configuring = new Configuring({ ...options, admission, turns: this.#turns });
-    this.#upgrades = new Upgrades({
       ...options,
+    });
+    this.#configuring = new Configuring({ admission, turns: this.#turns, ...options });
+    this.#upgrades = new Upgrades({
       admission,
       save: this.#turns.save.bind(this.#turns),
       farewellMs,
+      ...options,
     });
     this.#version = options.store.state.release ?? options.version;
   }

@@ -65,7 +65,7 @@ export class Configuring {
       return;
     }
     const commit = (state: NodeState, staged: Staged) =>
-      admission.holding.writtenInto(committed(state, runId, { ...staged, digest }, clock.now()));
+      admission.holding.writtenInto(committed(state, runId, { digest, ...staged }, clock.now()));
     await store.saveWithFiles(filesOf(configuration, checked), commit, gate);
     onCommitted();
   }
@@ -84,7 +84,7 @@ export class Configuring {
     if (!read.ok || !ssl.ok) throw new Error('the configuration was not checked');
     const { certificatePem, serverJwt } = configuration;
     const own = certificatePem === '' && serverJwt === '' ? noKeys : await store.readOwnKeys();
-    const fit = fitToKeys(configuration, ssl.folder, { ...own, exchange });
+    const fit = fitToKeys(configuration, ssl.folder, { exchange, ...own });
     if (!fit.ok) throw new RefusedError(fit.refusal);
     return { settings: read.settings, sslFolder: ssl.folder, privateKeyPem: fit.privateKeyPem };
   }

@@ -43,7 +43,7 @@ export class Holding {
       const others = [this.#hold, ...this.#former].filter(({ site }) => site !== by.site);
       this.#former = others.slice(0, sitesKept);
     }
-    this.#hold = { ...by, lastCallAt: this.#clock.monotonic() };
+    this.#hold = { lastCallAt: this.#clock.monotonic(), ...by };
   }
 
   /** @returns the state with who holds the node now */

@@ -80,8 +80,9 @@ export class Upgrades {
 
   /** Cuts off what is under way, unless its end is being written. The next start makes it a failure. */
   async stop(): Promise<void> {
+    if (this.#underWay === undefined) return;
     this.#end.abort(new DownError());
-    await this.#underWay?.done.catch(() => {});
+    await this.#underWay.done.catch(() => {});
   }
 
   /** @param waited staging folder of the configuration that was withdrawn; empty where there was none */

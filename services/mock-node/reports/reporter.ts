@@ -49,7 +49,7 @@ type Event = Pick<Report, 'type' | 'eventId'>;
 
 export class Reporter {
   readonly #options: ReporterOptions;
-  #speaking = new AbortController();
+  #speaking: AbortController | undefined;
   #spoken: Promise<void> = Promise.resolve();
   #sequence = 0;
   /** The signal of what a report that is under way says. One that was cut off may end after the next has begun. */
@@ -75,7 +75,7 @@ export class Reporter {
 
   /** The node has a stop pending: reports SHUTDOWN and nothing more; nothing at all where nobody knows of it. */
   announceStop(): void {
-    if (!this.#known && this.#underWay === undefined) this.#speaking.abort(silenced);
+    if (!this.#known && this.#underWay === undefined) this.#speaking?.abort(silenced);
     else this.#say((signal) => this.#deliver(this.#newEvent('SHUTDOWN'), signal));
   }
 
@@ -89,15 +89,15 @@ export class Reporter {
     const { clock } = this.#options;
     const speaking = this.#speaking;
     this.#closing = true;
-    if (this.#underWay === undefined) speaking.abort(silenced);
-    const timer = clock.setTimer(graceMs, () => speaking.abort(silenced));
+    if (this.#underWay === undefined) speaking?.abort(silenced);
+    const timer = clock.setTimer(graceMs, () => speaking?.abort(silenced));
     await this.#spoken;
     timer.cancel();
   }
 
   /** Cuts off what was being said and says this instead. */
   #say(speech: (signal: AbortSignal) => Promise<unknown>): void {
-    this.#speaking.abort(silenced);
+    this.#speaking?.abort(silenced);
     this.#speaking = new AbortController();
     const { signal } = this.#speaking;
     this.#spoken = speech(signal).then(
@@ -141,7 +141,7 @@ export class Reporter {
         this.#known = true;
         this.#paceMs = paceMs;
         signal.throwIfAborted();
-        if (this.#closing) this.#speaking.abort(silenced);
+        if (this.#closing) this.#speaking?.abort(silenced);
         log.debug({ report: report.type, sequence: report.sequence }, 'reported');
         return paceMs;
       } catch (error) {
@@ -164,11 +164,11 @@ export class Reporter {
   #newReport(event: Event): Report {
     const { facts, clock, provisioned } = this.#options;
     return {
-      ...facts,
-      ...event,
       time: clock.now(),
       sequence: ++this.#sequence,
       provisioned: event.type === 'PROVISIONED' ? provisioned : undefined,
+      ...facts,
+      ...event,
     };
   }
 

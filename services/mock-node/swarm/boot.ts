@@ -94,8 +94,6 @@ export class Boot {
     const store = newStore();
     const { provisioning, upgraded } = await store.open(provisioningByDefault, clock.now());
     const agent = new Agent({
-      ...options,
-      ...told,
       bootId: newBootId(),
       challenge: options.randomBytes(32),
       certificateSha256: certificate?.sha256 ?? '',
@@ -104,6 +102,8 @@ export class Boot {
       provisioning,
       provisioningByDefault,
       store,
+      ...options,
+      ...told,
     });
     const { bootId, version } = agent.identify();
     const reporter =

@@ -42,7 +42,7 @@ export class Aftermath {
     host.provisioned = outcome.kind === 'PROVISIONED' && !bootedSince;
 
     const outdated = !bootedSince && host.node.certificateSha256 !== '';
-    const past = { ...this.#count(host, ranBoot, outcome), outdated };
+    const past = { outdated, ...this.#count(host, ranBoot, outcome) };
     const isReleased = host.wish?.kind === 'RELEASE';
     const next: Next = isReleased
       ? { state: 'RELEASED' }

@@ -41,7 +41,7 @@ export async function attemptOnce<T>(
   call: (limits: CallLimits) => Promise<T>,
 ): Promise<Attempt<T>> {
   const { control, clock, progress } = run;
-  const aborter = new AbortController();
+  const { aborter } = control;
   const isOver = () => control.end !== undefined && (!hasEffects || control.end.kind === 'PROVISIONED');
   let hurry: Timer | undefined;
   const off = control.onChange(() => {

@@ -107,8 +107,8 @@ export class Confirmations {
   }
 
   /** A run is about to configure its node. */
-  expect(pending: PendingConfirmation): void {
-    this.#pending.set(pending.runId, { ...pending });
+  expect({ node, runId, configurationDigest }: PendingConfirmation): void {
+    this.#pending.set(runId, { node, runId, configurationDigest });
   }
 
   /** The time of a run starts. That the node of one that failed does not come up will be no news. */

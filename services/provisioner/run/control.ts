@@ -17,6 +17,7 @@ export class Control {
   readonly #clock: Clock;
   readonly #runTimeoutMs: number;
   readonly #listeners = new Set<() => void>();
+  #aborter = new AbortController();
   #closed = false;
   #stop: Outcome | undefined;
   #needsHelper = true;
@@ -38,6 +39,12 @@ export class Control {
   get end(): Outcome | undefined {
     if (!this.#past) return this.#stop;
     return this.#settled ? { kind: 'PROVISIONED', unsettled: false } : undefined;
+  }
+
+  /** Cuts off the call that the run waits for. A signal is dear to make: one serves until it is aborted. */
+  get aborter(): AbortController {
+    if (this.#aborter.signal.aborted) this.#aborter = new AbortController();
+    return this.#aborter;
   }
 
   /**

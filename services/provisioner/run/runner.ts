@@ -92,7 +92,7 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   let { fetched } = task;
   try {
     agent = dial(task.node);
-    run = { ...dependencies, ...parts, task, agent, fetched };
+    run = { task, agent, fetched, ...dependencies, ...parts };
     outcome = await takeSteps(run);
     fetched = run.fetched;
   } catch (error) {

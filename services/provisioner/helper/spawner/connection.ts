@@ -126,8 +126,8 @@ export class SpawnerConnection {
         const running = this.#running.get(message.id);
         this.#running.delete(message.id);
         running?.resolve({
-          ...message.report,
           stdout: running.stdout,
+          ...message.report,
           ...(message.report.end.how === 'ANSWERED' && {
             release: (fits) => this.#send({ type: 'RELEASE', id: message.id, fits }),
           }),
