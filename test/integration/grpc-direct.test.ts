@@ -1,5 +1,5 @@
-// A direct connection rests on parts of grpc-js that may change with any version. Whatever a peer does, a call over it
-// must end as one over a channel does.
+// A direct connection rests on parts of grpc-js that may change with any version. Whatever a peer answers, a call over it
+// must end as one over a channel does; and it connects, waits and gives up as it says.
 
 import { once } from 'node:events';
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
@@ -63,8 +63,8 @@ async function serve(answer: Answer) {
   return { ...peer, requests };
 }
 
-function connect(address: string) {
-  const connection = new DirectConnection(address, insecureNodeCredentials(), nodeChannelOptions);
+function connect(address: string, options = nodeChannelOptions) {
+  const connection = new DirectConnection(address, insecureNodeCredentials(), options);
   onTestFinished(() => connection.close());
   return {
     call: (limits: Parameters<DirectConnection['call']>[1] = patiently) =>
@@ -250,6 +250,29 @@ test('a call that was given up before there was a connection is not sent once th
   server.emit('connection', sockets[0]);
   await connection.call();
   expect(seen).toEqual([1]);
+});
+
+test('a call that gets no connection in time tells what became of the one before', async () => {
+  const peer = await startPeer((socket) => peer.sockets.length === 1 && socket.end());
+  const connection = connect(peer.address);
+  await expect(connection.call()).rejects.toMatchObject({ code: status.UNAVAILABLE });
+  await expect(connection.call({ timeoutMs: 100 })).rejects.toMatchObject({
+    message: expect.stringMatching(/^no connection within 0.1 s; before that: the other side hung up/),
+    neverConnected: true,
+  });
+});
+
+test('a peer that sends a connection away for its pings gets them half as often over the next', async () => {
+  const { address } = await serve((stream) => {
+    stream.session?.once('ping', () => {
+      stream.session?.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from('too_many_pings'));
+    });
+  });
+  const connection = connect(address, { ...nodeChannelOptions, 'grpc.keepalive_time_ms': 150 });
+  await expect(connection.call()).rejects.toMatchObject({ neverConnected: false });
+  const startedAt = performance.now();
+  await expect(connection.call()).rejects.toMatchObject({ neverConnected: false });
+  expect(performance.now() - startedAt).toBeGreaterThan(290);
 });
 
 test('a call that the peer had in hand at its deadline may have had an effect', async () => {

@@ -95,6 +95,8 @@ export class Boot {
     const { provisioning, upgraded } = await store.open(provisioningByDefault, clock.now());
     const agent = new Agent({
       bootId: newBootId(),
+      ...options,
+      ...told,
       challenge: options.randomBytes(32),
       certificateSha256: certificate?.sha256 ?? '',
       token: credentials.token,
@@ -102,8 +104,6 @@ export class Boot {
       provisioning,
       provisioningByDefault,
       store,
-      ...options,
-      ...told,
     });
     const { bootId, version } = agent.identify();
     const reporter =

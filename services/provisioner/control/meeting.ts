@@ -44,7 +44,7 @@ export interface Met {
 }
 
 /**
- * Meets a node, has something done with it and closes its channel.
+ * Meets a node, has something done with it and closes its connection.
  *
  * @throws ControlError where it is not met, and what `act` throws
  */

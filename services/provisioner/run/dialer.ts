@@ -1,4 +1,4 @@
-// Opens the channel to a node: where it may be dialled, and whom it trusts there. What is called over it is
+// Opens the connection to a node: where it may be dialled, and whom it trusts there. What is called over it is
 // node-client.ts's matter.
 
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
@@ -22,13 +22,13 @@ export interface DialerOptions extends NodeClientOptions {
   readonly tlsMode: 'required' | 'insecure';
 }
 
-/** Whom a channel trusts, and the certificate that proofs over it are bound to. */
+/** Whom a connection trusts, and the certificate that proofs over it are bound to. */
 interface Trust {
   readonly credentials: ChannelCredentials;
   readonly certificateSha256: () => string;
 }
 
-/** @returns what opens a channel to a node: encrypted, to the certificate of its boot, where that is known */
+/** @returns what opens a connection to a node: encrypted, to the certificate of its boot, where that is known */
 export function createDialer(options: DialerOptions): Dial {
   const insecure: Trust = {
     credentials: insecureNodeCredentials(options.clock),
@@ -54,7 +54,7 @@ export function createDialer(options: DialerOptions): Dial {
 }
 
 /**
- * @returns what opens a channel to a node of which only the address is known. Where the site does without encryption,
+ * @returns what opens a connection to a node of which only the address is known. Where the site does without encryption,
  *   so does this: such an agent may have no certificate
  */
 export function createFirstContact(options: DialerOptions): FirstContact {

@@ -102,7 +102,7 @@ export interface RestartNotice {
 }
 
 /**
- * The agent on one node, over one channel. Every call rejects with a {@link NodeCallError} where it failed and
+ * The agent on one node, over one connection. Every call rejects with a {@link NodeCallError} where it failed and
  * with the signal's reason where it was aborted.
  */
 export interface NodeAgent {
@@ -121,7 +121,7 @@ export interface NodeAgent {
   reprovision(caller: Caller, limits: CallLimits): Promise<RestartNotice>;
   /** Asks about the caller's own run. */
   getRunStatus(caller: Caller, limits: CallLimits): Promise<RunStatus>;
-  /** Closes the channel. */
+  /** Closes the connection. */
   close(): void;
 }
 
@@ -139,13 +139,13 @@ export interface NodeAddress {
 }
 
 /**
- * Opens a channel to a node. Nothing is sent before the first call.
+ * Opens a connection to a node. Nothing is sent before the first call.
  *
  * @throws NodeCallError where the address may not be dialled
  */
 export type Dial = (node: NodeAddress) => NodeAgent;
 
-/** A channel to whoever is at an address. */
+/** A connection to whoever is at an address. */
 export interface Contact {
   readonly agent: NodeAgent;
   /** Hex SHA-256 of the certificate that it shows, which is then the only one that is taken; empty without TLS. */
@@ -153,7 +153,7 @@ export interface Contact {
 }
 
 /**
- * Opens a channel to a node of which only the address is known (design, section 8, "First contact").
+ * Opens a connection to a node of which only the address is known (design, section 8, "First contact").
  *
  * @param address IP address and port, IPv6 in brackets
  * @throws NodeCallError where the address may not be dialled

@@ -28,7 +28,7 @@ export async function askRunStatus(
     case 'REPLY':
       return { kind: 'STATUS', status: answer.value };
     case 'FAILED':
-      // A channel that is pinned to the boot before does not reach this one.
+      // A connection that is pinned to the boot before does not reach this one.
       if (showsAnotherCertificate(answer.failure)) return { kind: 'REBOOTED', into: { kind: 'UNKNOWN' } };
       return isRefusedWith(answer.failure, 'REBOOTED')
         ? { kind: 'REBOOTED', into: await lookAfterReboot(run, step) }

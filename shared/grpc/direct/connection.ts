@@ -1,13 +1,13 @@
 // Unary calls to one IP address, over the transport of grpc-js and without its channel, whose resolver, balancer and
 // retries a node does not need. The transport is no part of the library's public interface: its version is pinned
-// exactly, nothing outside this folder imports it, and test/integration/grpc-direct.test.ts shows that calls end as they
-// do over a channel (docs/decisions/grpc.md).
+// exactly, nothing outside this folder imports it, and test/integration/grpc-direct.test.ts compares calls with those
+// over a channel (docs/decisions/grpc.md).
 
 import { type ChannelCredentials, type ChannelOptions, status } from '@grpc/grpc-js';
 import { systemClock } from '../../clock.js';
 import type { CallUnaryOptions } from '../call.js';
 import { RpcError } from '../errors.js';
-import { notInTime } from '../plain-failure.js';
+import { notInTime, plainFailure } from '../plain-failure.js';
 import { type Exchange, exchange, type Request } from './exchange.js';
 import { Transports } from './transports.js';
 
@@ -33,6 +33,7 @@ export class DirectConnection {
   call(request: Request, { timeoutMs, signal }: Omit<CallUnaryOptions, 'metadata'>): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
+      // No other clock would do: grpc-js reads the machine's to tell the peer how long it has.
       const deadline = systemClock.now() + timeoutMs;
       let sent: Exchange | undefined;
       let isOver = false;
@@ -47,7 +48,7 @@ export class DirectConnection {
         sent?.cancel();
       };
       const onAbort = () => giveUp(signal?.reason);
-      const timer = systemClock.setTimer(timeoutMs, () => giveUp(late(timeoutMs, sent === undefined)));
+      const timer = systemClock.setTimer(timeoutMs, () => giveUp(this.#late(timeoutMs, sent !== undefined)));
       signal?.addEventListener('abort', onAbort);
       this.#transports
         .current()
@@ -67,11 +68,14 @@ export class DirectConnection {
   close(): void {
     this.#transports.close();
   }
-}
 
-function late(timeoutMs: number, neverConnected: boolean): RpcError {
-  const message = notInTime(neverConnected ? 'no connection' : 'no answer', timeoutMs / 1000);
-  return new RpcError(status.DEADLINE_EXCEEDED, message, { neverConnected });
+  /** A call that waited for a connection in vain tells why the one before failed: that may be all that is ever known. */
+  #late(timeoutMs: number, wasSent: boolean): RpcError {
+    const { failure } = this.#transports;
+    const what = notInTime(wasSent ? 'no answer' : 'no connection', timeoutMs / 1000);
+    const message = wasSent || failure === '' ? what : `${what}; before that: ${plainFailure(failure)}`;
+    return new RpcError(status.DEADLINE_EXCEEDED, message, { neverConnected: !wasSent });
+  }
 }
 
 function notSent(cause: unknown): RpcError {

@@ -30,6 +30,7 @@ export interface Exchange {
  */
 export function exchange(transport: Transport, request: Request, deadline: number): Exchange {
   const { path, message, metadata } = request;
+  const framedRequest = frame(message);
   const compression = new CompressionFilter(transport.getOptions(), {});
   metadata.set('grpc-timeout', getDeadlineTimeoutString(deadline));
   metadata.set('grpc-accept-encoding', 'identity,deflate,gzip');
@@ -46,9 +47,14 @@ export function exchange(transport: Transport, request: Request, deadline: numbe
     onReceiveStatus: end,
   };
   const call = transport.createCall(metadata, transport.getPeerName(), path, listener, {});
-  call.sendMessageWithContext({}, frame(message));
-  call.halfClose();
-  call.startRead();
+  try {
+    call.sendMessageWithContext({}, framedRequest);
+    call.halfClose();
+    call.startRead();
+  } catch (error) {
+    // Not to be thrown: it may have been sent.
+    call.cancelWithStatus(status.INTERNAL, `the request was not written: ${error}`);
+  }
   return {
     reply: ended.then((outcome) => {
       if (outcome.code !== status.OK) throw fromStatus(outcome);
