@@ -71,7 +71,7 @@ export const usage = `usage: npm run bench -- MEASURE [options]
   overload     nodes that all report at once, and again after discovery and provisioner were away
 
   --nodes N            nodes of the swarm (3000)
-  --within DURATION    all of them start within it (1s; growth: 1m)
+  --within DURATION    all of them start within it (1s; growth: the largest fleet within 1m, all at its rate)
   --workers N          nodes that are worked on at once (64)
   --helper KIND        ${helperKinds.join(', ')}
                        (exec-sh; growth: persistent-python)

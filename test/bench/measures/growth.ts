@@ -4,12 +4,14 @@ import { setTimeout as wait } from 'node:timers/promises';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import type { Cost, Costs } from '../measure/processes.js';
-import type { BenchOptions } from '../options.js';
+import type { BenchOptions, FleetOptions } from '../options.js';
 import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';
 import { rounded } from '../statistics.js';
 
 export interface Grown extends Rested, Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'latencyMs'> {
   readonly nodes: number;
+  /** All of them started within it: seconds. */
+  readonly within: number;
   /** From the first run until all were confirmed. */
   readonly seconds: number;
   readonly nodesPerSecond: number;
@@ -34,26 +36,36 @@ const usualSizes = [1_000, 5_000, 20_000, 50_000];
 /** Hosts are held for a minute after their run. */
 const holdsOverMs = 180_000;
 
+/**
+ * The largest fleet starts within the time that is given, and the others as many nodes a second as that one. Services that
+ * wait for nodes take more for each, and a small fleet that came slowly would hide what a large one costs more.
+ */
+export function fleetsOf({ fleet, sizes }: Pick<BenchOptions, 'fleet' | 'sizes'>): readonly FleetOptions[] {
+  const all = sizes.length > 0 ? sizes : usualSizes;
+  const msPerNode = fleet.withinMs / Math.max(...all);
+  return all.map((nodes) => ({ ...fleet, nodes, withinMs: Math.round(nodes * msPerNode) }));
+}
+
 export async function measureGrowth(
-  { fleet, sizes, restMs, longRestMs, keep }: BenchOptions,
+  { fleet: given, sizes, restMs, longRestMs, keep }: BenchOptions,
   folder: () => string,
   say: (text: string) => void,
 ): Promise<{ readonly sizes: readonly Grown[] }> {
   const grown: Grown[] = [];
-  const fleets = sizes.length > 0 ? sizes : usualSizes;
-  for (const [index, nodes] of fleets.entries()) {
+  const fleets = fleetsOf({ fleet: given, sizes });
+  for (const [index, fleet] of fleets.entries()) {
     const rests = { restMs, longRestMs: index === fleets.length - 1 ? longRestMs : 0 };
     let rested: Rested = { afterMiB: {}, afterOwnMiB: {} };
     const afterNodes = async (stack: Stack, costs: Costs) => {
       rested = await rest(stack, costs, rests, say);
     };
-    const options = { fleet: { ...fleet, nodes }, discoveryKeeps: 'AS_USUAL', keep, afterNodes } as const;
+    const options = { fleet, discoveryKeeps: 'AS_USUAL', keep, afterNodes } as const;
     const figures = await withProvisioned(folder(), options, async (provisioned) =>
-      figuresOf(nodes, provisioned, rested),
+      figuresOf(fleet, provisioned, rested),
     );
     grown.push(figures);
     say(
-      `${nodes} nodes: ${figures.nodesPerSecond} nodes/s, ${JSON.stringify(figures.cpuMsPerNode)} ms per node`,
+      `${fleet.nodes} nodes: ${figures.nodesPerSecond} nodes/s, ${JSON.stringify(figures.cpuMsPerNode)} ms per node`,
     );
   }
   return { sizes: grown };
@@ -76,10 +88,15 @@ async function rest(
   return { ...rested, longAfterMiB: memoryOf(costs.now, 'residentMiB') };
 }
 
-function figuresOf(nodes: number, { figures, atStart, ownPeaksMiB }: Provisioned, rested: Rested): Grown {
+function figuresOf(
+  { nodes, withinMs }: FleetOptions,
+  { figures, atStart, ownPeaksMiB }: Provisioned,
+  rested: Rested,
+): Grown {
   const { seconds, nodesPerSecond, cpuMsPerNode, peakMiB, latencyMs, runs } = figures;
   return {
     nodes,
+    within: withinMs / 1000,
     seconds: seconds.inService,
     nodesPerSecond: nodesPerSecond.inService,
     cpuMsPerNode,
