@@ -21,6 +21,7 @@ test('without options a measure has those that the usage names', () => {
     steadyMs: 30_000,
     restMs: 120_000,
     longRestMs: 0,
+    warmNodes: 0,
     sizes: [],
     json: false,
     keep: false,
@@ -100,6 +101,11 @@ test('growth is of fleets that start within a minute, with a helper that stays',
     helper: 'persistent-python',
   });
   expect(parseBenchOptions(['growth', '--helper', 'exec-sh'])?.fleet.helper).toBe('exec-sh');
+});
+
+test('growth warms the services with a number of nodes', () => {
+  expect(parseBenchOptions(['growth', '--warm', '5000'])?.warmNodes).toBe(5_000);
+  expect(() => parseBenchOptions(['growth', '--warm', 'yes'])).toThrow('--warm yes: expected a whole number');
 });
 
 test('groups are those that the services take', () => {

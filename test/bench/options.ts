@@ -50,6 +50,8 @@ export interface BenchOptions {
   readonly restMs: number;
   /** And at that of the last fleet once more, where this is longer. */
   readonly longRestMs: number;
+  /** Nodes that growth has the services bring into service before each fleet that it measures. */
+  readonly warmNodes: number;
   /** Of fleets or crowds, one after the other; empty: those that the measure has by default. */
   readonly sizes: readonly number[];
   /** One JSON object on standard output, all else on standard error. */
@@ -85,6 +87,7 @@ export const usage = `usage: npm run bench -- MEASURE [options]
   --rest DURATION      how long after the last host was held growth looks at memory again (2m)
   --long-rest DURATION and at that of the last fleet once more (not at all)
   --pace DURATION      report_interval in growth; discovery keeps a node for three times as long (1h)
+  --warm N             other nodes that come before each fleet of growth, so that its cost is that of warm code (none)
   --sizes LIST         numbers of nodes or subscribers, for watch, subscribers, registry and growth
   --json               prints one JSON object on standard output, and all else on standard error
   --keep               keeps the folder with configuration, logs and data
@@ -108,8 +111,13 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     if (value === undefined) problems.push(`${what}: expected ${expected}`);
     return value ?? otherwise;
   };
-  const number = (flag: 'nodes' | 'workers' | 'rounds', most: number) =>
-    take(`--${flag} ${values[flag]}`, countOf(values[flag], most), `a whole number from 1 to ${most}`, 1);
+  const number = (flag: 'nodes' | 'workers' | 'rounds' | 'warm', most: number) =>
+    take(
+      `--${flag} ${values[flag]}`,
+      countOf(values[flag] ?? '', most),
+      `a whole number from 1 to ${most}`,
+      1,
+    );
   const span = (flag: 'within' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace', otherwise = '30s') => {
     const text = values[flag] ?? otherwise;
     return take(`--${flag} ${text}`, spanOf(text), 'a duration such as 1s', 0);
@@ -153,6 +161,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     steadyMs: span('steady'),
     restMs: span('rest', '2m'),
     longRestMs: span('long-rest', '0s'),
+    warmNodes: values.warm === undefined ? 0 : number('warm', 50_000),
     sizes: sizes.flatMap((size) => size ?? []),
     json: values.json,
     keep: values.keep,
@@ -163,7 +172,10 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 
 /** What some measures alone go by: what the others would go without looking at is said. */
 const measuresOf: Readonly<
-  Record<'sizes' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace' | 'personas', readonly MeasureName[]>
+  Record<
+    'sizes' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace' | 'warm' | 'personas',
+    readonly MeasureName[]
+  >
 > = {
   sizes: ['watch', 'subscribers', 'registry', 'growth'],
   outage: ['overload'],
@@ -171,6 +183,7 @@ const measuresOf: Readonly<
   pace: ['growth'],
   rest: ['growth'],
   'long-rest': ['growth'],
+  warm: ['growth'],
   personas: ['provision'],
 };
 
@@ -207,6 +220,7 @@ function read(args: readonly string[]) {
         pace: { type: 'string' },
         rest: { type: 'string' },
         'long-rest': { type: 'string' },
+        warm: { type: 'string' },
         personas: { type: 'string' },
         rounds: { type: 'string', default: '3' },
         outage: { type: 'string' },

@@ -14,11 +14,17 @@ export interface RunningSwarm {
   kill(): Promise<void>;
 }
 
+export interface SwarmOptions {
+  /** As the mock node's flags have them. */
+  readonly personas?: string | undefined;
+  readonly identity?: string;
+}
+
 /** Starts the nodes, which report to the stack's discovery, or to what listens in its place. */
 export async function startSwarm(
   stack: Stack,
   { nodes, withinMs, tls }: FleetOptions,
-  personas?: string,
+  { personas, identity }: SwarmOptions = {},
 ): Promise<RunningSwarm> {
   const { ports, trust } = stack;
   const logFile = join(stack.directory, 'mock-node.log');
@@ -31,6 +37,7 @@ export async function startSwarm(
     ...(tls ? ['--share-certificate'] : ['--tls-mode', 'insecure']),
     ...(trust ? ['--jwt-file', trust.provisioningToken] : []),
     ...(personas === undefined ? [] : ['--personas', personas]),
+    ...(identity === undefined ? [] : ['--identity', identity]),
   ];
   const swarm: ServiceProcess = await launch({ service: 'mock-node', args, logFile });
   return {

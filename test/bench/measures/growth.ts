@@ -6,7 +6,7 @@ import { until } from '../../../cli/launch/until.js';
 import type { Cost, Costs } from '../measure/processes.js';
 import type { BenchOptions, FleetOptions } from '../options.js';
 import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';
-import { rounded } from '../statistics.js';
+import { median, rounded } from '../statistics.js';
 
 export interface Grown extends Rested, Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'latencyMs'> {
   readonly nodes: number;
@@ -47,10 +47,10 @@ export function fleetsOf({ fleet, sizes }: Pick<BenchOptions, 'fleet' | 'sizes'>
 }
 
 export async function measureGrowth(
-  { fleet: given, sizes, restMs, longRestMs, keep }: BenchOptions,
+  { fleet: given, sizes, restMs, longRestMs, warmNodes, keep }: BenchOptions,
   folder: () => string,
   say: (text: string) => void,
-): Promise<{ readonly sizes: readonly Grown[] }> {
+): Promise<{ readonly sizes: readonly (Grown & RatioOfCpu)[] }> {
   const grown: Grown[] = [];
   const fleets = fleetsOf({ fleet: given, sizes });
   for (const [index, fleet] of fleets.entries()) {
@@ -59,7 +59,7 @@ export async function measureGrowth(
     const afterNodes = async (stack: Stack, costs: Costs) => {
       rested = await rest(stack, costs, rests, say);
     };
-    const options = { fleet, discoveryKeeps: 'AS_USUAL', keep, afterNodes } as const;
+    const options = { fleet, discoveryKeeps: 'AS_USUAL', keep, warmNodes, afterNodes } as const;
     const figures = await withProvisioned(folder(), options, async (provisioned) =>
       figuresOf(fleet, provisioned, rested),
     );
@@ -68,7 +68,23 @@ export async function measureGrowth(
       `${fleet.nodes} nodes: ${figures.nodesPerSecond} nodes/s, ${JSON.stringify(figures.cpuMsPerNode)} ms per node`,
     );
   }
-  return { sizes: grown };
+  return { sizes: withRatios(grown) };
+}
+
+interface RatioOfCpu {
+  /** Processor time of both services for a node of the largest fleet, by that for a node of this one. */
+  readonly ratioOfCpu: number;
+}
+
+/** Of a largest size that was measured several times, the median counts. */
+export function withRatios<T extends Pick<Grown, 'nodes' | 'cpuMsPerNode'>>(
+  fleets: readonly T[],
+): (T & RatioOfCpu)[] {
+  const costOf = ({ cpuMsPerNode: { discovery = Number.NaN, provisioner = Number.NaN } }: T) =>
+    discovery + provisioner;
+  const most = Math.max(...fleets.map(({ nodes }) => nodes));
+  const ofLargest = median(fleets.filter(({ nodes }) => nodes === most).map(costOf));
+  return fleets.map((fleet) => ({ ...fleet, ratioOfCpu: rounded(ofLargest / costOf(fleet)) }));
 }
 
 async function rest(

@@ -74,8 +74,12 @@ function count(counts: Map<string, number>, name: string): void {
   counts.set(name, (counts.get(name) ?? 0) + 1);
 }
 
-/** Reads all events that there are. */
-export function readCourse(stack: Stack, tls: boolean): Promise<Course> {
+/** Reads all events that there are, and leaves out those of nodes that are not measured. */
+export function readCourse(
+  stack: Stack,
+  tls: boolean,
+  isLeftOut: (identity: string) => boolean,
+): Promise<Course> {
   return withClient(ProvisioningEventServiceClient, stack, 'provisioner', tls, async (client) => {
     const course = new Course();
     let pageToken = '';
@@ -86,7 +90,7 @@ export function readCourse(stack: Stack, tls: boolean): Promise<Course> {
         { timeoutMs: 60_000 },
       );
       if (page.gaps.length > 0) throw new Error('the event log has a gap: not all was measured');
-      for (const event of page.events) course.take(event);
+      for (const event of page.events) if (!isLeftOut(event.identity)) course.take(event);
       pageToken = page.nextPageToken;
     } while (pageToken !== '');
     return course;

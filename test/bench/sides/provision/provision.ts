@@ -33,11 +33,15 @@ export interface ProvisionOptions {
   /** Where discovery does not keep all of its events, nodes are late from when they were queued, not from their first report. */
   readonly discoveryKeeps?: KeptEvents;
   readonly keep: boolean;
+  /** Other nodes that the services bring into service first, so that their code is compiled; they count in memory alone. */
+  readonly warmNodes?: number;
   /** What is done once the services are there and the nodes are not; what it costs does not count. */
   readonly beforeNodes?: (stack: Stack) => Promise<void>;
   /** What is done once all are confirmed, before the whole event log is read, which takes memory of its own. */
   readonly afterNodes?: (stack: Stack, costs: Costs) => Promise<void>;
 }
+
+const warmingDomain = '.warming.local';
 
 export async function runProvision(directory: string, options: ProvisionOptions): Promise<ProvisionFigures> {
   return await withProvisioned(directory, options, async ({ figures }) => figures);
@@ -54,11 +58,12 @@ export async function withProvisioned<T>(
     afterNodes,
     discoveryKeeps = 'ALL',
     confirmed = fleet.nodes,
+    warmNodes = 0,
   }: ProvisionOptions,
   use: (provisioned: Provisioned) => Promise<T>,
 ): Promise<T> {
   const { tls } = fleet;
-  const stack = await prepareStack(directory, fleet, discoveryKeeps);
+  const stack = await prepareStack(directory, { ...fleet, nodes: fleet.nodes + warmNodes }, discoveryKeeps);
   let swarm: RunningSwarm | undefined;
   try {
     const discovery = await stack.start('discovery');
@@ -67,7 +72,8 @@ export async function withProvisioned<T>(
     const begun = await positionNow(stack, tls);
     const services: Parts = { discovery: () => [discovery.pid], provisioner: () => [provisioner.pid] };
     const atStart = new Costs(services).now;
-    const running = await startSwarm(stack, fleet, personas);
+    if (warmNodes > 0) await warmUp(stack, { ...fleet, nodes: warmNodes });
+    const running = await startSwarm(stack, fleet, { personas });
     swarm = running;
     const parts: Parts = {
       ...services,
@@ -76,11 +82,11 @@ export async function withProvisioned<T>(
     };
     const costs = new Costs(parts);
     using peaks = new OwnPeaks(parts);
-    await untilConfirmed(stack, running, confirmed);
+    await untilConfirmed(stack, running, confirmed, warmNodes);
     const spent = costs.now;
     const samples = await running.metrics();
     await afterNodes?.(stack, costs);
-    const course = await readCourse(stack, tls);
+    const course = await readCourse(stack, tls, (identity) => identity.endsWith(warmingDomain));
     const reported: ReadonlyMap<string, number> =
       discoveryKeeps === 'ALL' ? await firstReports(stack, tls, begun) : new Map();
     const latenciesMs = [...course.confirmedAt].map(
@@ -100,8 +106,27 @@ export async function withProvisioned<T>(
   }
 }
 
-/** The swarm is asked while there is much to do: its few metrics cost little, and the provisioner's cost it time. */
-async function untilConfirmed(stack: Stack, swarm: RunningSwarm, nodes: number): Promise<void> {
+/** These nodes come at once, whatever the time within which the measured ones do. */
+async function warmUp(stack: Stack, fleet: FleetOptions): Promise<void> {
+  const swarm = await startSwarm(stack, { ...fleet, withinMs: 1_000 }, { identity: `node${warmingDomain}` });
+  try {
+    await untilConfirmed(stack, swarm, fleet.nodes, 0);
+  } finally {
+    await swarm.kill();
+  }
+}
+
+/**
+ * The swarm is asked while there is much to do: its few metrics cost little, and the provisioner's cost it time.
+ *
+ * @param earlier nodes that were confirmed before this swarm's
+ */
+async function untilConfirmed(
+  stack: Stack,
+  swarm: RunningSwarm,
+  nodes: number,
+  earlier: number,
+): Promise<void> {
   const timeoutMs = patienceMs(nodes);
   let last = 'none';
   const wait = (what: string, everyMs: number, look: () => Promise<boolean>) =>
@@ -115,7 +140,8 @@ async function untilConfirmed(stack: Stack, swarm: RunningSwarm, nodes: number):
     return count >= nodes;
   });
   await wait('confirmed', 100, async () => {
-    const count = (await stack.metrics('provisioner'))?.sum('slipway_provisioner_confirmed_total') ?? 0;
+    const total = (await stack.metrics('provisioner'))?.sum('slipway_provisioner_confirmed_total');
+    const count = (total ?? earlier) - earlier;
     last = `${count} confirmed`;
     return count >= nodes;
   });
