@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseBenchOptions } from '../options.js';
-import { fleetsOf, withRatios } from './growth.js';
+import { fleetsOf } from './growth.js';
 
 test.each([
   { flags: [], withinMs: { 1000: 1_200, 5000: 6_000, 20000: 24_000, 50000: 60_000 } },
@@ -10,13 +10,4 @@ test.each([
   const options = parseBenchOptions(['growth', ...flags]);
   const fleets = options === undefined ? [] : fleetsOf(options);
   expect(Object.fromEntries(fleets.map((fleet) => [fleet.nodes, fleet.withinMs]))).toEqual(withinMs);
-});
-
-test('the ratio is what a node of the largest fleet costs the services, by what one of each fleet does', () => {
-  const fleet = (nodes: number, provisioner: number) => ({
-    nodes,
-    cpuMsPerNode: { discovery: 1, provisioner, swarm: nodes },
-  });
-  const fleets = [fleet(10, 3), fleet(100, 4), fleet(10, 9)];
-  expect(withRatios(fleets).map(({ ratioOfCpu }) => ratioOfCpu)).toEqual([1.25, 1, 0.5]);
 });

@@ -6,7 +6,8 @@ import { until } from '../../../cli/launch/until.js';
 import type { Cost, Costs } from '../measure/processes.js';
 import type { BenchOptions, FleetOptions } from '../options.js';
 import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';
-import { median, rounded } from '../statistics.js';
+import { rounded } from '../statistics.js';
+import { type RatioOfCpu, withRatios } from './growth-ratios.js';
 
 export interface Grown extends Rested, Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'latencyMs'> {
   readonly nodes: number;
@@ -69,22 +70,6 @@ export async function measureGrowth(
     );
   }
   return { sizes: withRatios(grown) };
-}
-
-interface RatioOfCpu {
-  /** Processor time of both services for a node of the largest fleet, by that for a node of this one. */
-  readonly ratioOfCpu: number;
-}
-
-/** Of a largest size that was measured several times, the median counts. */
-export function withRatios<T extends Pick<Grown, 'nodes' | 'cpuMsPerNode'>>(
-  fleets: readonly T[],
-): (T & RatioOfCpu)[] {
-  const costOf = ({ cpuMsPerNode: { discovery = Number.NaN, provisioner = Number.NaN } }: T) =>
-    discovery + provisioner;
-  const most = Math.max(...fleets.map(({ nodes }) => nodes));
-  const ofLargest = median(fleets.filter(({ nodes }) => nodes === most).map(costOf));
-  return fleets.map((fleet) => ({ ...fleet, ratioOfCpu: rounded(ofLargest / costOf(fleet)) }));
 }
 
 async function rest(

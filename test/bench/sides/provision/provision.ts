@@ -33,7 +33,7 @@ export interface ProvisionOptions {
   /** Where discovery does not keep all of its events, nodes are late from when they were queued, not from their first report. */
   readonly discoveryKeeps?: KeptEvents;
   readonly keep: boolean;
-  /** Other nodes that the services bring into service first, so that their code is compiled; they count in memory alone. */
+  /** Other nodes that the services bring into service first, so that their code is compiled. They are remembered, but not measured. */
   readonly warmNodes?: number;
   /** What is done once the services are there and the nodes are not; what it costs does not count. */
   readonly beforeNodes?: (stack: Stack) => Promise<void>;
