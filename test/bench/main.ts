@@ -10,7 +10,7 @@ import { killDescendantsOf } from './measure/processes.js';
 import { measurements } from './measures/measurements.js';
 import { parseBenchOptions, usage } from './options.js';
 import { tableOf } from './report.js';
-import { newStamp } from './stamp.js';
+import { lineOf, newStamp } from './stamp.js';
 
 const options = optionsOrExit(parseBenchOptions, usage);
 const root = mkdtempSync(join(tmpdir(), 'slipway-bench-'));
@@ -28,7 +28,7 @@ const { measure, json, keep, ...told } = options;
 const figures = await measurements[measure](options, folders(root), say);
 const result = { measure, ...figures, options: told, stamp };
 if (json) process.stdout.write(`${JSON.stringify(result)}\n`);
-else process.stdout.write(`${tableOf(result)}\n\n${JSON.stringify(result)}\n`);
+else process.stdout.write(`${tableOf(result)}\n${lineOf(stamp)}\n\n${JSON.stringify(result)}\n`);
 process.exit(0);
 
 function interrupted(): void {

@@ -58,7 +58,7 @@ test('all that cannot be used is said at once', () => {
     [
       '--features pki: expected none, or of jwt and ed25519',
       '--tls maybe: expected required or insecure',
-      '--sizes 1,x: expected numbers from 1 to 200000',
+      '--sizes 1,x: expected numbers from 1 to 200000, with commas between them',
       'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload',
       '--nodes 0: expected a whole number from 1 to 200000',
       '--within soon: expected a duration such as 1s',
@@ -70,12 +70,12 @@ test('an option that the measure would not look at is refused', () => {
   const words = ['overload', '--sizes', '10', '--personas', 'healthy=1'];
   expect(() => parseBenchOptions(words)).toThrow(
     [
-      '--sizes: overload has no such option, but watch, subscribers, registry, growth',
-      '--personas: overload has no such option, but provision',
+      '--sizes: overload has no such option; it is for watch, subscribers, registry, growth',
+      '--personas: overload has no such option; it is for provision',
     ].join('\n'),
   );
   expect(() => parseBenchOptions(['bare', '--outage', '1s', '--steady', '1s'])).toThrow(
-    '--outage: bare has no such option, but overload\n--steady: bare has no such option, but overload',
+    '--outage: bare has no such option; it is for overload\n--steady: bare has no such option; it is for overload',
   );
 });
 
@@ -106,6 +106,14 @@ test('growth is of fleets that start within a minute, with a helper that stays',
 test('growth warms the services with a number of nodes', () => {
   expect(parseBenchOptions(['growth', '--warm', '5000'])?.warmNodes).toBe(5_000);
   expect(() => parseBenchOptions(['growth', '--warm', 'yes'])).toThrow('--warm yes: expected a whole number');
+});
+
+test.each([
+  ['--nodes', '20', '--nodes: growth measures each fleet that --sizes names'],
+  ['--rounds', '2', '--rounds: growth measures each fleet that --sizes names'],
+  ['--pace', '0s', '--pace 0s: expected at least 1s'],
+])('growth refuses %s %s', (flag, value, problem) => {
+  expect(() => parseBenchOptions(['growth', flag, value])).toThrow(problem);
 });
 
 test('groups are those that the services take', () => {

@@ -88,7 +88,7 @@ export const usage = `usage: npm run bench -- MEASURE [options]
   --long-rest DURATION and at that of the last fleet once more (not at all)
   --pace DURATION      report_interval in growth; discovery keeps a node for three times as long (1h)
   --warm N             other nodes that come before each fleet of growth, so that its cost is that of warm code (none)
-  --sizes LIST         numbers of nodes or subscribers, for watch, subscribers, registry and growth
+  --sizes LIST         numbers of nodes or subscribers, with commas, for watch, subscribers, registry and growth
   --json               prints one JSON object on standard output, and all else on standard error
   --keep               keeps the folder with configuration, logs and data
   --help               prints this
@@ -111,13 +111,11 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     if (value === undefined) problems.push(`${what}: expected ${expected}`);
     return value ?? otherwise;
   };
-  const number = (flag: 'nodes' | 'workers' | 'rounds' | 'warm', most: number) =>
-    take(
-      `--${flag} ${values[flag]}`,
-      countOf(values[flag] ?? '', most),
-      `a whole number from 1 to ${most}`,
-      1,
-    );
+  const number = (flag: 'nodes' | 'workers' | 'rounds' | 'warm', most: number, otherwise: number) => {
+    const text = values[flag];
+    if (text === undefined) return otherwise;
+    return take(`--${flag} ${text}`, countOf(text, most), `a whole number from 1 to ${most}`, otherwise);
+  };
   const span = (flag: 'within' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace', otherwise = '30s') => {
     const text = values[flag] ?? otherwise;
     return take(`--${flag} ${text}`, spanOf(text), 'a duration such as 1s', 0);
@@ -137,18 +135,20 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   if (!areGroups(groups)) problems.push(`--groups ${values.groups}: expected groups such as X25519,P-256`);
   const sizes =
     values.sizes === undefined ? [] : values.sizes.split(',').map((text) => countOf(text, 200_000));
-  if (sizes.includes(undefined)) problems.push(`--sizes ${values.sizes}: expected numbers from 1 to 200000`);
+  if (sizes.includes(undefined))
+    problems.push(`--sizes ${values.sizes}: expected numbers from 1 to 200000, with commas between them`);
   if (measure !== undefined) problems.push(...without(measure, values));
+  if (measure === 'growth') problems.push(...problemsOfGrowth(values));
   if (values.personas !== undefined) problems.push(...problemOfPersonas(values.personas));
   const usual = measure === 'growth' ? largeFleet : smallFleet;
   const helper = helperKinds.find((kind) => kind === (values.helper ?? usual.helper));
   const options: BenchOptions = {
     measure: take(positionals[0] ?? 'the measure', measure, `one of ${measureNames.join(', ')}`, 'bare'),
     fleet: {
-      nodes: number('nodes', 200_000),
+      nodes: number('nodes', 200_000, 3_000),
       withinMs: span('within', usual.within),
       paceMs: span('pace', '1h'),
-      workers: number('workers', 10_000),
+      workers: number('workers', 10_000, 64),
       helper: take(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
       tls: values.tls === 'required',
       groups,
@@ -156,12 +156,12 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
       features: { jwt: features.length > 0, ed25519: features.includes('ed25519') },
     },
     personas: values.personas,
-    rounds: number('rounds', 100),
+    rounds: number('rounds', 100, 3),
     outageMs: span('outage'),
     steadyMs: span('steady'),
     restMs: span('rest', '2m'),
     longRestMs: span('long-rest', '0s'),
-    warmNodes: values.warm === undefined ? 0 : number('warm', 50_000),
+    warmNodes: number('warm', 50_000, 0),
     sizes: sizes.flatMap((size) => size ?? []),
     json: values.json,
     keep: values.keep,
@@ -191,8 +191,17 @@ function without(measure: MeasureName, values: Readonly<Record<string, unknown>>
   return Object.entries(measuresOf).flatMap(([flag, measures]) =>
     values[flag] === undefined || measures.includes(measure)
       ? []
-      : [`--${flag}: ${measure} has no such option, but ${measures.join(', ')}`],
+      : [`--${flag}: ${measure} has no such option; it is for ${measures.join(', ')}`],
   );
+}
+
+function problemsOfGrowth(values: ReturnType<typeof read>['values']): string[] {
+  const problems = (['nodes', 'rounds'] as const)
+    .filter((flag) => values[flag] !== undefined)
+    .map((flag) => `--${flag}: growth measures each fleet that --sizes names, such as 5000,20000,5000`);
+  const paceMs = values.pace === undefined ? undefined : spanOf(values.pace);
+  if (paceMs !== undefined && paceMs < 1_000) problems.push(`--pace ${values.pace}: expected at least 1s`);
+  return problems;
 }
 
 function problemOfPersonas(text: string): string[] {
@@ -210,9 +219,9 @@ function read(args: readonly string[]) {
       args: [...args],
       allowPositionals: true,
       options: {
-        nodes: { type: 'string', default: '3000' },
+        nodes: { type: 'string' },
         within: { type: 'string' },
-        workers: { type: 'string', default: '64' },
+        workers: { type: 'string' },
         helper: { type: 'string' },
         tls: { type: 'string', default: 'required' },
         features: { type: 'string', default: 'none' },
@@ -222,7 +231,7 @@ function read(args: readonly string[]) {
         'long-rest': { type: 'string' },
         warm: { type: 'string' },
         personas: { type: 'string' },
-        rounds: { type: 'string', default: '3' },
+        rounds: { type: 'string' },
         outage: { type: 'string' },
         steady: { type: 'string' },
         sizes: { type: 'string' },

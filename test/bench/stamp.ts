@@ -5,6 +5,8 @@ import { availableParallelism, cpus, loadavg } from 'node:os';
 import { projectRoot } from '../../cli/launch/project.js';
 import { keyExchange } from './key-exchange.js';
 
+const quietLoad = 0.2;
+
 export interface Stamp {
   /** Of the code; `+` after it where files have changed since. */
   readonly commit: string;
@@ -13,7 +15,7 @@ export interface Stamp {
   readonly processor: string;
   /** Of TLS connections: {@link keyExchange}. */
   readonly keyExchange: string;
-  /** Of the last minute, before anything was measured: above 0.2, others use the machine. */
+  /** Of the last minute, before anything was measured: above {@link quietLoad}, others use the machine. */
   readonly load: number;
   readonly time: string;
 }
@@ -28,6 +30,12 @@ export async function newStamp(): Promise<Stamp> {
     load: Number((loadavg()[0] ?? 0).toFixed(2)),
     time: new Date().toISOString(),
   };
+}
+
+/** For below a table. */
+export function lineOf({ commit, node, cores, keyExchange, load }: Stamp): string {
+  const others = load > quietLoad ? ': others used the machine, so that nodes a second may be too few' : '';
+  return `${commit}, Node.js ${node}, ${cores} cores, keys by ${keyExchange}, load ${load}${others}`;
 }
 
 function commit(): string {

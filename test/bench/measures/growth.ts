@@ -55,6 +55,9 @@ export async function measureGrowth(
   const grown: Grown[] = [];
   const fleets = fleetsOf({ fleet: given, sizes });
   for (const [index, fleet] of fleets.entries()) {
+    say(
+      warmNodes > 0 ? `${warmNodes} nodes to warm the services, then ${fleet.nodes}` : `${fleet.nodes} nodes`,
+    );
     const rests = { restMs, longRestMs: index === fleets.length - 1 ? longRestMs : 0 };
     let rested: Rested = { afterMiB: {}, afterOwnMiB: {} };
     const afterNodes = async (stack: Stack, costs: Costs) => {
@@ -78,7 +81,8 @@ async function rest(
   { restMs, longRestMs }: Pick<BenchOptions, 'restMs' | 'longRestMs'>,
   say: (text: string) => void,
 ): Promise<Rested> {
-  say(`all are confirmed; resting for ${Math.max(restMs, longRestMs) / 1000} s after the last hold`);
+  const restS = Math.max(restMs, longRestMs) / 1000;
+  say(`all are confirmed; the last host is held for a minute, and then the services rest for ${restS} s`);
   const noneHeld = async () => (await stack.metrics('provisioner'))?.sum('slipway_provisioner_hosts') === 0;
   await until(noneHeld, { what: 'no host held', timeoutMs: holdsOverMs, everyMs: 1_000 });
   await wait(restMs);
