@@ -210,6 +210,8 @@ export class LmdbStore implements LogStore {
   #lookWhetherTaken(): void {
     const { file, tables } = this.#usable;
     if (file.isTaken()) throw this.#taken();
+    // Else it would be read as it was a moment ago, when the other may not have written yet.
+    tables.root.resetReadTxn();
     this.#mustBeOurs(tables);
     this.#mayBeTaken = false;
   }

@@ -137,6 +137,9 @@ describe('the file of an event log that is refreshed', () => {
     await write(10);
     const isTaken = vi.spyOn(LmdbFile.prototype, 'isTaken').mockReturnValue(true);
     onTestFinished(() => isTaken.mockRestore());
+    // LMDB reads from one snapshot until a timer of its own ends that: here the other is done before.
+    vi.useFakeTimers({ toFake: ['setTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
     await store.refresh(1);
     const other = new LmdbStore(new LmdbFile(folder), 'log');
     await other.write({ added: [plain(11)], removed: [] });
