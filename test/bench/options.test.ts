@@ -109,8 +109,8 @@ test('growth warms the services with a number of nodes', () => {
 });
 
 test.each([
-  ['--nodes', '20', '--nodes: growth measures each fleet that --sizes names'],
-  ['--rounds', '2', '--rounds: growth measures each fleet that --sizes names'],
+  ['--nodes', '20', '--nodes: growth has no such option'],
+  ['--rounds', '2', '--rounds: growth has no such option'],
   ['--pace', '0s', '--pace 0s: expected at least 1s'],
 ])('growth refuses %s %s', (flag, value, problem) => {
   expect(() => parseBenchOptions(['growth', flag, value])).toThrow(problem);

@@ -138,7 +138,6 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   if (sizes.includes(undefined))
     problems.push(`--sizes ${values.sizes}: expected numbers from 1 to 200000, with commas between them`);
   if (measure !== undefined) problems.push(...without(measure, values));
-  if (measure === 'growth') problems.push(...problemsOfGrowth(values));
   if (values.personas !== undefined) problems.push(...problemOfPersonas(values.personas));
   const usual = measure === 'growth' ? largeFleet : smallFleet;
   const helper = helperKinds.find((kind) => kind === (values.helper ?? usual.helper));
@@ -166,17 +165,16 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     json: values.json,
     keep: values.keep,
   };
+  if (spanOf(values.pace ?? '') !== undefined && options.fleet.paceMs < 1_000)
+    problems.push(`--pace ${values.pace}: expected at least 1s`);
   if (problems.length > 0) throw new UsageError(problems.join('\n'));
   return options;
 }
 
 /** What some measures alone go by: what the others would go without looking at is said. */
-const measuresOf: Readonly<
-  Record<
-    'sizes' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace' | 'warm' | 'personas',
-    readonly MeasureName[]
-  >
-> = {
+const measuresOf: Readonly<Record<string, readonly MeasureName[]>> = {
+  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload'],
+  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers'],
   sizes: ['watch', 'subscribers', 'registry', 'growth'],
   outage: ['overload'],
   steady: ['overload'],
@@ -193,15 +191,6 @@ function without(measure: MeasureName, values: Readonly<Record<string, unknown>>
       ? []
       : [`--${flag}: ${measure} has no such option; it is for ${measures.join(', ')}`],
   );
-}
-
-function problemsOfGrowth(values: ReturnType<typeof read>['values']): string[] {
-  const problems = (['nodes', 'rounds'] as const)
-    .filter((flag) => values[flag] !== undefined)
-    .map((flag) => `--${flag}: growth measures each fleet that --sizes names, such as 5000,20000,5000`);
-  const paceMs = values.pace === undefined ? undefined : spanOf(values.pace);
-  if (paceMs !== undefined && paceMs < 1_000) problems.push(`--pace ${values.pace}: expected at least 1s`);
-  return problems;
 }
 
 function problemOfPersonas(text: string): string[] {
