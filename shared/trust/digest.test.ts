@@ -81,3 +81,19 @@ test('what moves from one field to the next makes another digest', () => {
   const other = ConfigureRequest.fromPartial({ keyPem: 'a', certificatePem: 'bc' });
   expect(configurationDigest(one)).not.toEqual(configurationDigest(other));
 });
+
+test('files are hashed last, and an empty list leaves the digest unchanged', () => {
+  const digestOf = (changes: Partial<ConfigureRequest>) =>
+    configurationDigest(ConfigureRequest.fromPartial(changes)).toString('hex');
+  const items = [
+    { path: '/b', content: Buffer.of(0, 255), mode: 0o640, owner: 'root', group: '33' },
+    { path: 'a', content: Buffer.of(), owner: '', group: '' },
+  ];
+  const expected = Buffer.concat([
+    ...Array.from({ length: 10 }, () => count(0)),
+    count(2),
+    ...['/b', Buffer.of(0, 255), '0640', 'root', '33', 'a', '', '', '', ''].map(field),
+  ]);
+  expect(digestOf({ files: { items } })).toBe(createHash('sha256').update(expected).digest('hex'));
+  expect(digestOf({ ...request, files: { items: [] } })).toBe(digestOf(request));
+});

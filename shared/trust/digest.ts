@@ -1,13 +1,11 @@
-// The digest that names a configuration, computed by the provisioner over what it sends and by the agent
-// over what it received (design, section 3).
+// Computes the digest that identifies a configuration. The provisioner and the agent each compute it and
+// compare the results.
 
 import { createHash, type Hash } from 'node:crypto';
-import type { ConfigureRequest } from '../gen/slipway/node/v1/node.js';
+import type { ConfigureRequest, File } from '../gen/slipway/node/v1/node.js';
 
 /**
- * SHA-256 over the fields of Configure in the order of their numbers: each as its length (8 bytes, big
- * endian) and its bytes, texts in UTF-8; a map as the number of its pairs (8 bytes, big endian) and then the
- * pairs, key and value each with its length, sorted by the bytes of the key.
+ * Returns the SHA-256 of the request, as specified on ConfigureRequest in node.proto.
  *
  * @returns 32 bytes
  */
@@ -23,7 +21,21 @@ export function configurationDigest(request: ConfigureRequest): Buffer {
   addBytes(hash, Buffer.from(request.serverJwt));
   addMap(hash, request.actionPolicies);
   addMap(hash, request.opaPolicies);
+  addFiles(hash, request.files?.items ?? []);
   return hash.digest();
+}
+
+/** An empty list adds nothing, so agents that predate files compute the same digest. */
+function addFiles(hash: Hash, files: readonly File[]): void {
+  if (files.length === 0) return;
+  hash.update(number(files.length));
+  for (const { path, content, mode, owner, group } of files) {
+    addBytes(hash, Buffer.from(path));
+    addBytes(hash, content);
+    addBytes(hash, Buffer.from(mode === undefined ? '' : mode.toString(8).padStart(4, '0')));
+    addBytes(hash, Buffer.from(owner));
+    addBytes(hash, Buffer.from(group));
+  }
 }
 
 function addBytes(hash: Hash, bytes: Uint8Array): void {

@@ -19,6 +19,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { ActivationFailure } from "./registry.js";
 
 export const protobufPackage = "slipway.discovery.v1";
 
@@ -161,6 +162,8 @@ export interface Node {
     | undefined;
   /** How discovery knows of it. */
   source: NodeSource;
+  /** Set if the node reports that it rolled back its last configuration. */
+  activationFailure?: ActivationFailure | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -675,6 +678,7 @@ function createBaseNode(): Node {
     firstSeen: undefined,
     lastSeen: undefined,
     source: 0,
+    activationFailure: undefined,
   };
 }
 
@@ -709,6 +713,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.source !== 0) {
       writer.uint32(80).int32(message.source);
+    }
+    if (message.activationFailure !== undefined) {
+      ActivationFailure.encode(message.activationFailure, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -809,6 +816,14 @@ export const Node: MessageFns<Node> = {
             message.source = reader.int32() as any;
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.activationFailure = ActivationFailure.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -844,6 +859,9 @@ export const Node: MessageFns<Node> = {
     message.firstSeen = object.firstSeen ?? undefined;
     message.lastSeen = object.lastSeen ?? undefined;
     message.source = object.source ?? 0;
+    message.activationFailure = (object.activationFailure !== undefined && object.activationFailure !== null)
+      ? ActivationFailure.fromPartial(object.activationFailure)
+      : undefined;
     return message;
   },
 };

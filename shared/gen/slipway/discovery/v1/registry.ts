@@ -128,11 +128,27 @@ export interface NodeReport {
   runId: string;
   /** Digest of that configuration, 32 bytes; set for REPORT_TYPE_PROVISIONED. */
   configurationDigest: Buffer;
+  /**
+   * Set if the node rolled back its last configuration. The node repeats it in each STARTUP, ALIVE and
+   * UPGRADED report until it commits another configuration.
+   */
+  activationFailure?: ActivationFailure | undefined;
 }
 
 export interface NodeReport_LabelsEntry {
   key: string;
   value: string;
+}
+
+/** A configuration that the node could not activate, and rolled back. */
+export interface ActivationFailure {
+  /** The run that delivered the configuration (UUID). */
+  runId: string;
+  /**
+   * One line that describes the failure, followed by the end of the hook's output. At most 2,048 bytes.
+   * It may contain line breaks and control characters.
+   */
+  message: string;
 }
 
 function createBaseReportRequest(): ReportRequest {
@@ -300,6 +316,7 @@ function createBaseNodeReport(): NodeReport {
     labels: {},
     runId: "",
     configurationDigest: Buffer.alloc(0),
+    activationFailure: undefined,
   };
 }
 
@@ -346,6 +363,9 @@ export const NodeReport: MessageFns<NodeReport> = {
     }
     if (message.configurationDigest.length !== 0) {
       writer.uint32(106).bytes(message.configurationDigest);
+    }
+    if (message.activationFailure !== undefined) {
+      ActivationFailure.encode(message.activationFailure, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -470,6 +490,14 @@ export const NodeReport: MessageFns<NodeReport> = {
             message.configurationDigest = Buffer.from(reader.bytes());
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.activationFailure = ActivationFailure.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -508,6 +536,9 @@ export const NodeReport: MessageFns<NodeReport> = {
     );
     message.runId = object.runId ?? "";
     message.configurationDigest = object.configurationDigest ?? Buffer.alloc(0);
+    message.activationFailure = (object.activationFailure !== undefined && object.activationFailure !== null)
+      ? ActivationFailure.fromPartial(object.activationFailure)
+      : undefined;
     return message;
   },
 };
@@ -575,6 +606,73 @@ export const NodeReport_LabelsEntry: MessageFns<NodeReport_LabelsEntry> = {
     const message = createBaseNodeReport_LabelsEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseActivationFailure(): ActivationFailure {
+  return { runId: "", message: "" };
+}
+
+export const ActivationFailure: MessageFns<ActivationFailure> = {
+  encode(message: ActivationFailure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
+    }
+    if (message.message !== "") {
+      writer.uint32(18).string(message.message);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ActivationFailure {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseActivationFailure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.runId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ActivationFailure>): ActivationFailure {
+    return ActivationFailure.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ActivationFailure>): ActivationFailure {
+    const message = createBaseActivationFailure();
+    message.runId = object.runId ?? "";
+    message.message = object.message ?? "";
     return message;
   },
 };

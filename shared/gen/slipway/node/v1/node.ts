@@ -57,6 +57,15 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *   KEY_CHANGED           FAILED_PRECONDITION  what is to be written does not fit the node's keys
  *   PROVISIONING_ENABLED  FAILED_PRECONDITION  Restart, and the configuration written enables
  *                                              provisioning
+ *
+ * If the agent cannot write to its disk, the call fails with FAILED_PRECONDITION and the reason
+ * STORAGE_FAILED. Use GetRunStatus to find out whether such a call took effect.
+ *
+ * The provisioner presents its client certificate if the agent asks for one. An agent that checks it does
+ * so before the checks above, for every call except Identify:
+ *
+ *   CERTIFICATE_INVALID   UNAUTHENTICATED      no valid client certificate issued by the site's CA
+ *   ROLE_MISSING          PERMISSION_DENIED    the certificate lacks the provisioner role
  */
 
 /** How far a run has come on a node. */
@@ -130,6 +139,8 @@ export interface Features {
   pki: boolean;
   /** It serves UpdateRelease. */
   upgrades: boolean;
+  /** True if the agent installs ConfigureRequest.files. The provisioner sends no files otherwise. */
+  files?: boolean | undefined;
 }
 
 /** Asks for the provisioning token. */
@@ -233,10 +244,12 @@ export interface UpdateReleaseResponse {
  * Everything that a node needs to leave provisioning mode. configuration_digest is SHA-256 over all
  * fields in the order of their numbers: each as its length in bytes (8 bytes, big-endian) and its bytes;
  * a map as its number of entries (8 bytes, big-endian) and then, in the order of the keys' bytes, each
- * key and value like a field.
+ * key and value like a field. `files` is hashed only if it has at least one item: the number of items
+ * (8 bytes, big-endian) and then, for each item in order, path, content, mode, owner and group, each
+ * like a field. The mode is hashed as four octal digits ("0644"), or as an empty string if it is unset.
  */
 export interface ConfigureRequest {
-  /** JSON object of strings, not empty; nobody on the way re-encodes it. */
+  /** JSON object of strings, passed on unchanged. It may be "{}" only if the request has files. */
   configurationJson: string;
   /** Private key, PEM, encrypted with the secret of the X25519 exchange; empty where there is none. */
   keyPem: string;
@@ -256,6 +269,8 @@ export interface ConfigureRequest {
   actionPolicies: { [key: string]: string };
   /** Open Policy Agent policies by file name, each name ending in ".rego". */
   opaPolicies: { [key: string]: string };
+  /** Other files to install in the same commit. Sent only to agents that announce Features.files. */
+  files?: FileList | undefined;
 }
 
 export interface ConfigureRequest_ActionPoliciesEntry {
@@ -266,6 +281,31 @@ export interface ConfigureRequest_ActionPoliciesEntry {
 export interface ConfigureRequest_OpaPoliciesEntry {
   key: string;
   value: string;
+}
+
+/** The files of a configuration: at most 1,000, with at most 16 MiB of content in total. */
+export interface FileList {
+  /** The files, in the order in which the helper listed them. */
+  items: File[];
+}
+
+/** A regular file to install on the node. */
+export interface File {
+  /** Absolute, or relative to the agent's configuration directory. It must not contain "..". */
+  path: string;
+  /** The whole content. */
+  content: Buffer;
+  /** Permission bits, 0 to 07777. If unset, an existing file keeps its mode and a new file gets 0644. */
+  mode?:
+    | number
+    | undefined;
+  /**
+   * User name or decimal user ID. If empty, an existing file keeps its owner and a new file belongs to
+   * the agent's user.
+   */
+  owner: string;
+  /** Group name or decimal group ID, with the same default as the owner. */
+  group: string;
 }
 
 /** The configuration was committed. */
@@ -498,7 +538,7 @@ export const IdentifyResponse: MessageFns<IdentifyResponse> = {
 };
 
 function createBaseFeatures(): Features {
-  return { jwt: false, ed25519: false, pki: false, upgrades: false };
+  return { jwt: false, ed25519: false, pki: false, upgrades: false, files: undefined };
 }
 
 export const Features: MessageFns<Features> = {
@@ -514,6 +554,9 @@ export const Features: MessageFns<Features> = {
     }
     if (message.upgrades !== false) {
       writer.uint32(32).bool(message.upgrades);
+    }
+    if (message.files !== undefined) {
+      writer.uint32(40).bool(message.files);
     }
     return writer;
   },
@@ -563,6 +606,14 @@ export const Features: MessageFns<Features> = {
             message.upgrades = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.files = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -584,6 +635,7 @@ export const Features: MessageFns<Features> = {
     message.ed25519 = object.ed25519 ?? false;
     message.pki = object.pki ?? false;
     message.upgrades = object.upgrades ?? false;
+    message.files = object.files ?? undefined;
     return message;
   },
 };
@@ -1364,6 +1416,7 @@ function createBaseConfigureRequest(): ConfigureRequest {
     serverJwt: "",
     actionPolicies: {},
     opaPolicies: {},
+    files: undefined,
   };
 }
 
@@ -1399,6 +1452,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
     globalThis.Object.entries(message.opaPolicies).forEach(([key, value]: [string, string]) => {
       ConfigureRequest_OpaPoliciesEntry.encode({ key: key as any, value }, writer.uint32(82).fork()).join();
     });
+    if (message.files !== undefined) {
+      FileList.encode(message.files, writer.uint32(90).fork()).join();
+    }
     return writer;
   },
 
@@ -1501,6 +1557,14 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
             }
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.files = FileList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1544,6 +1608,9 @@ export const ConfigureRequest: MessageFns<ConfigureRequest> = {
       },
       {},
     );
+    message.files = (object.files !== undefined && object.files !== null)
+      ? FileList.fromPartial(object.files)
+      : undefined;
     return message;
   },
 };
@@ -1678,6 +1745,164 @@ export const ConfigureRequest_OpaPoliciesEntry: MessageFns<ConfigureRequest_OpaP
     const message = createBaseConfigureRequest_OpaPoliciesEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseFileList(): FileList {
+  return { items: [] };
+}
+
+export const FileList: MessageFns<FileList> = {
+  encode(message: FileList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      File.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(File.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<FileList>): FileList {
+    return FileList.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FileList>): FileList {
+    const message = createBaseFileList();
+    message.items = object.items?.map((e) => File.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFile(): File {
+  return { path: "", content: Buffer.alloc(0), mode: undefined, owner: "", group: "" };
+}
+
+export const File: MessageFns<File> = {
+  encode(message: File, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.content.length !== 0) {
+      writer.uint32(18).bytes(message.content);
+    }
+    if (message.mode !== undefined) {
+      writer.uint32(24).uint32(message.mode);
+    }
+    if (message.owner !== "") {
+      writer.uint32(34).string(message.owner);
+    }
+    if (message.group !== "") {
+      writer.uint32(42).string(message.group);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): File {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFile();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.content = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.mode = reader.uint32();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<File>): File {
+    return File.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<File>): File {
+    const message = createBaseFile();
+    message.path = object.path ?? "";
+    message.content = object.content ?? Buffer.alloc(0);
+    message.mode = object.mode ?? undefined;
+    message.owner = object.owner ?? "";
+    message.group = object.group ?? "";
     return message;
   },
 };
@@ -2305,7 +2530,7 @@ export const NodeAgentServiceService = {
   },
   /**
    * Commits configuration, credentials and policies, all at once. The same content twice is one effect.
-   * Agents take a request of up to 16 MiB.
+   * Agents accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
    */
   configure: {
     path: "/slipway.node.v1.NodeAgentService/Configure" as const,
@@ -2377,7 +2602,7 @@ export interface NodeAgentServiceServer extends UntypedServiceImplementation {
   updateRelease: handleUnaryCall<UpdateReleaseRequest, UpdateReleaseResponse>;
   /**
    * Commits configuration, credentials and policies, all at once. The same content twice is one effect.
-   * Agents take a request of up to 16 MiB.
+   * Agents accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
    */
   configure: handleUnaryCall<ConfigureRequest, ConfigureResponse>;
   /** Restarts the agent into what was configured, after a splay. */
@@ -2492,7 +2717,7 @@ export interface NodeAgentServiceClient extends Client {
   ): ClientUnaryCall;
   /**
    * Commits configuration, credentials and policies, all at once. The same content twice is one effect.
-   * Agents take a request of up to 16 MiB.
+   * Agents accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
    */
   configure(
     request: ConfigureRequest,
