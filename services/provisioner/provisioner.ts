@@ -105,7 +105,12 @@ export class Provisioner {
     for (const sink of [logLines(log), meters, eventLog, this.overview]) events.add(sink);
 
     // What runs are made of.
-    const dialing = createDialing(config, { instance, clock, observer: meters });
+    const dialing = createDialing(config, {
+      instance,
+      clock,
+      observer: meters,
+      clientCertificate: trust.tls?.files,
+    });
     const dial = createDialer(dialing);
     const fences = new Fences(clock);
     const common = { dial, freshness, events, clock, random };

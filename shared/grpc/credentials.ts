@@ -20,6 +20,19 @@ export interface PinnedOptions {
   readonly clock?: Clock;
   /** How long a handshake may take: milliseconds. Default 5000. */
   readonly handshakeMs?: number;
+  /** The certificate to present if the node asks for one. Read for each connection, so reloads apply. */
+  readonly clientCertificate?: ClientCertificateSource | undefined;
+}
+
+/** Provides the current client certificate. `current` must be a new object after each reload. */
+export interface ClientCertificateSource {
+  readonly current: ClientCertificate;
+}
+
+interface ClientCertificate {
+  /** The certificate, followed by any intermediate certificates. */
+  readonly certificatePem: string;
+  readonly keyPem: string;
 }
 
 /** Words of a failed connection to a peer that showed another certificate than the pinned one. */
@@ -61,25 +74,34 @@ function checkPin(hash: string, pinned: string): void {
 const defaultHandshakeMs = 5000;
 
 function judgingByHash(judge: (hash: string) => void, options: PinnedOptions): ChannelCredentials {
-  const { clock = systemClock, handshakeMs = defaultHandshakeMs } = options;
+  const { clock = systemClock, handshakeMs = defaultHandshakeMs, clientCertificate } = options;
   return new GuardedCredentials(clock, ({ socket }) =>
     shakeHands(socket, {
       clock,
       limitMs: handshakeMs,
       // That an unknown issuer is no reason to refuse is the point here: the hash is compared instead. No server
       // name is sent: nodes are dialled by IP.
-      tls: { secureContext: anyIssuer(), rejectUnauthorized: false },
+      tls: { secureContext: secureContextFor(clientCertificate?.current), rejectUnauthorized: false },
       // grpc-js asks for it only where it was verified by an issuer, which here it never is.
       judge: (secured) => judge(certificateSha256(takePeerCertificate(secured))),
     }),
   );
 }
 
-/** Making a context costs a quarter of a millisecond, and each node would need the same. */
-let sharedContext: SecureContext | undefined;
+// Contexts are cached because creating one is expensive and every node needs the same one.
+let anonymousContext: SecureContext | undefined;
+const clientContexts = new WeakMap<ClientCertificate, SecureContext>();
 
-function anyIssuer(): SecureContext {
-  // An empty list of CAs, lest the system's be parsed.
-  sharedContext ??= createSecureContext({ minVersion, ca: [] });
-  return sharedContext;
+/** The CA list is empty because nodes are pinned, and Node.js would otherwise parse the system's CAs. */
+function secureContextFor(client: ClientCertificate | undefined): SecureContext {
+  if (client === undefined) {
+    anonymousContext ??= createSecureContext({ minVersion, ca: [] });
+    return anonymousContext;
+  }
+  let context = clientContexts.get(client);
+  if (context === undefined) {
+    context = createSecureContext({ minVersion, ca: [], cert: client.certificatePem, key: client.keyPem });
+    clientContexts.set(client, context);
+  }
+  return context;
 }

@@ -2,10 +2,16 @@
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { createServer as createTlsServer } from 'node:tls';
 import { type Metadata, Server, ServerCredentials, type ServiceDefinition } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createDialer } from '../../services/provisioner/run/dialer.js';
-import { type CallFailure, type NodeAddress, NodeCallError } from '../../services/provisioner/run/node.js';
+import { createDialer, createFirstContact } from '../../services/provisioner/run/dialer.js';
+import {
+  type CallFailure,
+  type NodeAddress,
+  type NodeAgent,
+  NodeCallError,
+} from '../../services/provisioner/run/node.js';
 import { systemClock } from '../../shared/clock.js';
 import {
   GetRunStatusResponse,
@@ -68,16 +74,18 @@ async function serve(certificate?: TestCertificate): Promise<{ address: string; 
   return { address: `127.0.0.1:${port}`, heard };
 }
 
+const dialing = {
+  site: 'test',
+  provisioner: 'p1',
+  maxInventoryBytes: 1 << 20,
+  networks: [parseCidr('127.0.0.0/8')],
+  tlsMode: 'required',
+  clock: systemClock,
+  observer: { observe: () => {} },
+} as const;
+
 function open(node: NodeAddress, tlsMode: 'required' | 'insecure' = 'required') {
-  const agent = createDialer({
-    site: 'test',
-    provisioner: 'p1',
-    maxInventoryBytes: 1 << 20,
-    networks: [parseCidr('127.0.0.0/8')],
-    tlsMode,
-    clock: systemClock,
-    observer: { observe: () => {} },
-  })(node);
+  const agent = createDialer({ ...dialing, tlsMode })(node);
   onTestFinished(() => agent.close());
   return agent;
 }
@@ -178,5 +186,53 @@ describe('a node without a certificate', () => {
     const { address, heard } = await serve();
     await open({ address, certificateSha256: '' }, 'insecure').getRunStatus(caller, limits());
     expect(isBoundTo(heard[0], '')).toBe(true);
+  });
+});
+
+describe('the client certificate', () => {
+  /** Starts a TLS server that asks for a certificate, records its common name and closes the connection. */
+  async function serveAsking(): Promise<{ address: string; presented: unknown[] }> {
+    const presented: unknown[] = [];
+    const options = { cert: own.certificatePem, key: own.keyPem, ALPNProtocols: ['h2'] };
+    const server = createTlsServer({ ...options, requestCert: true, rejectUnauthorized: false }, (socket) => {
+      presented.push(socket.getPeerCertificate().subject?.CN);
+      socket.destroy();
+    });
+    server.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    onTestFinished(() => void server.close());
+    return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, presented };
+  }
+
+  async function connectOnce(agent: NodeAgent): Promise<void> {
+    await failureOf(agent.identify(limits()));
+    agent.close();
+  }
+
+  it('is presented to a pinned node, to a node with a new boot and at first contact', async () => {
+    const { address, presented } = await serveAsking();
+    const options = { ...dialing, clientCertificate: { current: await makeCertificate({ name: 'p1' }) } };
+    await connectOnce(createDialer(options)({ address, certificateSha256: own.sha256 }));
+    await connectOnce(createDialer(options)({ address, certificateSha256: another.sha256, anyBoot: true }));
+    await connectOnce(createFirstContact(options)(address).agent);
+    expect(presented).toEqual(['p1', 'p1', 'p1']);
+  });
+
+  it('is the reloaded one on the next connection', async () => {
+    const { address, presented } = await serveAsking();
+    const clientCertificate = { current: await makeCertificate({ name: 'old' }) };
+    const dial = createDialer({ ...dialing, clientCertificate });
+    await connectOnce(dial({ address, certificateSha256: own.sha256 }));
+    clientCertificate.current = await makeCertificate({ name: 'new' });
+    await connectOnce(dial({ address, certificateSha256: own.sha256 }));
+    expect(presented).toEqual(['old', 'new']);
+  });
+
+  it('does not affect an agent that does not ask for one', async () => {
+    const { address } = await serve(own);
+    const dial = createDialer({ ...dialing, clientCertificate: { current: another } });
+    const agent = dial({ address, certificateSha256: own.sha256 });
+    onTestFinished(() => agent.close());
+    expect((await agent.identify(limits())).identity).toBe(caller.identity);
   });
 });

@@ -2,9 +2,9 @@
 // node-client.ts's matter.
 
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/clock.js';
 import { nodeChannelOptions } from '../../../shared/grpc/channel.js';
 import {
+  type ClientCertificateSource,
   insecureNodeCredentials,
   learningNodeCredentials,
   pinnedNodeCredentials,
@@ -20,6 +20,8 @@ export interface DialerOptions extends NodeClientOptions {
   readonly networks: readonly Cidr[];
   /** Whether a node without a certificate is dialled at all. */
   readonly tlsMode: 'required' | 'insecure';
+  /** Presented to nodes that ask for it. Undefined if tls.mode is insecure. */
+  readonly clientCertificate?: ClientCertificateSource | undefined;
 }
 
 /** Whom a connection trusts, and the certificate that proofs over it are bound to. */
@@ -40,16 +42,16 @@ export function createDialer(options: DialerOptions): Dial {
   };
 
   function trustOf({ address, certificateSha256, anyBoot = false }: NodeAddress): Trust {
-    const { clock, tlsMode } = options;
+    const { clock, clientCertificate, tlsMode } = options;
     if (certificateSha256 === '') {
       if (tlsMode === 'insecure') return insecure;
       throw notSent(`${address} is not dialled: its certificate is not known, and tls.mode is required`);
     }
     if (!anyBoot) {
-      const credentials = pinnedNodeCredentials(certificateSha256, { clock });
+      const credentials = pinnedNodeCredentials(certificateSha256, { clock, clientCertificate });
       return { credentials, certificateSha256: () => certificateSha256 };
     }
-    return learning(clock);
+    return learning(options);
   }
 }
 
@@ -64,18 +66,21 @@ export function createFirstContact(options: DialerOptions): FirstContact {
     const trust: Trust =
       tlsMode === 'insecure'
         ? { credentials: insecureNodeCredentials(clock), certificateSha256: () => '' }
-        : learning(clock);
+        : learning(options);
     return { agent: open(target, trust, options), certificateSha256: trust.certificateSha256 };
   };
 }
 
 /** Trusts the first certificate that is shown, and then no other. */
-function learning(clock: Clock): Trust {
+function learning({ clock, clientCertificate }: DialerOptions): Trust {
   let learned = '';
   const learn = (hash: string) => {
     learned = hash;
   };
-  return { credentials: learningNodeCredentials(learn, { clock }), certificateSha256: () => learned };
+  return {
+    credentials: learningNodeCredentials(learn, { clock, clientCertificate }),
+    certificateSha256: () => learned,
+  };
 }
 
 function open(target: string, { credentials, certificateSha256 }: Trust, options: DialerOptions): NodeAgent {

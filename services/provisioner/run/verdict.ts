@@ -60,8 +60,8 @@ export function mayHaveHadEffect(failure: CallFailure): boolean {
     case 'NOT_SENT':
       return false;
     case 'STATUS':
-      // What an agent refuses with a reason of its own, it refuses before it does anything.
-      return parseAgentReason(failure.reason) === undefined;
+      // An agent returns its other reasons before it changes anything.
+      return failure.reason === 'STORAGE_FAILED' || parseAgentReason(failure.reason) === undefined;
     case 'REPLY_INVALID':
     case 'REPLY_TOO_LARGE':
       return true;
@@ -88,7 +88,7 @@ export function outdatesFetched(failure: CallFailure): boolean {
 export function isOfTheCall(failure: CallFailure): boolean {
   if (failure.kind !== 'STATUS') return true;
   const reason = parseAgentReason(failure.reason);
-  return reason === undefined || reason === 'ARGUMENT_INVALID';
+  return reason === undefined || reason === 'ARGUMENT_INVALID' || failure.reason === 'STORAGE_FAILED';
 }
 
 /** True where the same call may work a moment later. */
