@@ -20,10 +20,10 @@ export interface Connection<Client> {
   call<Req, Res>(method: UnaryMethod<Req, Res>, request: Req): Promise<Res>;
 }
 
-/** The result of a trial of the helper has its input and its reply in it, which may be 4 and 8 MiB. */
+/** A TestHelper response contains the helper's input (up to 4 MiB) and its reply (up to 32 MiB). */
 const channelOptions: ChannelOptions = {
   ...serviceChannelOptions,
-  'grpc.max_receive_message_length': 16 << 20,
+  'grpc.max_receive_message_length': 40 << 20,
 };
 
 type Use<Client, T> = (connection: Connection<Client>) => Promise<T>;

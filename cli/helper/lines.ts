@@ -1,6 +1,10 @@
 // The result of a trial of the helper: how a run would end first, then what the helper did.
 
-import type { HelperReply, TestHelperResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type {
+  HelperFile,
+  HelperReply,
+  TestHelperResponse,
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/printable.js';
 import { count } from '../text/count.js';
 import { type Fact, facts } from '../text/facts.js';
@@ -59,7 +63,15 @@ function replyFacts(reply: HelperReply): Fact[] {
       Object.entries(reply.configuration).map(([name, value]) => `${printable(name)} = ${printable(value)}`),
     ],
     ['policies', policyWords(reply)],
+    ['files', reply.files?.items.map(describeFile) ?? []],
   ];
+}
+
+function describeFile({ path, size, mode, owner, group }: HelperFile): string {
+  const attributes = Object.entries({ mode, owner, group })
+    .filter(([, value]) => value !== '')
+    .map(([name, value]) => `${name} ${value}`);
+  return printable(`${path} (${[count(size, 'byte'), ...attributes].join(', ')})`);
 }
 
 function policyWords({ actionPolicies, opaPolicies }: HelperReply): string {

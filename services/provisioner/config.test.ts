@@ -55,7 +55,7 @@ describe("the provisioner's settings", () => {
       helper_timeout: 10_000,
       helper_concurrency: 2 * availableParallelism(),
       helper_breaker: 20,
-      features: { jwt: false, ed25519: false, pki: false, upgrades: false },
+      features: { jwt: false, ed25519: false, pki: false, upgrades: false, files: false },
       leader_election: false,
       data_dir: '/var/lib/slipway',
       shutdown_grace: 20_000,
@@ -97,7 +97,7 @@ describe("the provisioner's settings", () => {
     const { config } = load(
       `${least}features: {ed25519: true}\njwt_verify_cert: org\njwt_signing_key: key\n`,
     );
-    expect(config.features).toEqual({ jwt: true, ed25519: true, pki: false, upgrades: false });
+    expect(config.features).toEqual({ jwt: true, ed25519: true, pki: false, upgrades: false, files: false });
     expect(config.jwt_signing_key).toBe(join(folder, 'key'));
   });
 

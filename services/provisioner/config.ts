@@ -99,6 +99,8 @@ const fields = {
       pki: flag().default(false),
       /** Nodes change to the release that the helper wants before they are configured. */
       upgrades: flag().default(false),
+      /** The helper may return files to install on nodes. */
+      files: flag().default(false),
     })
     .prefault({}),
   /** Where nodes get releases from; goes to them as it is. Without it every upgrade is refused. */

@@ -15,6 +15,7 @@ export function createHelper(config: ProvisionerConfig, parts: HelperParts): Sit
     mode: config.helper_mode,
     timeoutMs: config.helper_timeout,
     concurrency: config.helper_concurrency,
+    filesEnabled: config.features.files,
     ...parts,
   });
 }

@@ -43,6 +43,7 @@ export function helperReply(reply: Partial<HelperReply> = {}): HelperReply {
     configuration: new Map([['plugin.choria.server.provision', 'false']]),
     actionPolicies: new Map(),
     opaPolicies: new Map(),
+    files: [],
     retryAfterMs: undefined,
     ...reply,
   };

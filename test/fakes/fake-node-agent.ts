@@ -66,7 +66,7 @@ export class FakeNode {
   version = '1.0.0';
   /** What it shows, hex; empty without TLS. */
   certificateSha256 = '';
-  features: NodeFeatures = { jwt: true, ed25519: true, pki: true, upgrades: true };
+  features: NodeFeatures = { jwt: true, ed25519: true, pki: true, upgrades: true, files: false };
   readonly keys = new NodeKeys();
   /** What GetInventory gives. */
   inventory: Inventory = {

@@ -72,6 +72,7 @@ export class HelperBench {
       log?: Logger;
       env?: NodeJS.ProcessEnv;
       clock?: Clock;
+      filesEnabled?: boolean;
     } = {},
   ): SiteHelper {
     const helper = createHelper({
@@ -79,6 +80,7 @@ export class HelperBench {
       mode: options.mode ?? 'exec',
       timeoutMs: options.timeoutMs ?? 10_000,
       concurrency: options.concurrency ?? 1,
+      filesEnabled: options.filesEnabled ?? false,
       env: { ...this.env, ...options.env },
       clock: options.clock ?? systemClock,
       log: options.log ?? silentLogger(),

@@ -220,6 +220,7 @@ const emptyConfiguration = {
   serverJwt: '',
   actionPolicies: new Map(),
   opaPolicies: new Map(),
+  files: [],
 };
 
 describe('what a node sends', () => {

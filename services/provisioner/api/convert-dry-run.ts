@@ -2,9 +2,11 @@
 
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
+  HelperFile,
   TestHelperResponse,
   HelperReply as WireReply,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { NodeFile } from '../../../shared/node-files.js';
 import { toDuration } from '../../../shared/wire/time.js';
 import type { DryRun } from '../control/dry-run/dry-run.js';
 import type { HelperReply } from '../helper/helper.js';
@@ -31,7 +33,7 @@ export function toTestHelperResponse(run: DryRun): TestHelperResponse {
 }
 
 function toReply(reply: HelperReply): WireReply {
-  const { retryAfterMs } = reply;
+  const { retryAfterMs, files } = reply;
   return {
     defer: reply.defer,
     shutdown: reply.shutdown,
@@ -45,5 +47,10 @@ function toReply(reply: HelperReply): WireReply {
     ca: reply.ca,
     sslDir: reply.ssldir,
     retryAfter: retryAfterMs === undefined ? undefined : toDuration(retryAfterMs),
+    ...(files.length > 0 && { files: { items: files.map(toHelperFile) } }),
   };
+}
+
+function toHelperFile({ path, content, mode, owner, group }: NodeFile): HelperFile {
+  return { path, size: content.length, mode: mode?.toString(8).padStart(4, '0') ?? '', owner, group };
 }

@@ -1,6 +1,7 @@
 // The helper as the sequence sees it: JSON in, a decision out (design, section 7).
 
 import type { Identity } from '../../../shared/identity.js';
+import type { NodeFile } from '../../../shared/node-files.js';
 import type { Secret } from '../../../shared/secret.js';
 import type { Inventory } from '../run/inventory.js';
 import type { NodeCsr, NodeKey } from '../run/node.js';
@@ -16,6 +17,8 @@ export interface HelperInput {
   readonly inventory: Inventory;
   /** Verified claims of its provisioning token, without secrets: JSON text of an object. */
   readonly claimsJson?: string | undefined;
+  /** Whether the node announces Features.files. Kept for dry runs; the helper does not receive it. */
+  readonly nodeSupportsFiles?: boolean;
 }
 
 /** What the helper decided, checked. An absent string is empty, an absent object has no entries. */
@@ -32,6 +35,10 @@ export interface HelperReply {
   readonly configuration: ReadonlyMap<string, string>;
   readonly actionPolicies: ReadonlyMap<string, string>;
   readonly opaPolicies: ReadonlyMap<string, string>;
+  /** Always empty if features.files is off. */
+  readonly files: readonly NodeFile[];
+  /** Set if the reply has a `files` key although features.files is off. */
+  readonly filesIgnored?: true;
   /** Milliseconds, at most 24 h; undefined where the helper did not say. */
   readonly retryAfterMs: number | undefined;
   /** Claims for the node's server token; absent where the helper gave none. */

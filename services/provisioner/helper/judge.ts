@@ -2,17 +2,18 @@
 // (design, section 7). The order matters: how it ended comes before what it wrote.
 
 import { formatDuration } from '../../../shared/durations.js';
-import type { Identity } from '../../../shared/identity.js';
 import { describeEnd } from './coprocess/loss.js';
 import { HelperError, type HelperReply } from './helper.js';
 import { JsonError } from './json.js';
-import { OtherNodeError, parseReply } from './reply.js';
+import { OtherNodeError, parseReply, type ReplyOptions } from './reply.js';
 import type { ProgramEnd } from './spawner/protocol.js';
 
-/** Output over this is HELPER_TOO_LARGE (design, section 7). */
-export const maxOutputBytes = 8 * 1024 * 1024;
+/** Returns the output size above which a helper fails with HELPER_TOO_LARGE. 32 MiB fits 16 MiB in base64. */
+export function maxOutputBytes(filesEnabled = false): number {
+  return (filesEnabled ? 32 : 8) * 2 ** 20;
+}
 
-export interface HelperRun {
+export interface HelperRun extends ReplyOptions {
   /** A program that was killed because nobody wants its answer any more is not judged. */
   readonly end: Exclude<ProgramEnd, { how: 'KILLED' | 'NOT_STARTED' }>;
   readonly stdout: { readonly length: number; toString(): string };
@@ -20,13 +21,11 @@ export interface HelperRun {
   readonly stderr: string;
   /** Milliseconds. */
   readonly timeoutMs: number;
-  /** The node that it was asked about, where that is known. */
-  readonly asked?: Identity | undefined;
 }
 
 /** @throws HelperError */
 export function judge(run: HelperRun): HelperReply {
-  const { end, stdout } = run;
+  const { end, stdout, filesEnabled } = run;
   switch (end.how) {
     case 'TIMED_OUT':
       throw new HelperError(
@@ -34,13 +33,16 @@ export function judge(run: HelperRun): HelperReply {
         `${timedOut(run.timeoutMs, end.answered)}${saying(run.stderr)}`,
       );
     case 'TOO_LARGE':
-      throw new HelperError('HELPER_TOO_LARGE', `the helper wrote more than ${maxOutputBytes} bytes`);
+      throw new HelperError(
+        'HELPER_TOO_LARGE',
+        `the helper wrote more than ${maxOutputBytes(filesEnabled)} bytes`,
+      );
     case 'EXITED':
       if (end.code !== 0)
         throw new HelperError('HELPER_EXIT', `the helper ${describeEnd(end)}${saying(run.stderr)}`);
       if (stdout.length === 0)
         throw new HelperError('HELPER_EMPTY', `the helper wrote nothing${saying(run.stderr)}`);
-      return parseReply(stdout.toString());
+      return parseReply(stdout.toString(), { filesEnabled });
     case 'ANSWERED':
       return parseLine(stdout.toString(), run);
     case 'UNANSWERED':
@@ -79,11 +81,11 @@ export function isForAnother(error: unknown): boolean {
 }
 
 /** @throws HelperError */
-function parseLine(line: string, { stderr, asked }: HelperRun): HelperReply {
+function parseLine(line: string, { stderr, asked, filesEnabled }: HelperRun): HelperReply {
   if (line.trim() === '')
     throw new HelperError('HELPER_EMPTY', `the helper answered with an empty line${saying(stderr)}`);
   try {
-    return parseReply(line, asked);
+    return parseReply(line, { asked, filesEnabled });
   } catch (error) {
     if (!(error instanceof HelperError && error.cause instanceof JsonError)) throw error;
     const message = `${error.message}; with helper_mode: persistent an answer is one line`;

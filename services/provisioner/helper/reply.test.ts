@@ -16,6 +16,7 @@ const nothing: HelperReply = {
   configuration: new Map(),
   actionPolicies: new Map(),
   opaPolicies: new Map(),
+  files: [],
   retryAfterMs: undefined,
 };
 
@@ -54,6 +55,7 @@ test('every key is read', () => {
     configuration: new Map([['identity', 'n1']]),
     actionPolicies: new Map([['a.policy', 'x']]),
     opaPolicies: new Map([['b.rego', 'y']]),
+    files: [],
     retryAfterMs: 90_000,
     serverClaims: {
       ou: 'acme',
@@ -226,7 +228,7 @@ test.each([
   // What else is wrong with it comes after.
   ['{"msg":1,"identity":"n2"}', 'identity: the answer is for n2, and n1.example.net was asked about'],
 ])('what says for which node it is has to be for that: %s', (text, message) => {
-  const read = () => parseReply(text, 'n1.example.net' as Identity);
+  const read = () => parseReply(text, { asked: 'n1.example.net' as Identity });
   if (message === undefined) expect(read()).toEqual(nothing);
   else expect(read).toThrow(expect.objectContaining({ reason: 'HELPER_INVALID', message }));
 });

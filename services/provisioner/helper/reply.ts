@@ -18,6 +18,7 @@ import {
 } from './fields.js';
 import { HelperError, type HelperReply, type ServerClaims, type ServerPermissions } from './helper.js';
 import { JsonError, parseJson } from './json.js';
+import { readFiles } from './reply-files.js';
 
 /** The helper answered about another node than the one that it was asked about. */
 export class OtherNodeError extends FieldError {
@@ -29,22 +30,27 @@ export class OtherNodeError extends FieldError {
 
 const longestRetryAfterMs = 24 * 60 * 60 * 1000;
 
+export interface ReplyOptions {
+  /** The node that a persistent helper was asked about. If set, a reply for another node is rejected. */
+  readonly asked?: Identity | undefined;
+  /** The value of features.files. Default false, which ignores a `files` key of any shape. */
+  readonly filesEnabled?: boolean | undefined;
+}
+
 /**
  * Reads the helper's output: one JSON object with nothing but white space around it.
  *
- * @param asked the node that a helper was asked about which lives on, whose answer may say for which node it is;
- * without, that says nothing
  * @throws HelperError HELPER_INVALID, whose message has the place of a syntax error or the path of a key
  * and what was expected there
  */
-export function parseReply(text: string, asked?: Identity): HelperReply {
+export function parseReply(text: string, { asked, filesEnabled = false }: ReplyOptions = {}): HelperReply {
   try {
     const root = parseJson(text);
     if (root.type !== 'object') throw mismatch({ path: '', value: root }, 'an object');
     const fields = fixedKeys('', root.members);
     // Before anything else: of what is another node's it does not matter what is wrong with it.
     if (asked !== undefined) checkIdentity(fields.get('identity'), asked);
-    return readReply(fields);
+    return readReply(fields, filesEnabled);
   } catch (error) {
     if (error instanceof JsonError || error instanceof FieldError) {
       throw new HelperError('HELPER_INVALID', error.message, { cause: error });
@@ -59,7 +65,7 @@ function checkIdentity(field: Field | undefined, asked: Identity): void {
   throw new OtherNodeError(field.path, named, asked);
 }
 
-function readReply(fields: ReadonlyMap<string, Field>): HelperReply {
+function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): HelperReply {
   const serverClaims = readServerClaims(objectField(fields.get('server_claims')));
   return {
     defer: booleanField(fields.get('defer')) ?? false,
@@ -73,6 +79,8 @@ function readReply(fields: ReadonlyMap<string, Field>): HelperReply {
     configuration: stringMapField(fields.get('configuration')),
     actionPolicies: stringMapField(fields.get('action_policies')),
     opaPolicies: stringMapField(fields.get('opa_policies')),
+    files: filesEnabled ? readFiles(fields.get('files')) : [],
+    ...(!filesEnabled && fields.has('files') && { filesIgnored: true }),
     retryAfterMs: readRetryAfter(fields.get('retry_after')),
     ...(serverClaims && { serverClaims }),
   };

@@ -31,6 +31,8 @@ export interface SiteHelperOptions {
   readonly timeoutMs: number;
   /** How many may run at a time. */
   readonly concurrency: number;
+  /** The value of features.files. Default false. */
+  readonly filesEnabled?: boolean;
   /** The service's own environment. */
   readonly env: NodeJS.ProcessEnv;
   readonly clock: Clock;
@@ -47,6 +49,8 @@ interface Judged {
 /** A spawner that dies takes the helpers with it that it runs; each of them is run once more. */
 const tries = 2;
 
+const filesWarningIntervalMs = 60_000;
+
 /**
  * Starts what it takes to run helpers. A program that cannot be started is logged as an error and nothing
  * more, since it may come with a mount or a package later; until then each node fails HELPER_NOT_FOUND.
@@ -55,7 +59,7 @@ export function createHelper(options: SiteHelperOptions): SiteHelper {
   const { command, mode, timeoutMs, clock, log } = options;
   const env = helperEnvironment(options.env);
   const runner = new Spawner({
-    setup: { mode, command, env, timeoutMs, maxOutputBytes },
+    setup: { mode, command, env, timeoutMs, maxOutputBytes: maxOutputBytes(options.filesEnabled) },
     clock,
     onGone: (loss) => {
       const { stderr } = loss;
@@ -84,6 +88,7 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
   readonly #runner: ProgramRunner;
   readonly #slots: Slots;
   readonly #trials = new Slots(1);
+  #filesWarnedAt = Number.NEGATIVE_INFINITY;
 
   /** Use {@link createHelper}; a runner of one's own is for tests. */
   constructor(options: SiteHelperOptions, env: Readonly<Record<string, string>>, runner: ProgramRunner) {
@@ -148,6 +153,7 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
         this.#options.log.debug(fields, 'helper stderr');
       }
       if ('error' in verdict) throw verdict.error;
+      if (verdict.reply.filesIgnored) this.#warnFilesIgnored(input.identity);
       return verdict.reply;
     } catch (error) {
       if (error instanceof HelperError) reason = error.reason;
@@ -155,6 +161,13 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
     } finally {
       if (!signal.aborted) observe?.({ durationMs: clock.monotonic() - startedAt, reason });
     }
+  }
+
+  #warnFilesIgnored(identity: Identity): void {
+    const { clock, log } = this.#options;
+    if (clock.monotonic() - this.#filesWarnedAt < filesWarningIntervalMs) return;
+    this.#filesWarnedAt = clock.monotonic();
+    log.warn({ identity }, 'ignoring the files that the helper returned; set features.files to send them');
   }
 
   async #try(input: Buffer, signal: AbortSignal, asked: Identity | undefined): Promise<HelperTrial> {
@@ -215,7 +228,7 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
 
   /** @throws HelperError */
   async #judge({ end, stdout, stderr }: ProgramResult, asked: Identity | undefined): Promise<HelperReply> {
-    const { command, timeoutMs } = this.#options;
+    const { command, timeoutMs, filesEnabled } = this.#options;
     switch (end.how) {
       case 'KILLED':
         throw new HelperError('HELPER_EXIT', 'the helper was killed because the service is stopping');
@@ -227,7 +240,7 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
         );
       }
       default:
-        return judge({ end, stdout, stderr, timeoutMs, asked });
+        return judge({ end, stdout, stderr, timeoutMs, asked, filesEnabled });
     }
   }
 }

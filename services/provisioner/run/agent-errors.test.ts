@@ -1,11 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Fault, status } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
-import type { CallCode, CallFailure } from './node.js';
-
-function agentError(code: CallCode, reason: string, message: string): CallFailure {
-  return { kind: 'STATUS', code, reason, message, metadata: {}, retryAfterMs: undefined };
-}
+import type { CallFailure } from './node.js';
 
 const rejectWith = (failure: CallFailure): Fault => ({ kind: 'FAIL', failure });
 
@@ -14,7 +10,7 @@ it.each([
   ['PERMISSION_DENIED', 'ROLE_MISSING'],
 ] as const)('fails without a retry if the agent rejects the certificate with %s/%s', async (code, reason) => {
   const bench = new RunBench({ tokens: ['new', 'old'] });
-  bench.node.fault('getInventory', rejectWith(agentError(code, reason, 'text from the agent')));
+  bench.node.fault('getInventory', rejectWith(status(code, { reason, message: 'text from the agent' })));
   const { outcome } = await bench.run();
   expect(outcome).toEqual({ kind: 'FAILED', reason: 'RPC_FAILED', message: `${code}: text from the agent` });
   expect(bench.story).toEqual(['IDENTIFY', `GET_INVENTORY ${code} ${reason}`]);
@@ -23,14 +19,20 @@ it.each([
 it('fails without a retry if the agent rejects a file', async () => {
   const bench = new RunBench();
   const message = 'files[0].path: is outside allowed_paths';
-  bench.node.fault('configure', rejectWith(agentError('INVALID_ARGUMENT', 'ARGUMENT_INVALID', message)));
+  bench.node.fault(
+    'configure',
+    rejectWith(status('INVALID_ARGUMENT', { reason: 'ARGUMENT_INVALID', message })),
+  );
   const { outcome } = await bench.run();
   expect(outcome).toMatchObject({ reason: 'RPC_FAILED', message: `INVALID_ARGUMENT: ${message}` });
   expect(bench.node.count('configure')).toBe(1);
 });
 
 describe('STORAGE_FAILED from Configure', () => {
-  const diskFull = agentError('FAILED_PRECONDITION', 'STORAGE_FAILED', 'no space left on device');
+  const diskFull = status('FAILED_PRECONDITION', {
+    reason: 'STORAGE_FAILED',
+    message: 'no space left on device',
+  });
   const failed = { kind: 'FAILED', message: expect.stringContaining('no space left on device') };
 
   it("fails the run with the agent's message if nothing was committed", async () => {

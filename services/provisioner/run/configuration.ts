@@ -1,5 +1,6 @@
 // What Configure sends: made once per pass of the sequence from the helper's reply, never per attempt.
 
+import type { NodeFile } from '../../../shared/node-files.js';
 import type { HelperReply } from '../helper/helper.js';
 
 /** Everything that a node needs to leave provisioning mode. An absent text is empty. */
@@ -18,6 +19,7 @@ export interface Configuration {
   readonly serverJwt: string;
   readonly actionPolicies: ReadonlyMap<string, string>;
   readonly opaPolicies: ReadonlyMap<string, string>;
+  readonly files: readonly NodeFile[];
 }
 
 /** What was minted and encrypted for a node. */
@@ -63,6 +65,7 @@ export function configurationFrom(ingredients: Ingredients): Configuration {
     serverJwt: credentials?.serverJwt ?? '',
     actionPolicies: reply.actionPolicies,
     opaPolicies: reply.opaPolicies,
+    files: reply.files,
   };
 }
 

@@ -68,8 +68,9 @@ describe('a reply to Identify', () => {
       ed25519: false,
       pki: false,
       upgrades: false,
+      files: false,
     });
-    const features = { jwt: true, ed25519: false, pki: true, upgrades: false };
+    const features = { jwt: true, ed25519: false, pki: true, upgrades: false, files: true };
     expect(toNodeDescription({ ...identified, features }).features).toEqual(features);
   });
 });
@@ -205,6 +206,7 @@ it('a policy with a name that objects have already is one policy', () => {
     serverJwt: '',
     actionPolicies: new Map([['__proto__', 'x']]),
     opaPolicies: new Map(),
+    files: [],
   });
   expect(Object.entries(request.actionPolicies)).toEqual([['__proto__', 'x']]);
 });

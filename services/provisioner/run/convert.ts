@@ -58,8 +58,8 @@ export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
   checkLength(reply.challenge, challengeBytes, 'challenge');
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
-  const { jwt = false, ed25519 = false, pki = false, upgrades = false } = reply.features ?? {};
-  const features = { jwt, ed25519, pki, upgrades };
+  const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
+  const features = { jwt, ed25519, pki, upgrades, files };
   return { identity, bootId, challenge, provisioning, version, features };
 }
 
@@ -150,6 +150,7 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
     serverJwt: configuration.serverJwt,
     actionPolicies: Object.fromEntries(configuration.actionPolicies),
     opaPolicies: Object.fromEntries(configuration.opaPolicies),
+    ...(configuration.files.length > 0 && { files: { items: [...configuration.files] } }),
   };
 }
 

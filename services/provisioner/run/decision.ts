@@ -35,6 +35,8 @@ export interface UpgradeContext {
 export interface DecisionContext extends CredentialsContext, UpgradeContext {
   readonly features: CredentialsContext['features'] & { readonly upgrades: boolean };
   readonly upgradesOptional: boolean;
+  /** Whether the node announces Features.files. Assumed if unknown. */
+  readonly nodeSupportsFiles?: boolean | undefined;
 }
 
 /** What the node is to be given beside its configuration. */
@@ -82,7 +84,7 @@ export interface CredentialsRefusal {
 
 interface ConfigurationRefusal {
   readonly kind: 'FAILED';
-  readonly reason: 'EMPTY_CONFIGURATION';
+  readonly reason: 'EMPTY_CONFIGURATION' | 'FEATURE_MISSING';
   readonly message: string;
 }
 
@@ -100,7 +102,7 @@ export function decide(reply: HelperReply, context: DecisionContext): Decision {
   const upgrade = context.features.upgrades ? decideUpgrade(reply.upgrade, context) : none;
   if (upgrade.kind === 'UPGRADE') return { ...upgrade, credentials };
   if (upgrade.kind === 'UPGRADE_FAILED' && !context.upgradesOptional) return upgrade;
-  const refusal = configurationRefusal(reply);
+  const refusal = configurationRefusal(reply, context.nodeSupportsFiles ?? true);
   if (refusal !== undefined) return refusal;
   return {
     kind: 'CONFIGURE',
@@ -121,9 +123,17 @@ export function deferralOf(reply: HelperReply): Deferral | undefined {
   return { message, retryAfterMs: reply.retryAfterMs };
 }
 
-/** Says why no node can be configured so; undefined where one may be. */
-export function configurationRefusal({ configuration }: HelperReply): ConfigurationRefusal | undefined {
-  if (configuration.size > 0) return undefined;
+/** Returns the reason why the reply cannot be sent to the node, or undefined if it can. */
+export function configurationRefusal(
+  { configuration, files }: HelperReply,
+  nodeSupportsFiles: boolean,
+): ConfigurationRefusal | undefined {
+  if (files.length > 0 && !nodeSupportsFiles) {
+    const message =
+      "the helper returned files, but the node's agent does not support files; upgrade the agent, or return no files for this node";
+    return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
+  }
+  if (configuration.size > 0 || files.length > 0) return undefined;
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper gave no configuration' };
 }
 

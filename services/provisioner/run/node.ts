@@ -12,6 +12,7 @@ export interface NodeFeatures {
   readonly ed25519: boolean;
   readonly pki: boolean;
   readonly upgrades: boolean;
+  readonly files: boolean;
 }
 
 /** What a node says of itself to anybody. */

@@ -57,7 +57,9 @@ describe('a run that goes well', () => {
       opaPolicies: new Map([['x.rego', 'r']]),
     });
     await bench.run();
-    expect(bench.helper.asked).toEqual([{ identity: bench.node.identity, inventory: bench.node.inventory }]);
+    expect(bench.helper.asked).toEqual([
+      { identity: bench.node.identity, inventory: bench.node.inventory, nodeSupportsFiles: false },
+    ]);
     expect(bench.node.committed).toEqual([
       {
         configurationJson: '{"zeta":"a \\"quoted\\" ü","10":"ten","2":"two"}',
@@ -70,6 +72,7 @@ describe('a run that goes well', () => {
         serverJwt: '',
         actionPolicies: new Map([['puppet.policy', 'p']]),
         opaPolicies: new Map([['x.rego', 'r']]),
+        files: [],
       },
     ]);
   });

@@ -41,7 +41,7 @@ class Bench {
   ) {
     const text = JSON.stringify(reply);
     const verdict: HelperTrial['verdict'] =
-      'kind' in reply ? reply : { kind: 'REPLY', reply: parseReply(text), text };
+      'kind' in reply ? reply : { kind: 'REPLY', reply: parseReply(text, { filesEnabled: true }), text };
     const options: DryRunOptions = {
       trials: {
         tryOut: async (bytes) => {
@@ -195,4 +195,18 @@ test('there is room for so many inputs that wait; the next one runs nothing and 
   const next = bench.run({}, large, over);
   ends.at(-1)?.();
   await next;
+});
+
+const files = [{ path: '/etc/motd', content: 'hello' }];
+
+test('predicts PROVISIONED for a reply that has only files', async () => {
+  const run = await new Bench().run({ files });
+  expect(run).toMatchObject({ outcome: 'PROVISIONED', warnings: [] });
+  expect(run.message).toContain('with 1 file and restarted');
+});
+
+test('predicts FEATURE_MISSING if the last run showed that the host does not support files', async () => {
+  const inputs = { of: () => ({ ...known, nodeSupportsFiles: false }) };
+  const run = await new Bench().run({ files }, { kind: 'HOST', identity }, { inputs });
+  expect(run).toMatchObject({ outcome: 'FAILED', reason: 'FEATURE_MISSING' });
 });

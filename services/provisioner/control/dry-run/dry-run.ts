@@ -64,11 +64,22 @@ export async function dryRun(
   input: DryRunInput,
   signal: AbortSignal,
 ): Promise<DryRun> {
-  const inputJson = input.kind === 'GIVEN' ? input.json : inputOf(options.inputs, input.identity);
-  return options.room.hold(Buffer.byteLength(inputJson), () => dryRunOn(inputJson, options, signal));
+  const resolved =
+    input.kind === 'GIVEN' ? { inputJson: input.json } : inputOf(options.inputs, input.identity);
+  return options.room.hold(Buffer.byteLength(resolved.inputJson), () => dryRunOn(resolved, options, signal));
 }
 
-async function dryRunOn(inputJson: string, options: DryRunOptions, signal: AbortSignal): Promise<DryRun> {
+interface ResolvedInput {
+  readonly inputJson: string;
+  /** Known only if the input comes from a host's last run. */
+  readonly nodeSupportsFiles?: boolean | undefined;
+}
+
+async function dryRunOn(
+  { inputJson, nodeSupportsFiles }: ResolvedInput,
+  options: DryRunOptions,
+  signal: AbortSignal,
+): Promise<DryRun> {
   const node = readInput(inputJson);
   const asked = parseIdentity(node.identity);
   const trial = await options.trials.tryOut(Buffer.from(inputJson), signal, asked);
@@ -87,10 +98,10 @@ async function dryRunOn(inputJson: string, options: DryRunOptions, signal: Abort
     };
   }
   const { reply, text } = verdict;
-  const { outcome, reason, message, serverClaims, upgradeRefused } = foretell(
-    reply,
-    contextOf(options, node),
-  );
+  const { outcome, reason, message, serverClaims, upgradeRefused } = foretell(reply, {
+    ...contextOf(options, node),
+    nodeSupportsFiles,
+  });
   const warnings = oddities(text, reply, { ...options, ...node });
   if (upgradeRefused !== undefined) warnings.push(`upgrade: would be left out: ${upgradeRefused}`);
   let serverClaimsJson = '';
@@ -105,9 +116,9 @@ async function dryRunOn(inputJson: string, options: DryRunOptions, signal: Abort
   return { ...common, outcome, reason, message, reply, serverClaimsJson, warnings };
 }
 
-function inputOf(inputs: DryRunOptions['inputs'], identity: Identity): string {
+function inputOf(inputs: DryRunOptions['inputs'], identity: Identity): ResolvedInput {
   const last = inputs.of(identity);
-  if (last !== undefined) return encodeInput(last);
+  if (last !== undefined) return { inputJson: encodeInput(last), nodeSupportsFiles: last.nodeSupportsFiles };
   const message = `the helper was not asked about ${identity} of late: give an input (slipway helper test --input FILE)`;
   throw new ControlError('NOT_NOW', 'NOTHING_FETCHED', message);
 }

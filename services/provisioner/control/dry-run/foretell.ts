@@ -53,7 +53,12 @@ export function foretell(reply: HelperReply, context: DecisionContext): Foretold
   }
 }
 
-function configured({ configuration, msg }: HelperReply): string {
-  const settings = configuration.size === 1 ? '1 setting' : `${configuration.size} settings`;
-  return `the node would be configured with ${settings} and restarted${msg === '' ? '' : `: ${msg}`}`;
+function configured({ configuration, files, msg }: HelperReply): string {
+  const parts = [
+    ...(configuration.size === 0
+      ? []
+      : [configuration.size === 1 ? '1 setting' : `${configuration.size} settings`]),
+    ...(files.length === 0 ? [] : [files.length === 1 ? '1 file' : `${files.length} files`]),
+  ];
+  return `the node would be configured with ${parts.join(' and ')} and restarted${msg === '' ? '' : `: ${msg}`}`;
 }

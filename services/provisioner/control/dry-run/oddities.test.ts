@@ -92,3 +92,22 @@ test('there is an end to what is told', () => {
   expect(found).toHaveLength(51);
   expect(found.at(-1)).toBe('and 20 more');
 });
+
+test('warns that files are ignored if features.files is off', () => {
+  const text = '{"files":7,"configuration":{"a":"b"}}';
+  expect(oddities(text, parseReply(text), { features, provisioningByDefault: false })).toEqual([
+    expect.stringContaining('features.files'),
+  ]);
+});
+
+test.each([
+  [{ a: 'b' }, 0],
+  [{ 'plugin.choria.server.provision': 'true' }, 1],
+])(
+  'with files, ignores the default of the token and warns only about the setting: %j',
+  (configuration, count) => {
+    const text = JSON.stringify({ configuration, files: [{ path: 'a', content: '' }] });
+    const reply = parseReply(text, { filesEnabled: true });
+    expect(oddities(text, reply, { features, provisioningByDefault: true })).toHaveLength(count);
+  },
+);

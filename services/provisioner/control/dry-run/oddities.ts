@@ -23,6 +23,7 @@ const replyKeys = [
   'configuration',
   'action_policies',
   'opa_policies',
+  'files',
   'server_claims',
   'retry_after',
 ];
@@ -85,6 +86,7 @@ function idleWishes(reply: HelperReply, features: RunFeatures): string[] {
   if (serverClaims !== undefined && !features.ed25519) {
     odd.push('server_claims: counts for nothing, for features.ed25519 is off');
   }
+  if (reply.filesIgnored) odd.push('files: is ignored because features.files is off');
   return odd;
 }
 

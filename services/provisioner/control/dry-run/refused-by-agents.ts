@@ -11,7 +11,7 @@ const truths = new Set(['1', 'true', 'yes', 'y', 'on', 't']);
  * @returns sentences for people, each beginning with the path of a key
  */
 export function refusedByAgents(
-  { configuration, actionPolicies, opaPolicies }: HelperReply,
+  { configuration, actionPolicies, opaPolicies, files }: HelperReply,
   provisioningByDefault: boolean,
 ): string[] {
   return [
@@ -21,7 +21,8 @@ export function refusedByAgents(
     }),
     ...policyProblems('action_policies', actionPolicies, '.policy'),
     ...policyProblems('opa_policies', opaPolicies, '.rego'),
-    ...provisioningProblems(configuration, provisioningByDefault),
+    // With files, only an explicit setting keeps the node in provisioning mode.
+    ...provisioningProblems(configuration, provisioningByDefault && files.length === 0),
   ];
 }
 

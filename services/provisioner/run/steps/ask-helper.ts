@@ -44,13 +44,14 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
   return decided(run.reply);
 }
 
-function inputOf({ task, csr, key, inventory, token }: RunContext): HelperInput {
+function inputOf({ task, node, csr, key, inventory, token }: RunContext): HelperInput {
   return {
     identity: task.node.identity,
     csr,
     key,
     inventory: known(inventory, 'the inventory'),
     claimsJson: token?.claims.forHelperJson,
+    nodeSupportsFiles: known(node, 'the node').features.files,
   };
 }
 

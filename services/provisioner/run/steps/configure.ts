@@ -12,7 +12,7 @@ import { describe } from '../verdict.js';
 
 export async function configure(run: RunContext, tries: number): Promise<StepResult> {
   const reply = known(run.reply, 'the helper’s reply');
-  const refusal = configurationRefusal(reply);
+  const refusal = configurationRefusal(reply, known(run.node, 'the node').features.files);
   if (refusal !== undefined) return failStep(run, 'CONFIGURE', refusal, 0);
   const configuration = configurationFrom({
     reply,

@@ -631,7 +631,11 @@ export interface HelperReply {
   /** Directory for key and certificates; empty where it gave none. */
   sslDir: string;
   /** When to ask again, after a deferral; not set where it did not say. */
-  retryAfter: Duration | undefined;
+  retryAfter:
+    | Duration
+    | undefined;
+  /** The files that the node would receive. Not set if there are none. */
+  files?: HelperFileList | undefined;
 }
 
 export interface HelperReply_ConfigurationEntry {
@@ -647,6 +651,26 @@ export interface HelperReply_ActionPoliciesEntry {
 export interface HelperReply_OpaPoliciesEntry {
   key: string;
   value: string;
+}
+
+/** The files of a helper's reply. */
+export interface HelperFileList {
+  /** The files, in the order in which the helper listed them. */
+  items: HelperFile[];
+}
+
+/** A file of a helper's reply, without its content. */
+export interface HelperFile {
+  /** Absolute, or relative to the agent's configuration directory. */
+  path: string;
+  /** Size of the decoded content in bytes. */
+  size: number;
+  /** Four octal digits, such as "0644". Empty if the helper set no mode. */
+  mode: string;
+  /** User name or decimal ID. Empty if the helper set no owner. */
+  owner: string;
+  /** Group name or decimal ID. Empty if the helper set no group. */
+  group: string;
 }
 
 function createBaseGetStatusRequest(): GetStatusRequest {
@@ -3954,6 +3978,7 @@ function createBaseHelperReply(): HelperReply {
     ca: "",
     sslDir: "",
     retryAfter: undefined,
+    files: undefined,
   };
 }
 
@@ -3994,6 +4019,9 @@ export const HelperReply: MessageFns<HelperReply> = {
     }
     if (message.retryAfter !== undefined) {
       Duration.encode(message.retryAfter, writer.uint32(98).fork()).join();
+    }
+    if (message.files !== undefined) {
+      HelperFileList.encode(message.files, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -4116,6 +4144,14 @@ export const HelperReply: MessageFns<HelperReply> = {
             message.retryAfter = Duration.decode(reader, reader.uint32());
             continue;
           }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.files = HelperFileList.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4170,6 +4206,9 @@ export const HelperReply: MessageFns<HelperReply> = {
     message.sslDir = object.sslDir ?? "";
     message.retryAfter = (object.retryAfter !== undefined && object.retryAfter !== null)
       ? Duration.fromPartial(object.retryAfter)
+      : undefined;
+    message.files = (object.files !== undefined && object.files !== null)
+      ? HelperFileList.fromPartial(object.files)
       : undefined;
     return message;
   },
@@ -4376,6 +4415,164 @@ export const HelperReply_OpaPoliciesEntry: MessageFns<HelperReply_OpaPoliciesEnt
   },
 };
 
+function createBaseHelperFileList(): HelperFileList {
+  return { items: [] };
+}
+
+export const HelperFileList: MessageFns<HelperFileList> = {
+  encode(message: HelperFileList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.items) {
+      HelperFile.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HelperFileList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHelperFileList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.items.push(HelperFile.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<HelperFileList>): HelperFileList {
+    return HelperFileList.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HelperFileList>): HelperFileList {
+    const message = createBaseHelperFileList();
+    message.items = object.items?.map((e) => HelperFile.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseHelperFile(): HelperFile {
+  return { path: "", size: 0, mode: "", owner: "", group: "" };
+}
+
+export const HelperFile: MessageFns<HelperFile> = {
+  encode(message: HelperFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.path !== "") {
+      writer.uint32(10).string(message.path);
+    }
+    if (message.size !== 0) {
+      writer.uint32(16).uint32(message.size);
+    }
+    if (message.mode !== "") {
+      writer.uint32(26).string(message.mode);
+    }
+    if (message.owner !== "") {
+      writer.uint32(34).string(message.owner);
+    }
+    if (message.group !== "") {
+      writer.uint32(42).string(message.group);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HelperFile {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHelperFile();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.path = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.size = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.mode = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<HelperFile>): HelperFile {
+    return HelperFile.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<HelperFile>): HelperFile {
+    const message = createBaseHelperFile();
+    message.path = object.path ?? "";
+    message.size = object.size ?? 0;
+    message.mode = object.mode ?? "";
+    message.owner = object.owner ?? "";
+    message.group = object.group ?? "";
+    return message;
+  },
+};
+
 /**
  * Status and control of one provisioner. What only looks is open to the role viewer, all else to
  * operator.
@@ -4488,7 +4685,8 @@ export const ProvisionerServiceService = {
   /**
    * Runs the helper on a given input, or on what is known of a host, and says what would follow. No node
    * is called and nothing is changed. The answer has the input and the helper's reply in it: a client must
-   * take messages of up to 16 MiB. RESOURCE_EXHAUSTED where too much waits to be tried.
+   * take messages of up to 16 MiB (40 MiB with features.files).
+   * RESOURCE_EXHAUSTED where too much waits to be tried.
    */
   testHelper: {
     path: "/slipway.provisioner.v1.ProvisionerService/TestHelper" as const,
@@ -4541,7 +4739,8 @@ export interface ProvisionerServiceServer extends UntypedServiceImplementation {
   /**
    * Runs the helper on a given input, or on what is known of a host, and says what would follow. No node
    * is called and nothing is changed. The answer has the input and the helper's reply in it: a client must
-   * take messages of up to 16 MiB. RESOURCE_EXHAUSTED where too much waits to be tried.
+   * take messages of up to 16 MiB (40 MiB with features.files).
+   * RESOURCE_EXHAUSTED where too much waits to be tried.
    */
   testHelper: handleUnaryCall<TestHelperRequest, TestHelperResponse>;
 }
@@ -4698,7 +4897,8 @@ export interface ProvisionerServiceClient extends Client {
   /**
    * Runs the helper on a given input, or on what is known of a host, and says what would follow. No node
    * is called and nothing is changed. The answer has the input and the helper's reply in it: a client must
-   * take messages of up to 16 MiB. RESOURCE_EXHAUSTED where too much waits to be tried.
+   * take messages of up to 16 MiB (40 MiB with features.files).
+   * RESOURCE_EXHAUSTED where too much waits to be tried.
    */
   testHelper(
     request: TestHelperRequest,

@@ -1,0 +1,67 @@
+// Runs real helper processes that return files.
+
+import { randomBytes } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { silentLogger } from '../../shared/logger.js';
+import { maxFilesBytes } from '../../shared/node-files.js';
+import { HelperBench, inputOf } from './helper-support.js';
+
+const { signal } = new AbortController();
+let bench: HelperBench;
+
+beforeEach(async () => {
+  bench = await HelperBench.open();
+});
+
+afterEach(() => bench.close());
+
+/** Writes a helper that prints `output` for each input line, which works in both modes. */
+async function helperPrinting(output: string | Buffer): Promise<[string]> {
+  await writeFile(join(bench.folder, 'reply'), output);
+  return [await bench.script('while read -r line; do cat "$FOLDER/reply"; echo; done')];
+}
+
+function replyWith(content: Buffer): string {
+  const wrapped = content.toString('base64').replaceAll(/.{76}/g, '$&\n');
+  return JSON.stringify({ files: [{ path: '/big', encoding: 'base64', content: wrapped }] });
+}
+
+describe.each(['exec', 'persistent'] as const)('helper_mode %s', (mode) => {
+  const options = { mode, timeoutMs: 60_000 };
+
+  it('accepts 16 MiB of base64 content with features.files', async () => {
+    const content = randomBytes(maxFilesBytes);
+    const helper = bench.helper(await helperPrinting(replyWith(content)), { ...options, filesEnabled: true });
+    const { files } = await helper.ask(inputOf(), signal);
+    expect(files[0]?.content.equals(content)).toBe(true);
+  });
+
+  it.each([
+    [8, false],
+    [32, true],
+  ])('limits the output to %i MiB if features.files is %s', async (mebibytes, filesEnabled) => {
+    const limit = mebibytes * 2 ** 20;
+    const helper = bench.helper(await helperPrinting('{}'.padEnd(limit + 1)), { ...options, filesEnabled });
+    await expect(helper.ask(inputOf(), signal)).rejects.toMatchObject({
+      reason: 'HELPER_TOO_LARGE',
+      message: expect.stringContaining(String(limit)),
+    });
+  });
+});
+
+it('rejects text content that is not UTF-8', async () => {
+  const output = Buffer.from('{"files":[{"path":"a","content":"café"}]}', 'latin1');
+  const helper = bench.helper(await helperPrinting(output), { filesEnabled: true });
+  await expect(helper.ask(inputOf(), signal)).rejects.toMatchObject({ reason: 'HELPER_INVALID' });
+});
+
+it('logs one warning for repeated replies with files if features.files is off', async () => {
+  const log = silentLogger();
+  const warn = vi.spyOn(log, 'warn');
+  const helper = bench.helper(await helperPrinting(replyWith(Buffer.from('x'))), { log });
+  await helper.ask(inputOf(), signal);
+  expect((await helper.ask(inputOf(), signal)).files).toEqual([]);
+  expect(warn.mock.calls).toEqual([[expect.anything(), expect.stringContaining('features.files')]]);
+});
