@@ -23,6 +23,7 @@ export interface FileViolation {
   readonly description: string;
 }
 
+export const defaultFileMode = 0o644;
 export const maxFiles = 1_000;
 export const maxFilesBytes = 16 * 2 ** 20;
 

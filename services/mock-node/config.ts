@@ -2,13 +2,13 @@
 // Which flags there are is flags.ts's matter.
 
 import { resolve } from 'node:path';
+import { findVersionProblem } from '../../shared/agent/core/release.js';
 import { misplacedContent } from '../../shared/config/misplaced.js';
 import { suggestion } from '../../shared/config/nearest.js';
 import { durationMs } from '../../shared/durations.js';
 import { type Identity, parseIdentity } from '../../shared/identity.js';
 import type { LogLevel } from '../../shared/logger.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
-import { findVersionProblem } from './agent/release.js';
 import type { Fault } from './faults/fault.js';
 import { parseFaults } from './faults/parse.js';
 import { readFlags } from './flags.js';

@@ -1,9 +1,9 @@
 // What a swarm counts, for the demo, for tests and for health checks.
 
+import { type ServedRpc, servedRpcs } from '../../shared/agent/api/service.js';
 import type { StatusName } from '../../shared/grpc/errors.js';
 import { anyValue } from '../../shared/metrics/labels.js';
 import { Metrics } from '../../shared/metrics/registry.js';
-import { type ServedRpc, servedRpcs } from './api/service.js';
 import { type EffectKind, effectKinds } from './faults/fault.js';
 import type { Phase } from './swarm/node.js';
 import { phases } from './swarm/swarm.js';

@@ -3,18 +3,19 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
+import { newCsr } from '../../shared/agent/core/own-keys.js';
+import { NodeStore } from '../../shared/agent/state/node-store.js';
+import { Semaphore } from '../../shared/async/semaphore.js';
 import type { Clock } from '../../shared/clock.js';
 import type { Identity } from '../../shared/identity.js';
 import type { Logger } from '../../shared/logger.js';
 import { productVersion } from '../../shared/process/version.js';
 import type { Random } from '../../shared/random.js';
-import { newCsr } from './agent/own-keys.js';
-import type { BootCredentials } from './boot/boot-credentials.js';
+import type { MockBootCredentials } from './boot/boot-credentials.js';
 import type { MockNodeConfig } from './config.js';
 import type { MockNodeMetrics } from './metrics.js';
 import type { Cast } from './personas/cast.js';
-import { Slots } from './slots.js';
-import { NodeStore } from './state/node-store.js';
+import { MockPlatform } from './platform/mock-platform.js';
 import type { StateRoot } from './state/root.js';
 import type { Listeners } from './swarm/listeners.js';
 import { loopbackHost } from './swarm/names.js';
@@ -34,7 +35,7 @@ const bootsAtOnce = 32;
 const keyMakers = 2;
 
 export interface SwarmParts {
-  readonly newCredentials: (identity: Identity) => Promise<BootCredentials>;
+  readonly newCredentials: (identity: Identity) => Promise<MockBootCredentials>;
   readonly root: StateRoot;
   readonly cast: Cast;
   readonly listeners: Listeners;
@@ -48,9 +49,9 @@ export interface SwarmParts {
 export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
   const { clock, random, log } = parts;
   const { identities, addressing, advertiseHost } = config;
-  const disk = new Slots(diskUsers);
-  const makers = new Slots(keyMakers);
-  const boots = new Slots(bootsAtOnce);
+  const disk = new Semaphore(diskUsers);
+  const makers = new Semaphore(keyMakers);
+  const boots = new Semaphore(bootsAtOnce);
   const version = config.release ?? productVersion();
   return new Swarm({
     count: identities.length,
@@ -67,9 +68,14 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         host: addressing === 'LOOPBACK' ? loopbackHost(index) : advertiseHost,
         port: parts.listeners.portOf(index),
         version: behaviour.release ?? version,
-        upgradable: behaviour.upgradable ?? config.upgradable,
-        upgradeTimeMs: config.upgradeTimeMs,
-        directory,
+        platform: new MockPlatform({
+          identity,
+          directory,
+          files: onDisk,
+          upgradable: behaviour.upgradable ?? config.upgradable,
+          upgradeTimeMs: config.upgradeTimeMs,
+          clock,
+        }),
         boots,
         downMs: config.downMs,
         newCredentials: () => turn().then(() => parts.newCredentials(identity)),

@@ -1,15 +1,16 @@
 // An agent of the mock node on a disk and a clock of the test's, boot after boot, and calls to it.
 
 import { randomBytes } from 'node:crypto';
-import { Agent } from '../../services/mock-node/agent/agent.js';
-import type { AgentOptions } from '../../services/mock-node/agent/agent-options.js';
-import type { Call, PendingStop } from '../../services/mock-node/agent/call.js';
-import type { Configuration } from '../../services/mock-node/agent/configuration.js';
-import { newCsr } from '../../services/mock-node/agent/own-keys.js';
-import { RefusedError } from '../../services/mock-node/agent/refusal.js';
-import { Slots } from '../../services/mock-node/slots.js';
-import { NodeStore } from '../../services/mock-node/state/node-store.js';
+import { MockPlatform } from '../../services/mock-node/platform/mock-platform.js';
 import { type NodeOnDisk, readNodeState } from '../../services/mock-node/state/read-node-state.js';
+import { Agent } from '../../shared/agent/core/agent.js';
+import type { AgentOptions } from '../../shared/agent/core/agent-options.js';
+import type { Call, PendingStop } from '../../shared/agent/core/call.js';
+import type { Configuration } from '../../shared/agent/core/configuration.js';
+import { newCsr } from '../../shared/agent/core/own-keys.js';
+import { RefusedError } from '../../shared/agent/core/refusal.js';
+import { NodeStore } from '../../shared/agent/state/node-store.js';
+import { Semaphore } from '../../shared/async/semaphore.js';
 import { type Identity, newBootId, newRunId, parseIdentity, type RunId } from '../../shared/identity.js';
 import { silentLogger } from '../../shared/logger.js';
 import { Secret } from '../../shared/secret.js';
@@ -27,6 +28,7 @@ export class AgentBench {
   readonly directory = '/nodes/web-1';
   readonly clock = new FakeClock();
   readonly files = new CrashingFiles();
+  readonly platform = this.#newPlatform(true);
   /** Stops that agents accepted. */
   readonly stops: PendingStop[] = [];
   /** Upgrades that agents accepted, and those of them that failed. */
@@ -39,11 +41,18 @@ export class AgentBench {
   #fence = 1n;
 
   /** Boots from what is on the disk. */
-  async boot(secret?: string, changes: Partial<AgentOptions> = {}): Promise<Agent> {
+  async boot(
+    secret?: string,
+    changes: Partial<AgentOptions> & { upgradable?: boolean } = {},
+  ): Promise<Agent> {
     const { identity, directory, files, clock } = this;
-    const { provisioningByDefault = false } = changes;
-    const store = new NodeStore({ identity, directory, files, disk: new Slots(4) });
-    const { provisioning } = await store.open(provisioningByDefault, clock.now());
+    const { provisioningByDefault = false, upgradable = true } = changes;
+    const platform = this.#newPlatform(upgradable);
+    const store = new NodeStore({ identity, directory, files, disk: new Semaphore(4) });
+    const { provisioning } = await store.open(
+      () => platform.activate(store, provisioningByDefault),
+      () => clock.now(),
+    );
     this.bootId = newBootId();
     this.challenge = randomBytes(32);
     return new Agent({
@@ -52,13 +61,11 @@ export class AgentBench {
       challenge: this.challenge,
       certificateSha256: '',
       version: '1.0',
-      upgradable: true,
-      upgradeTimeMs: 1_000,
+      platform,
       token: undefined,
       secret: secret === undefined ? undefined : new Secret(secret),
       provisioning,
       provisioningByDefault,
-      directory,
       store,
       newCsr,
       clock,
@@ -76,6 +83,11 @@ export class AgentBench {
       },
       ...changes,
     });
+  }
+
+  #newPlatform(upgradable: boolean): MockPlatform {
+    const { identity, directory, files, clock } = this;
+    return new MockPlatform({ identity, directory, files, upgradable, upgradeTimeMs: 1_000, clock });
   }
 
   /** A run whose fence is higher than those before. */

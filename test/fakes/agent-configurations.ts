@@ -1,6 +1,6 @@
 // Configurations as the mock node's agent gets them, for tests.
 
-import type { Configuration } from '../../services/mock-node/agent/configuration.js';
+import type { Configuration } from '../../shared/agent/core/configuration.js';
 
 /** @returns a configuration that is in order and as small as can be, but for the changes */
 export function agentConfiguration(changes: Partial<Configuration> = {}): Configuration {
@@ -16,6 +16,7 @@ export function agentConfiguration(changes: Partial<Configuration> = {}): Config
     serverJwt: '',
     actionPolicies: new Map(),
     opaPolicies: new Map(),
+    files: [],
     ...changes,
   };
 }

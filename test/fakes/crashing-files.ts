@@ -2,7 +2,7 @@
 // order in which they were changed, as on a journaling file system, but only a sync says how far.
 
 import { dirname } from 'node:path';
-import type { Files } from '../../services/mock-node/state/files.js';
+import type { Files } from '../../shared/agent/state/files.js';
 
 interface File {
   readonly content: Buffer;

@@ -1,6 +1,6 @@
 // Discovery as nodes see it: keeps what was reported and answers what the test says.
 
-import type { Registry, Report } from '../../services/mock-node/reports/report.js';
+import type { Registry, Report } from '../../shared/agent/reports/report.js';
 
 type Answer = (report: Report, signal: AbortSignal) => number | Promise<number>;
 

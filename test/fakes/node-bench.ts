@@ -1,12 +1,13 @@
 // A machine of the mock node on a disk and a clock of the test's, with a discovery that listens.
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { Agent } from '../../services/mock-node/agent/agent.js';
-import type { Call } from '../../services/mock-node/agent/call.js';
-import type { BootCredentials } from '../../services/mock-node/boot/boot-credentials.js';
-import { Slots } from '../../services/mock-node/slots.js';
-import { NodeStore } from '../../services/mock-node/state/node-store.js';
+import type { MockBootCredentials } from '../../services/mock-node/boot/boot-credentials.js';
+import { MockPlatform } from '../../services/mock-node/platform/mock-platform.js';
 import { Node, type NodeOptions, type Phase } from '../../services/mock-node/swarm/node.js';
+import type { Agent } from '../../shared/agent/core/agent.js';
+import type { Call } from '../../shared/agent/core/call.js';
+import { NodeStore } from '../../shared/agent/state/node-store.js';
+import { Semaphore } from '../../shared/async/semaphore.js';
 import { type Identity, parseIdentity, type RunId } from '../../shared/identity.js';
 import { silentLogger } from '../../shared/logger.js';
 import { agentConfiguration } from './agent-configurations.js';
@@ -29,7 +30,7 @@ export class NodeBench {
   /** How many boots let go of their credentials. */
   released = 0;
   /** Of the next boot. */
-  credentials: BootCredentials = {
+  credentials: MockBootCredentials = {
     certificate: undefined,
     token: undefined,
     secret: undefined,
@@ -47,16 +48,21 @@ export class NodeBench {
       host: '',
       port: 7430,
       version: '1.0',
-      upgradable: true,
-      upgradeTimeMs: 1_000,
-      directory,
-      boots: new Slots(1),
+      platform: new MockPlatform({
+        identity,
+        directory,
+        files,
+        upgradable: true,
+        upgradeTimeMs: 1_000,
+        clock,
+      }),
+      boots: new Semaphore(1),
       downMs: 100,
       newCredentials: async () => this.credentials,
       newCsr: () => Promise.reject(new Error('no request is expected')),
       newStore: () => {
         this.opened++;
-        return new NodeStore({ identity, directory, files, disk: new Slots(4) });
+        return new NodeStore({ identity, directory, files, disk: new Semaphore(4) });
       },
       randomBytes,
       newEventId: randomUUID,

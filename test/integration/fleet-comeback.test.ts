@@ -3,8 +3,8 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { Reporter } from '../../services/mock-node/reports/reporter.js';
 import { identityOf } from '../../services/mock-node/swarm/names.js';
+import { Reporter } from '../../shared/agent/reports/reporter.js';
 import { newBootId } from '../../shared/identity.js';
 import { silentLogger } from '../../shared/logger.js';
 import { CoarseClock } from '../fakes/coarse-clock.js';

@@ -1,13 +1,13 @@
 // Says that proofs do not match, so that whoever looks at a node with another secret than the provisioner's sees it.
 
 import type { Clock } from '../../../shared/clock.js';
-import { OnceAMinute } from '../once-a-minute.js';
+import { ThrottledWarning } from '../../../shared/throttled-warning.js';
 
 export class RefusedProofs {
-  readonly #warning: OnceAMinute;
+  readonly #warning: ThrottledWarning;
 
   constructor(clock: Clock, warn: (message: string) => void) {
-    this.#warning = new OnceAMinute(clock, warn);
+    this.#warning = new ThrottledWarning(clock, warn);
   }
 
   /** A call was refused with PROOF_INVALID. */

@@ -38,7 +38,8 @@ describe('the certificate of a boot', () => {
     expect(parsed.fingerprint256.replaceAll(':', '').toLowerCase()).toBe(certificate.sha256);
     verifyReport({ report, certificate: certificate.der, signature: signReport(report, certificate.key) });
     first.release();
-    expect(released).toEqual([certificate.credentials]);
+    expect(first.serverCredentials).toBeDefined();
+    expect(released).toEqual([first.serverCredentials]);
   });
 
   test('may be one for all boots of the process, and then outlives each', async () => {

@@ -2,26 +2,25 @@
 // or read anew.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
+import type { BootCredentials } from '../../../shared/agent/boot.js';
+import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
 import type { Clock } from '../../../shared/clock.js';
 import type { Identity } from '../../../shared/identity.js';
 import type { Secret } from '../../../shared/secret.js';
-import type { Registries } from '../reports/registries.js';
-import type { Registry } from '../reports/report.js';
-import { type BootCertificate, newBootCertificate } from './boot-certificate.js';
+import { fixedServerCredentials } from '../../../shared/tls/server-credentials.js';
+import type { Registries } from './registries.js';
 import type { TokenFile } from './token-file.js';
 
-export interface BootCredentials {
+export interface MockBootCredentials extends BootCredentials {
   /** Undefined without TLS. */
-  readonly certificate: BootCertificate | undefined;
-  readonly token: Secret | undefined;
-  /** Without one, any proof is accepted. */
-  readonly secret: Secret | undefined;
-  /** Whether settings that do not say so enable provisioning. */
-  readonly provisioningByDefault: boolean;
-  /** Undefined where the node does not report. */
-  readonly registry: Registry | undefined;
-  /** The boot is over. */
+  readonly serverCredentials?: ServerCredentials | undefined;
+  /** Called when the boot has ended. */
   release(): void;
+}
+
+interface ServedCertificate {
+  readonly certificate: BootCertificate;
+  readonly serverCredentials: ServerCredentials;
 }
 
 export interface BootCredentialsOptions {
@@ -42,30 +41,39 @@ export interface BootCredentialsOptions {
 /** @returns what gives a boot of the node of this name its credentials */
 export function bootCredentials(
   options: BootCredentialsOptions,
-): (identity: Identity) => Promise<BootCredentials> {
+): (identity: Identity) => Promise<MockBootCredentials> {
   const { tokenFile, tls, shareCertificate, registries, release, clock } = options;
-  let shared: Promise<BootCertificate> | undefined;
+  let shared: Promise<ServedCertificate> | undefined;
 
-  async function certificateOf(identity: Identity): Promise<BootCertificate | undefined> {
+  async function certificateOf(identity: Identity): Promise<ServedCertificate | undefined> {
     if (!tls) return undefined;
-    if (!shareCertificate) return await newBootCertificate(identity, clock.now());
-    shared ??= newBootCertificate('mock-node', clock.now());
+    if (!shareCertificate) return await newServedCertificate(identity, clock.now());
+    shared ??= newServedCertificate('mock-node', clock.now());
     return await shared;
   }
 
   return async (identity) => {
-    const certificate = await certificateOf(identity);
+    const { certificate, serverCredentials } = (await certificateOf(identity)) ?? {};
     const token = tokenFile?.current();
     const caSha256 = token?.caSha256 ?? '';
     return {
       certificate,
+      serverCredentials,
       token: token?.text,
       secret: token === undefined ? options.secret : token.secret,
       provisioningByDefault: token?.provisioningByDefault ?? false,
       registry: registries?.open({ certificate, token: token?.text, caSha256 }),
       release: () => {
-        if (certificate !== undefined && !shareCertificate) release(certificate.credentials);
+        if (serverCredentials !== undefined && !shareCertificate) release(serverCredentials);
       },
     };
+  };
+}
+
+async function newServedCertificate(commonName: string, now: number): Promise<ServedCertificate> {
+  const certificate = await newBootCertificate(commonName, now);
+  return {
+    certificate,
+    serverCredentials: fixedServerCredentials(certificate.certificatePem, certificate.keyPem),
   };
 }

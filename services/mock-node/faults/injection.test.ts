@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { RefusedError } from '../../../shared/agent/core/refusal.js';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { RefusedError } from '../agent/refusal.js';
 import type { FaultedRpc } from './fault.js';
 import { Faults } from './faults.js';
 import { Injection, UnansweredError } from './injection.js';

@@ -2,9 +2,9 @@
 // is decided elsewhere (faults.ts).
 
 import { status } from '@grpc/grpc-js';
+import { RefusedError } from '../../../shared/agent/core/refusal.js';
 import { type Clock, sleep } from '../../../shared/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { RefusedError } from '../agent/refusal.js';
 import { type Effect, type EffectKind, type FaultedRpc, momentOf } from './fault.js';
 
 /** The node that a call has come to, and the way back to its caller. */

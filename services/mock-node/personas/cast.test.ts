@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { diskFiles } from '../../../shared/agent/state/files.js';
 import { type FaultedRpc, rpcOfWord } from '../faults/fault.js';
-import { diskFiles } from '../state/files.js';
 import { personasOf } from './assignment.js';
 import { Cast } from './cast.js';
 import type { PersonaName } from './persona.js';

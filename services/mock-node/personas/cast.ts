@@ -1,11 +1,10 @@
 // The nodes of a swarm and what each plays: what its persona asks of the parts that it concerns.
 
+import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
+import type { Files } from '../../../shared/agent/state/files.js';
 import type { Random } from '../../../shared/random.js';
-import type { Agent } from '../agent/agent.js';
-import type { ServedAgent } from '../agent/served-agent.js';
 import type { Effect, FaultedRpc } from '../faults/fault.js';
 import { Faults } from '../faults/faults.js';
-import type { Files } from '../state/files.js';
 import type { Part } from './assignment.js';
 import { disguised } from './disguise.js';
 import { enablingWhenRead } from './lasting-provisioning.js';

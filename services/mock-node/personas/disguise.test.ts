@@ -1,13 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
+import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import { Secret } from '../../../shared/secret.js';
 import { verifyChallenge } from '../../../shared/trust/challenge.js';
 import { AgentBench, configuration, reasonOf } from '../../../test/fakes/agent-bench.js';
+import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
 import { SiteKeys } from '../../../test/fakes/site-keys.js';
-import type { Agent } from '../agent/agent.js';
-import type { ServedAgent } from '../agent/served-agent.js';
-import { Slots } from '../slots.js';
-import { NodeStore } from '../state/node-store.js';
 import { disguised } from './disguise.js';
 import { enabling, enablingWhenRead } from './lasting-provisioning.js';
 import { type LieKind, lies } from './lie.js';
@@ -138,8 +137,8 @@ describe('a node that loops', () => {
     await honest.stop();
     const { identity, directory } = bench;
     const files = enablingWhenRead(bench.files);
-    const store = new NodeStore({ identity, directory, files, disk: new Slots(1) });
-    expect(await store.open(false, 0)).toMatchObject({ provisioning: true });
+    const store = new MockNodeStore({ identity, directory, files, disk: new Semaphore(1) });
+    expect(await store.start(false, 0)).toMatchObject({ provisioning: true });
     expect((await bench.onDisk()).settings.get('plugin.choria.server.provision')).toBe('false');
   });
 

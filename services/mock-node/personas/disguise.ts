@@ -3,9 +3,10 @@
 // committed.
 
 import { createHash, generateKeyPairSync, sign } from 'node:crypto';
+import type { ServedAgent } from '../../../shared/agent/core/agent.js';
+import type { Configuration } from '../../../shared/agent/core/configuration.js';
 import { Secret } from '../../../shared/secret.js';
-import type { Configuration } from '../agent/configuration.js';
-import type { ServedAgent } from '../agent/served-agent.js';
+import { overrideCalls } from '../faults/override-calls.js';
 import { enabling } from './lasting-provisioning.js';
 import type { Persona } from './persona.js';
 
@@ -31,29 +32,29 @@ export function disguised(agent: ServedAgent, persona: Persona): ServedAgent {
 function lying(agent: ServedAgent, { lie }: Persona): ServedAgent {
   switch (lie?.kind) {
     case 'wrong-signature':
-      return replacing(agent, {
+      return overrideCalls(agent, {
         generateEd25519Key: (call, nonce) => agent.generateEd25519Key(call, anotherNonce(nonce)),
       });
     case 'short-key':
-      return replacing(agent, {
+      return overrideCalls(agent, {
         generateEd25519Key: async (call, nonce) => {
           const key = await agent.generateEd25519Key(call, nonce);
           return { ...key, publicKey: key.publicKey.subarray(1) };
         },
       });
     case 'foreign-token':
-      return replacing(agent, {
+      return overrideCalls(agent, {
         getJwt: async (call) => {
           const answer = await agent.getJwt(call);
           return { ...answer, token: signedByStranger(answer.token) };
         },
       });
     case 'foreign-request':
-      return replacing(agent, {
+      return overrideCalls(agent, {
         generateCsr: (call, subject) => agent.generateCsr(call, { ...subject, commonName: anotherName }),
       });
     case 'no-restart':
-      return replacing(agent, {
+      return overrideCalls(agent, {
         restart: async (call, splayMs) => {
           // Whoever may not call is refused, as by an honest node.
           await agent.getRunStatus(call, call.caller.run);
@@ -70,18 +71,7 @@ function lying(agent: ServedAgent, { lie }: Persona): ServedAgent {
 
 /** The agent, with another configuration in place of the one that it is sent. */
 function committing(agent: ServedAgent, change: (sent: Configuration) => Configuration): ServedAgent {
-  return replacing(agent, { configure: (call, sent) => agent.configure(call, change(sent)) });
-}
-
-/** The agent, with some of its calls replaced. */
-function replacing(agent: ServedAgent, calls: Partial<ServedAgent>): ServedAgent {
-  return new Proxy(agent, {
-    get: (_, name) => {
-      const own: unknown = Reflect.get(calls, name) ?? Reflect.get(agent, name, agent);
-      // An agent's methods need their own `this`.
-      return typeof own === 'function' ? own.bind(agent) : own;
-    },
-  });
+  return overrideCalls(agent, { configure: (call, sent) => agent.configure(call, change(sent)) });
 }
 
 const anotherName = 'somebody-else';

@@ -1,8 +1,8 @@
 // For nodes that loop: whatever they are configured with, provisioning mode stays on.
 
 import { basename } from 'node:path';
-import type { Files } from '../state/files.js';
-import { settingsFile } from '../state/layout.js';
+import type { Files } from '../../../shared/agent/state/files.js';
+import { settingsFile } from '../../../shared/agent/state/layout.js';
 
 const key = 'plugin.choria.server.provision';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { diskFiles, sharingSyncs } from './files.js';
+import { diskFiles, sharingSyncs } from '../../../shared/agent/state/files.js';
 import { MemoryFiles } from './memory-files.js';
 
 let folder: string;

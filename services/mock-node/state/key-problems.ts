@@ -1,8 +1,13 @@
 // Finds what of a node's keys and of what was made for them does not belong together, for read-node-state.ts.
 
 import { dirname, join } from 'node:path';
-import type { Files } from './files.js';
-import { fitsKey, publicKeyOfSeed, publicKeyOfToken, readCertificate } from './keys.js';
+import type { Files } from '../../../shared/agent/state/files.js';
+import {
+  fitsKey,
+  publicKeyOfSeed,
+  publicKeyOfToken,
+  readCertificate,
+} from '../../../shared/agent/state/keys.js';
 import {
   certificateName,
   csrFile,
@@ -11,7 +16,7 @@ import {
   seedFile,
   serverTokenFile,
   sslFolder,
-} from './layout.js';
+} from '../../../shared/agent/state/layout.js';
 
 /** Gives the content of a file by its path in the node's folder; undefined where there is none. */
 export type ReadFile = (path: string) => Promise<string | undefined>;

@@ -2,7 +2,7 @@
 // large part of what a swarm costs.
 
 import { basename, dirname } from 'node:path';
-import type { Files } from './files.js';
+import type { Files } from '../../../shared/agent/state/files.js';
 
 interface File {
   readonly content: string | Buffer;

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
+import type { FileContent } from '../../../shared/agent/state/files.js';
+import { committed, reached, withdrawn } from '../../../shared/agent/state/node-state.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity } from '../../../shared/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
 import { makeCertificate, type TestCertificate } from '../../../test/fakes/certificates.js';
 import { CrashingFiles, PowerLossError } from '../../../test/fakes/crashing-files.js';
-import { Slots } from '../slots.js';
-import { committed, reached, withdrawn } from './node-state.js';
-import { NodeStore } from './node-store.js';
-import type { FileContent } from './placement.js';
+import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();
@@ -35,23 +35,23 @@ function tokenFor(seed: string): string {
   return `${part({ alg: 'EdDSA' })}.${part({ public_key: publicKey })}.AA`;
 }
 
-function newStore(files: CrashingFiles): NodeStore {
-  return new NodeStore({ identity, directory, files, disk: new Slots(4) });
+function newStore(files: CrashingFiles): MockNodeStore {
+  return new MockNodeStore({ identity, directory, files, disk: new Semaphore(4) });
 }
 
-async function start(files: CrashingFiles): Promise<NodeStore> {
+async function start(files: CrashingFiles): Promise<MockNodeStore> {
   const store = newStore(files);
-  await store.open(false, now);
+  await store.start(false, now);
   return store;
 }
 
-async function makeSeed(store: NodeStore, index: number): Promise<void> {
+async function makeSeed(store: MockNodeStore, index: number): Promise<void> {
   const seed = { path: 'server.seed', content: seedOf(index), mode: 0o600 };
-  const change = (state: NodeStore['state']) => reached(state, newRunId(), 'KEYED', now);
+  const change = (state: MockNodeStore['state']) => reached(state, newRunId(), 'KEYED', now);
   await store.replaceKeys([seed], ['server.jwt'], change, () => {});
 }
 
-async function makeRequest(store: NodeStore, index: number): Promise<void> {
+async function makeRequest(store: MockNodeStore, index: number): Promise<void> {
   const keys = [
     { path: 'ssl/private.pem', content: pair(index).keyPem, mode: 0o600 },
     { path: 'ssl/csr.pem', content: `request ${index}`, mode: 0o644 },
@@ -76,7 +76,7 @@ interface Wish {
 }
 
 /** A configuration as an agent would take it: made for the keys that are there. */
-async function filesFor(store: NodeStore, wish: Wish): Promise<FileContent[]> {
+async function filesFor(store: MockNodeStore, wish: Wish): Promise<FileContent[]> {
   const { version, provision, token, tls, folder } = wish;
   const settings = `plugin.choria.server.provision = ${provision}\nversion = ${version}\n`;
   const files: FileContent[] = [{ path: 'server.conf', content: settings, mode: 0o600 }];
@@ -96,7 +96,7 @@ async function filesFor(store: NodeStore, wish: Wish): Promise<FileContent[]> {
   return files;
 }
 
-async function configure(store: NodeStore, wish: Wish): Promise<void> {
+async function configure(store: MockNodeStore, wish: Wish): Promise<void> {
   const digest = wish.version.toString(16).padStart(64, '0');
   await store.saveWithFiles(await filesFor(store, wish), (state, staged) =>
     committed(state, newRunId(), { ...staged, digest }, now),
@@ -108,7 +108,7 @@ type Step =
   | { readonly kind: 'configure'; readonly wish: Wish }
   | { readonly kind: 'start' | 'withdraw' };
 
-async function take(store: NodeStore, files: CrashingFiles, step: Step): Promise<NodeStore> {
+async function take(store: MockNodeStore, files: CrashingFiles, step: Step): Promise<MockNodeStore> {
   switch (step.kind) {
     case 'seed':
       await makeSeed(store, step.index);
@@ -278,7 +278,7 @@ describe('keys that were made', () => {
     await makeSeed(store, 1);
     expect(store.state.configuration?.status).toBe('WITHDRAWN');
     files.reboot((unsynced) => unsynced);
-    expect(await newStore(files).open(false, now)).toEqual({ provisioning: true, upgraded: false });
+    expect(await newStore(files).start(false, now)).toEqual({ provisioning: true, upgraded: false });
     expect((await files.list(directory)).sort()).toEqual(['server.seed', 'state']);
   });
 
@@ -298,7 +298,11 @@ describe('keys that were made', () => {
     await store.save(withdrawn);
     store = await start(files);
     expect((await files.list(`${directory}/ssl`)).sort()).toEqual(['csr.pem', 'private.pem']);
-    expect(await store.readOwnKeys()).toEqual({ seed: seedOf(2), csrKeyPem: pair(2).keyPem });
+    expect(await store.readOwnKeys()).toEqual({
+      seed: seedOf(2),
+      csrKeyPem: pair(2).keyPem,
+      csrPem: 'request 2',
+    });
   });
 
   test('are not made where what was made for the ones before cannot be removed', async () => {

@@ -1,11 +1,18 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { FileContent } from '../../../shared/agent/state/files.js';
+import {
+  adopted,
+  committed,
+  findRun,
+  reached,
+  waitsAlready,
+  withdrawn,
+} from '../../../shared/agent/state/node-state.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity, type RunId } from '../../../shared/identity.js';
 import { CrashingFiles, PowerLossError } from '../../../test/fakes/crashing-files.js';
-import { Slots } from '../slots.js';
-import { adopted, committed, findRun, reached, waitsAlready, withdrawn } from './node-state.js';
-import { NodeStore } from './node-store.js';
-import type { FileContent } from './placement.js';
+import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? fail();
@@ -16,8 +23,8 @@ function fail(): never {
   throw new Error('not an identity');
 }
 
-function newStore(files: CrashingFiles): NodeStore {
-  return new NodeStore({ identity, directory, files, disk: new Slots(4) });
+function newStore(files: CrashingFiles): MockNodeStore {
+  return new MockNodeStore({ identity, directory, files, disk: new Semaphore(4) });
 }
 
 /** A configuration of which every file says which one it is. */
@@ -35,7 +42,12 @@ function digestOf(version: number): string {
   return version.toString(16).padStart(64, '0');
 }
 
-async function configure(store: NodeStore, runId: RunId, version: number, provision = false): Promise<void> {
+async function configure(
+  store: MockNodeStore,
+  runId: RunId,
+  version: number,
+  provision = false,
+): Promise<void> {
   const digest = digestOf(version);
   if (waitsAlready(store.state, digest)) {
     await store.save((state) => adopted(state, runId, now));
@@ -49,20 +61,20 @@ async function configure(store: NodeStore, runId: RunId, version: number, provis
 describe('a start', () => {
   test('of an untouched node is in provisioning mode and writes nothing', async () => {
     const files = new CrashingFiles();
-    expect(await newStore(files).open(false, now)).toEqual({ provisioning: true, upgraded: false });
+    expect(await newStore(files).start(false, now)).toEqual({ provisioning: true, upgraded: false });
     expect(files.operations).toBe(0);
   });
 
   test('installs what was committed and confirms its run', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
-    await store.open(false, now);
+    await store.start(false, now);
     const runId = newRunId();
     await configure(store, runId, 2);
     expect((await readNodeState(directory, files)).status).toBe('COMMITTED');
 
     const next = newStore(files);
-    expect(await next.open(false, now)).toEqual({ provisioning: false, upgraded: false });
+    expect(await next.start(false, now)).toEqual({ provisioning: false, upgraded: false });
     expect(findRun(next.state, runId)?.stage).toBe('CONFIRMED');
     expect(await readNodeState(directory, files)).toMatchObject({
       identity,
@@ -79,22 +91,22 @@ describe('a start', () => {
   test('with a configuration that enables provisioning does not confirm it', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
-    await store.open(false, now);
+    await store.start(false, now);
     await configure(store, newRunId(), 1, true);
     const next = newStore(files);
-    expect(await next.open(false, now)).toEqual({ provisioning: true, upgraded: false });
+    expect(await next.start(false, now)).toEqual({ provisioning: true, upgraded: false });
     expect((await readNodeState(directory, files)).confirmed).toBe(false);
   });
 
   test('goes by the default where the configuration does not say', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
-    await store.open(false, now);
+    await store.start(false, now);
     await store.saveWithFiles([{ path: 'server.conf', content: 'a = 1\n', mode: 0o600 }], (state, staged) =>
       committed(state, newRunId(), { ...staged, digest: digestOf(1) }, now),
     );
-    expect(await newStore(files).open(true, now)).toEqual({ provisioning: true, upgraded: false });
-    expect(await newStore(files).open(false, now)).toEqual({ provisioning: false, upgraded: false });
+    expect(await newStore(files).start(true, now)).toEqual({ provisioning: true, upgraded: false });
+    expect(await newStore(files).start(false, now)).toEqual({ provisioning: false, upgraded: false });
   });
 
   test('removes every file of a withdrawn configuration and keeps the count', async () => {
@@ -102,11 +114,11 @@ describe('a start', () => {
     const store = newStore(files);
     await configure(store, newRunId(), 2);
     const configured = newStore(files);
-    await configured.open(false, now);
+    await configured.start(false, now);
     await configured.save(withdrawn);
 
     const next = newStore(files);
-    expect(await next.open(false, now)).toEqual({ provisioning: true, upgraded: false });
+    expect(await next.start(false, now)).toEqual({ provisioning: true, upgraded: false });
     expect(await files.list(directory)).toEqual(['state']);
     expect(next.state).toMatchObject({ configurations: 1, configuration: undefined });
   });
@@ -117,11 +129,11 @@ describe('a start', () => {
     const hold = { site: 'default', fence: 2n ** 60n, runId: newRunId(), lastCallAt: now };
     await store.save((state) => ({ ...state, hold }));
     const second = newStore(files);
-    await second.open(false, now);
+    await second.start(false, now);
     expect(second.state.hold).toEqual(hold);
     await configure(second, hold.runId, 1);
     const third = newStore(files);
-    await third.open(false, now);
+    await third.start(false, now);
     expect(third.state.hold).toBeUndefined();
   });
 });
@@ -151,7 +163,7 @@ test('what is thrown before the commit leaves everything as it was', async () =>
   expect(store.state.configuration).toBeUndefined();
   expect(await files.list(`${directory}/state`)).not.toContainEqual(expect.stringContaining('staging-'));
   files.reboot((all) => all);
-  expect(await newStore(files).open(false, now)).toEqual({ provisioning: true, upgraded: false });
+  expect(await newStore(files).start(false, now)).toEqual({ provisioning: true, upgraded: false });
 });
 
 test('only the latest runs are remembered', async () => {
@@ -169,7 +181,7 @@ test('a configuration is confirmed with its digest also where its run was forgot
   await configure(store, runId, 1);
   for (let run = 0; run < 20; run++) await store.save((state) => reached(state, newRunId(), 'FAILED', now));
   const next = newStore(files);
-  await next.open(false, now);
+  await next.start(false, now);
   expect(findRun(next.state, runId)).toMatchObject({ stage: 'CONFIRMED', configurationDigest: digestOf(1) });
 });
 
@@ -177,7 +189,7 @@ test('a manifest that cannot be understood is an error, not an untouched node', 
   const files = new CrashingFiles();
   await files.makeDirectory(`${directory}/state`);
   await files.write(`${directory}/state/manifest.json`, '{"format":2}', 0o600);
-  await expect(newStore(files).open(false, now)).rejects.toThrow(/format/);
+  await expect(newStore(files).start(false, now)).rejects.toThrow(/format/);
 });
 
 type Step =
@@ -202,7 +214,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'withdraw' as const }) },
 );
 
-async function run(store: NodeStore, files: CrashingFiles, step: Step): Promise<NodeStore> {
+async function run(store: MockNodeStore, files: CrashingFiles, step: Step): Promise<MockNodeStore> {
   switch (step.kind) {
     case 'configure':
       await configure(store, newRunId(), step.version);
@@ -212,7 +224,7 @@ async function run(store: NodeStore, files: CrashingFiles, step: Step): Promise<
       return store;
     case 'start': {
       const next = newStore(files);
-      await next.open(false, now);
+      await next.start(false, now);
       return next;
     }
   }
@@ -221,7 +233,7 @@ async function run(store: NodeStore, files: CrashingFiles, step: Step): Promise<
 /** Starts after a crash and tells which configuration the node has, having seen that it is of a piece. */
 async function versionAfterStart(files: CrashingFiles): Promise<number | undefined> {
   const store = newStore(files);
-  const { provisioning } = await store.open(false, now);
+  const { provisioning } = await store.start(false, now);
   const onDisk = await readNodeState(directory, files);
   expect(onDisk.problems).toEqual([]);
   const { configuration } = store.state;
@@ -243,7 +255,7 @@ test('a crash within any operation leaves all of the old or all of the new', asy
         const files = new CrashingFiles();
         let store = newStore(files);
         await files.makeDirectory(`${directory}/state`);
-        await store.open(false, now);
+        await store.start(false, now);
         let acknowledged: number | undefined;
         let attempted: number | undefined;
         files.crashAt(1 + (crashAt % 60));
@@ -260,7 +272,7 @@ test('a crash within any operation leaves all of the old or all of the new', asy
         // The start after it is cut short as well.
         files.crashAt(1 + (crashAgainAt % 12));
         await newStore(files)
-          .open(false, now)
+          .start(false, now)
           .catch((error) => {
             if (!(error instanceof PowerLossError)) throw error;
           });

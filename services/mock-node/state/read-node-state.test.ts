@@ -1,11 +1,11 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { committed } from '../../../shared/agent/state/node-state.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity } from '../../../shared/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
 import { makeCertificate, type TestCertificate } from '../../../test/fakes/certificates.js';
 import { CrashingFiles } from '../../../test/fakes/crashing-files.js';
-import { Slots } from '../slots.js';
-import { committed } from './node-state.js';
-import { NodeStore } from './node-store.js';
+import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();
@@ -46,9 +46,9 @@ beforeEach(async () => {
   expect(await problems()).toEqual([]);
 });
 
-async function start(): Promise<NodeStore> {
-  const store = new NodeStore({ identity, directory, files, disk: new Slots(4) });
-  await store.open(false, now);
+async function start(): Promise<MockNodeStore> {
+  const store = new MockNodeStore({ identity, directory, files, disk: new Semaphore(4) });
+  await store.start(false, now);
   return store;
 }
 

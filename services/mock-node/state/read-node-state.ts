@@ -2,8 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
-import { diskFiles, type Files } from './files.js';
-import { findMisfits, findWrongKeyModes, modeProblem, type ReadFile } from './key-problems.js';
+import { diskFiles, type Files } from '../../../shared/agent/state/files.js';
 import {
   certificateName,
   configurationEntries,
@@ -13,10 +12,12 @@ import {
   seedFile,
   settingsFile,
   stagedPath,
-} from './layout.js';
-import { decodeManifest } from './manifest.js';
-import type { CommittedConfiguration, RunRecord } from './node-state.js';
-import { parseSettings, type Settings } from './settings.js';
+} from '../../../shared/agent/state/layout.js';
+import { decodeManifest } from '../../../shared/agent/state/manifest.js';
+import type { CommittedConfiguration, RunRecord } from '../../../shared/agent/state/node-state.js';
+import { parseSettings, type Settings } from '../../../shared/agent/state/settings.js';
+import { isHelperFile } from '../platform/helper-files.js';
+import { findMisfits, findWrongKeyModes, modeProblem, type ReadFile } from './key-problems.js';
 
 export interface NodeOnDisk {
   readonly identity: string;
@@ -111,7 +112,9 @@ async function findProblems(
     else if (createHash('sha256').update(content).digest('hex') !== sha256) problems.push(`${path} differs`);
     if (mode !== undefined) problems.push(...modeProblem(path, mode, await files.mode(at)));
   }
-  const certificates = [...listed].filter((path) => basename(path) === certificateName);
+  const certificates = [...listed].filter(
+    (path) => basename(path) === certificateName && !isHelperFile({ path }),
+  );
   problems.push(...(await findMisfits(inPlace, certificates)));
   const ownKeys = new Set([seedFile, ...(listed.has(csrKeyFile) ? [] : [csrKeyFile, csrFile])]);
   if (staged.size > 0) {

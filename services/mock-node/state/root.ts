@@ -1,7 +1,7 @@
 // Where the nodes' folders are: in the one that is given, or in memory.
 
 import { mkdir } from 'node:fs/promises';
-import { diskFiles, type Files, sharingSyncs } from './files.js';
+import { diskFiles, type Files, sharingSyncs } from '../../../shared/agent/state/files.js';
 import { MemoryFiles } from './memory-files.js';
 
 export interface StateRoot {

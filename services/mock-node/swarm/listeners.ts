@@ -5,14 +5,15 @@
 
 import type { Socket } from 'node:net';
 import type { ServerCredentials } from '@grpc/grpc-js';
+import { createNodeAgentApi, maxRequestBytes } from '../../../shared/agent/api/service.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
 import { type RunningServer, startServer } from '../../../shared/grpc/server.js';
 import type { Logger } from '../../../shared/logger.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
-import type { ServedAgent } from '../agent/served-agent.js';
 import { agentAccess } from '../api/access.js';
+import { createDispatcher, type DispatcherOptions } from '../api/dispatcher.js';
 import { GarbledReplies } from '../api/garbled.js';
-import { createNodeAgentApi, type NodeAgentApiOptions } from '../api/service.js';
 import type { Effect, FaultedRpc } from '../faults/fault.js';
 import type { Injection, Victim } from '../faults/injection.js';
 import { DeadConnections } from '../personas/dead-connections.js';
@@ -39,8 +40,8 @@ export interface ListenersOptions {
   readonly connectionsOf: (index: number) => Connections;
   /** Crashes the node of this index; what it has answered has `graceMs` to get through. */
   readonly crash: (index: number, graceMs: number) => void;
-  readonly onCall: NodeAgentApiOptions['onCall'];
-  readonly onProofRefused: NodeAgentApiOptions['onProofRefused'];
+  readonly onCall: DispatcherOptions['onCall'];
+  readonly onProofRefused: DispatcherOptions['onProofRefused'];
   readonly log: Logger;
 }
 
@@ -55,9 +56,6 @@ export interface Listeners {
   release(credentials: ServerCredentials): void;
   stop(graceMs: number): Promise<void>;
 }
-
-/** Agents take a Configure of up to 16 MiB (design, section 3). */
-const largestRequest = 16 << 20;
 
 /** How long calls of a boot that is over have to finish: milliseconds. */
 const lastCallsMs = 1_000;
@@ -144,14 +142,17 @@ async function serve(
     services: [
       {
         definition: garbled.servedAs(NodeAgentServiceService),
-        implementation: createNodeAgentApi({ ...options, agentAt, victimOf, garble }),
+        implementation: createNodeAgentApi(
+          createDispatcher({ ...options, agentAt, victimOf, garble }),
+          options.log,
+        ),
         access: agentAccess,
       },
     ],
     ...(tls && { credentialsFor }),
     takesAway: (socket) => dead.take(socket, at(ownHostOf(socket), options.connectionsOf) ?? 'SERVED'),
     log,
-    options: { 'grpc.max_receive_message_length': largestRequest },
+    options: { 'grpc.max_receive_message_length': maxRequestBytes },
   });
   return server;
 

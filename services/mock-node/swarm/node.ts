@@ -1,22 +1,25 @@
 // One machine: boots its agent from disk, reports it, takes it down when a stop is due, and boots it again.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
+import { type Boot, type BootOptions, endBoot, startBoot } from '../../../shared/agent/boot.js';
+import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
+import type { PendingStop } from '../../../shared/agent/core/call.js';
+import type { Semaphore } from '../../../shared/async/semaphore.js';
 import { backoffMs } from '../../../shared/backoff.js';
 import { sleep } from '../../../shared/clock.js';
 import type { Identity } from '../../../shared/identity.js';
 import type { Logger } from '../../../shared/logger.js';
-import type { Agent } from '../agent/agent.js';
-import type { PendingStop } from '../agent/call.js';
-import type { ServedAgent } from '../agent/served-agent.js';
-import type { Slots } from '../slots.js';
-import { Boot, type BootOptions } from './boot.js';
+import type { MockBootCredentials } from '../boot/boot-credentials.js';
 
 /** DOWN: between two boots. STOPPED: shut down for good, or not started yet. */
 export type Phase = 'STOPPED' | 'DOWN' | 'PROVISIONING' | 'CONFIGURED' | 'STOPPING';
 
 export interface NodeOptions extends BootOptions {
+  readonly newCredentials: () => Promise<MockBootCredentials>;
+  /** Decorates the agent with a persona. Default: no decoration. */
+  readonly disguise?: (agent: Agent) => ServedAgent;
   /** Bounds how many nodes boot at once. */
-  readonly boots: Slots;
+  readonly boots: Semaphore;
   /** How long the node is down between two boots, before jitter: milliseconds. */
   readonly downMs: number;
   readonly onPhase: (from: Phase, to: Phase) => void;
@@ -31,6 +34,12 @@ const lastWordsMs = 1_000;
 
 const bootBackoff = { initialMs: 1_000, maxMs: 30_000 };
 
+interface MockBoot extends Boot {
+  /** The agent with its persona applied. */
+  readonly served: ServedAgent;
+  readonly credentials: MockBootCredentials;
+}
+
 interface Departure {
   /** Whether it boots again. */
   readonly again: boolean;
@@ -43,7 +52,7 @@ export class Node {
   readonly #log: Logger;
   readonly #end = new AbortController();
   #phase: Phase = 'STOPPED';
-  #boot: Boot | undefined;
+  #boot: MockBoot | undefined;
   /** The coming up, or the going down and what follows it, that is under way. */
   #turning: Promise<void> = Promise.resolve();
 
@@ -72,7 +81,7 @@ export class Node {
 
   /** What the boot that is up serves with; undefined while the node is down, and without TLS. */
   get serverCredentials(): ServerCredentials | undefined {
-    return this.#boot?.serverCredentials;
+    return this.#boot?.credentials.serverCredentials;
   }
 
   /** Boots. Resolves when the agent answers; a disk that fails is tried again until {@link end}. */
@@ -88,7 +97,7 @@ export class Node {
     if (boot !== undefined) {
       // Where a stop is pending it was announced already.
       if (this.#phase !== 'STOPPING') boot.reporter?.announceStop();
-      await boot.end(graceMs);
+      await endMockBoot(boot, graceMs);
     }
     await this.#turning;
     this.#enter('STOPPED');
@@ -129,15 +138,18 @@ export class Node {
     const whileUp = (act: () => void) => {
       if (this.#boot === boot) act();
     };
-    const boot: Boot = await Boot.fromDisk(
-      { ...this.#options, log: this.#log },
-      {
-        onStopAccepted: (stop) => whileUp(() => this.#onStopAccepted(boot, stop)),
-        onUpgradeAccepted: () => whileUp(() => this.#expectStop(boot)),
-        onUpgradeFailed: () => whileUp(() => this.#expectNoStop(boot)),
-      },
-    );
-    if (this.#end.signal.aborted) return await boot.end(0);
+    const { newCredentials, disguise = (agent) => agent } = this.#options;
+    const credentials = await newCredentials();
+    const started = await startBoot({ ...this.#options, log: this.#log }, credentials, {
+      onStopAccepted: (stop) => whileUp(() => this.#onStopAccepted(boot, stop)),
+      onUpgradeAccepted: () => whileUp(() => this.#expectStop(boot)),
+      onUpgradeFailed: () => whileUp(() => this.#expectNoStop(boot)),
+    }).catch((error: unknown) => {
+      credentials.release();
+      throw error;
+    });
+    const boot: MockBoot = { served: disguise(started.agent), credentials, ...started };
+    if (this.#end.signal.aborted) return await endMockBoot(boot, 0);
     this.#boot = boot;
     this.#enter(boot.provisioning ? 'PROVISIONING' : 'CONFIGURED');
     boot.reporter?.start();
@@ -145,7 +157,7 @@ export class Node {
   }
 
   /** At a random moment, as likely at any as at any other (the spans are exponential). */
-  #crashInAWhile(boot: Boot): void {
+  #crashInAWhile(boot: MockBoot): void {
     const { crashesEveryMs, clock, random } = this.#options;
     if (crashesEveryMs === undefined) return;
     clock.setTimer(-Math.log(1 - random()) * crashesEveryMs, () => {
@@ -153,7 +165,7 @@ export class Node {
     });
   }
 
-  #onStopAccepted(boot: Boot, { rpc, at }: PendingStop): void {
+  #onStopAccepted(boot: MockBoot, { rpc, at }: PendingStop): void {
     const { clock } = this.#options;
     this.#expectStop(boot);
     clock.setTimer(at - clock.monotonic(), () => {
@@ -170,21 +182,21 @@ export class Node {
   }
 
   /** The node is let alone from here on: whoever discovers nodes is told at once. */
-  #expectStop(boot: Boot): void {
+  #expectStop(boot: MockBoot): void {
     if (this.#phase === 'STOPPING') return;
     this.#enter('STOPPING');
     boot.reporter?.announceStop();
   }
 
-  #expectNoStop(boot: Boot): void {
+  #expectNoStop(boot: MockBoot): void {
     this.#enter('PROVISIONING');
     boot.reporter?.goOn();
   }
 
-  async #goDown(boot: Boot, { again, lastWordsMs: wordsMs }: Departure): Promise<void> {
+  async #goDown(boot: MockBoot, { again, lastWordsMs: wordsMs }: Departure): Promise<void> {
     const { clock, random, downMs } = this.#options;
     this.#log.debug({ again }, 'going down');
-    const down = boot.end(wordsMs);
+    const down = endMockBoot(boot, wordsMs);
     if (again) {
       this.#enter('DOWN');
       await sleep(clock, downMs * (0.5 + random()), this.#end.signal).catch(() => {});
@@ -196,7 +208,7 @@ export class Node {
     }
   }
 
-  #takeBoot(): Boot | undefined {
+  #takeBoot(): MockBoot | undefined {
     const boot = this.#boot;
     this.#boot = undefined;
     return boot;
@@ -208,4 +220,9 @@ export class Node {
     this.#phase = phase;
     this.#options.onPhase(from, phase);
   }
+}
+
+async function endMockBoot(boot: MockBoot, reportGraceMs: number): Promise<void> {
+  await endBoot(boot, reportGraceMs);
+  boot.credentials.release();
 }

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId } from '../../../shared/identity.js';
 import { silentLogger } from '../../../shared/logger.js';
 import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
-import { Slots } from '../slots.js';
 import { Swarm } from './swarm.js';
 
 let bench: NodeBench;
@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 
 describe('a swarm', () => {
-  const newSwarm = (count: number, boots = new Slots(count)) =>
+  const newSwarm = (count: number, boots = new Semaphore(count)) =>
     new Swarm({
       count,
       clock: bench.clock,
@@ -33,7 +33,7 @@ describe('a swarm', () => {
   });
 
   test('boots its nodes only as there is room for boots', async () => {
-    const boots = new Slots(1);
+    const boots = new Semaphore(1);
     const release = await boots.take();
     const swarm = newSwarm(3, boots);
     const started = swarm.start(0);

@@ -10,8 +10,8 @@ import {
 import { connect as connectPlain } from 'node:net';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { Metadata, status } from '@grpc/grpc-js';
-import { reportRequest, type Speaker } from '../../../services/mock-node/reports/registry-client.js';
-import type { Registry, Report } from '../../../services/mock-node/reports/report.js';
+import { reportRequest, type Speaker } from '../../../shared/agent/reports/registry-client.js';
+import type { Registry, Report } from '../../../shared/agent/reports/report.js';
 import type { Clock } from '../../../shared/clock.js';
 import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromServiceError, RpcError } from '../../../shared/grpc/errors.js';

@@ -1,7 +1,7 @@
 // What became of the reports of many nodes, second by second.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { Registry } from '../../../services/mock-node/reports/report.js';
+import type { Registry } from '../../../shared/agent/reports/report.js';
 import { RpcError, statusName } from '../../../shared/grpc/errors.js';
 import type { Passed } from './fleet-time.js';
 

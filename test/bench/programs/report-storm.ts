@@ -3,11 +3,11 @@
 
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import { newBootCertificate } from '../../../services/mock-node/boot/boot-certificate.js';
 import { readHeld } from '../../../services/mock-node/boot/held.js';
-import { Registries } from '../../../services/mock-node/reports/registries.js';
-import type { Report } from '../../../services/mock-node/reports/report.js';
+import { Registries } from '../../../services/mock-node/boot/registries.js';
 import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.js';
+import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
+import type { Report } from '../../../shared/agent/reports/report.js';
 import { systemClock } from '../../../shared/clock.js';
 import { newBootId } from '../../../shared/identity.js';
 import { silentLogger } from '../../../shared/logger.js';

@@ -9,14 +9,11 @@ import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setImmediate as turn } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
-import {
-  type BootCertificate,
-  newBootCertificate,
-} from '../../../services/mock-node/boot/boot-certificate.js';
 import { readHeld } from '../../../services/mock-node/boot/held.js';
-import type { Registry } from '../../../services/mock-node/reports/report.js';
-import { Reporter } from '../../../services/mock-node/reports/reporter.js';
 import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.js';
+import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
+import type { Registry } from '../../../shared/agent/reports/report.js';
+import { Reporter } from '../../../shared/agent/reports/reporter.js';
 import { type Clock, systemClock } from '../../../shared/clock.js';
 import { newBootId } from '../../../shared/identity.js';
 import { silentLogger } from '../../../shared/logger.js';

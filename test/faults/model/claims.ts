@@ -1,7 +1,7 @@
 // What a provisioner tells of its nodes, held against what is on their disks.
 
-import type { RunRecord } from '../../../services/mock-node/state/node-state.js';
 import type { ProvisioningEvent } from '../../../services/provisioner/events/event.js';
+import type { RunRecord } from '../../../shared/agent/state/node-state.js';
 import type { World } from '../world/world.js';
 
 interface Claim {

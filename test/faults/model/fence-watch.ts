@@ -1,10 +1,10 @@
 // Watches what a machine writes of itself: that no run changes it once a run with a higher fence holds it (design,
 // section 3). Each state that is committed is looked at, in order.
 
-import type { Agent } from '../../../services/mock-node/agent/agent.js';
-import { manifestPath } from '../../../services/mock-node/state/layout.js';
-import { decodeManifest } from '../../../services/mock-node/state/manifest.js';
-import type { NodeState, RecordedStage, RunRecord } from '../../../services/mock-node/state/node-state.js';
+import type { Agent } from '../../../shared/agent/core/agent.js';
+import { manifestPath } from '../../../shared/agent/state/layout.js';
+import { decodeManifest } from '../../../shared/agent/state/manifest.js';
+import type { NodeState, RecordedStage, RunRecord } from '../../../shared/agent/state/node-state.js';
 import type { WorldNode } from '../world/node.js';
 
 /** Those that a call brings about when it is obeyed; the others follow by themselves. */

@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { manifestPath } from '../../../services/mock-node/state/layout.js';
 import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
+import { manifestPath } from '../../../shared/agent/state/layout.js';
 import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../../shared/grpc/call.js';
 import { nodeChannelOptions } from '../../../shared/grpc/channel.js';

@@ -19,7 +19,7 @@ import { SourceRates } from '../../../services/discovery/reports/source-rates.js
 import { EventLog, type Position } from '../../../services/discovery/watch/event-log.js';
 import { everyNode } from '../../../services/discovery/watch/filter.js';
 import { type WatchItem, watch } from '../../../services/discovery/watch/watch.js';
-import type { Report as NodeReport } from '../../../services/mock-node/reports/report.js';
+import type { Report as NodeReport } from '../../../shared/agent/reports/report.js';
 import type { Clock } from '../../../shared/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { Life } from './life.js';

@@ -1,7 +1,7 @@
 // One life of a process in the world: its timers, its disk and whatever it waits for end with it, at once and without
 // a word. What the process does while it lives is not this file's matter.
 
-import type { Files } from '../../../services/mock-node/state/files.js';
+import type { Files } from '../../../shared/agent/state/files.js';
 import type { Clock, Timer } from '../../../shared/clock.js';
 
 export class Life {

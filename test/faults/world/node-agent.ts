@@ -1,15 +1,6 @@
 // The RPCs of a node from end to end: what the provisioner asks becomes a message of the contract, that becomes a
 // call of the mock node's agent, and its answer goes the same way back. How a call travels is wire.ts's matter.
 
-import type { Agent } from '../../../services/mock-node/agent/agent.js';
-import type { Call } from '../../../services/mock-node/agent/call.js';
-import {
-  fromInventory,
-  fromPresence,
-  fromRunRecord,
-  toConfiguration,
-  toSubject,
-} from '../../../services/mock-node/api/convert.js';
 import {
   toConfigureRequest,
   toDigest,
@@ -22,6 +13,15 @@ import {
 } from '../../../services/provisioner/run/convert.js';
 import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/run/node.js';
 import type { NodeRpc } from '../../../services/provisioner/run/node-client.js';
+import {
+  fromInventory,
+  fromPresence,
+  fromRunRecord,
+  toConfiguration,
+  toSubject,
+} from '../../../shared/agent/api/convert.js';
+import type { Agent } from '../../../shared/agent/core/agent.js';
+import type { Call } from '../../../shared/agent/core/call.js';
 import {
   ConfigureRequest,
   GenerateCsrRequest,

@@ -2,12 +2,13 @@
 // and started, as machines are.
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { Agent } from '../../../services/mock-node/agent/agent.js';
-import type { Report } from '../../../services/mock-node/reports/report.js';
-import { Slots } from '../../../services/mock-node/slots.js';
-import { NodeStore } from '../../../services/mock-node/state/node-store.js';
+import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
 import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
 import { Node, type Phase } from '../../../services/mock-node/swarm/node.js';
+import type { Agent } from '../../../shared/agent/core/agent.js';
+import type { Report } from '../../../shared/agent/reports/report.js';
+import { NodeStore } from '../../../shared/agent/state/node-store.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Identity, RunId } from '../../../shared/identity.js';
 import { loggerTo } from '../../../shared/logger.js';
 import type { Random } from '../../../shared/random.js';
@@ -179,10 +180,15 @@ export class WorldNode {
       host: ip,
       port,
       version,
-      upgradable: true,
-      upgradeTimeMs,
-      directory: this.directory,
-      boots: new Slots(1),
+      platform: new MockPlatform({
+        identity,
+        directory: this.directory,
+        files: life.files(disk),
+        upgradable: true,
+        upgradeTimeMs,
+        clock: life.clock(clock),
+      }),
+      boots: new Semaphore(1),
       downMs,
       newCredentials: async () => {
         const certificate = newCertificate();
@@ -200,7 +206,7 @@ export class WorldNode {
           identity,
           directory: this.directory,
           files: life.files(disk),
-          disk: new Slots(4),
+          disk: new Semaphore(4),
         });
         return this.#store;
       },

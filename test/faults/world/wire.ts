@@ -2,7 +2,6 @@
 // site, without any of them. Certificates, deadlines, broken connections and refusals are as a caller has them there.
 
 import { status } from '@grpc/grpc-js';
-import { toRpcError } from '../../../services/mock-node/api/refusals.js';
 import { ReplyError, toCallFailure } from '../../../services/provisioner/run/convert.js';
 import {
   type Caller,
@@ -13,6 +12,7 @@ import {
   NodeCallError,
 } from '../../../services/provisioner/run/node.js';
 import type { NodeRpc } from '../../../services/provisioner/run/node-client.js';
+import { toRpcError } from '../../../shared/agent/api/refusals.js';
 import { type Clock, sleep } from '../../../shared/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import type { ReceivedNodeMetadata } from '../../../shared/grpc/node-metadata.js';

@@ -6,7 +6,7 @@ import { status } from '@grpc/grpc-js';
 import { type Expiring, Expiry, unscheduled } from '../../../services/discovery/leases/expiry.js';
 import { Load } from '../../../services/discovery/reports/load.js';
 import { Pace } from '../../../services/discovery/reports/pace.js';
-import type { Registry } from '../../../services/mock-node/reports/report.js';
+import type { Registry } from '../../../shared/agent/reports/report.js';
 import type { Clock } from '../../../shared/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { Gate } from '../../../shared/grpc/gate.js';

@@ -4,7 +4,7 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { Slots } from '../../../../services/mock-node/slots.js';
+import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { commandOf, type HelperKind } from '../../fleet/helper.js';
 
 interface Coprocess {
@@ -14,11 +14,11 @@ interface Coprocess {
 
 export class BareCoprocesses {
   readonly #free: Coprocess[];
-  readonly #slots: Slots;
+  readonly #slots: Semaphore;
 
   constructor(kind: HelperKind, count: number) {
     const [program, ...args] = commandOf(kind);
-    this.#slots = new Slots(count);
+    this.#slots = new Semaphore(count);
     this.#free = Array.from({ length: count }, () => {
       const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
       const coprocess: Coprocess = { child, answered: () => {} };

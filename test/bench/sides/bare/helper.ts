@@ -2,7 +2,7 @@
 // nothing else.
 
 import { availableParallelism } from 'node:os';
-import { Slots } from '../../../../services/mock-node/slots.js';
+import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { commandOf, type HelperKind } from '../../fleet/helper.js';
 import { Program } from '../../measure/program.js';
 
@@ -12,7 +12,7 @@ const atOnce = 2 * availableParallelism();
 export class BareHelper {
   readonly ready: Promise<unknown>;
   readonly #program: Program;
-  readonly #slots = new Slots(atOnce);
+  readonly #slots = new Semaphore(atOnce);
   readonly #waiting = new Map<number, (output: string) => void>();
   #last = 0;
 

@@ -1,0 +1,61 @@
+// Routes each call to the mock node that it was dialled for, injects faults around it, and counts it.
+
+import { status } from '@grpc/grpc-js';
+import { nodeIsDown, toRpcError } from '../../../shared/agent/api/refusals.js';
+import type { Dispatcher, ServedRpc } from '../../../shared/agent/api/service.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.js';
+import { RpcError, type StatusName, statusName } from '../../../shared/grpc/errors.js';
+import { withFaults } from '../faults/faulty-agent.js';
+import { type Injection, UnansweredError, type Victim } from '../faults/injection.js';
+
+export interface DispatcherOptions {
+  /**
+   * @param authority the host and port that the caller dialled
+   * @returns undefined if no node is up at that address
+   */
+  readonly agentAt: (authority: string) => ServedAgent | undefined;
+  /** Called when a call has been answered. */
+  readonly onCall: (rpc: ServedRpc, code: StatusName) => void;
+  /** Called when a call is refused with PROOF_INVALID. */
+  readonly onProofRefused: () => void;
+  readonly injection: Injection;
+  /**
+   * Returns the node and the connection that faults on a call apply to.
+   *
+   * @param peer the caller's host and port
+   */
+  readonly victimOf: (authority: string, peer: string) => Victim;
+  /** Marks a reply so that it is sent as undecodable bytes. */
+  readonly garble: (reply: object) => void;
+}
+
+export function createDispatcher(options: DispatcherOptions): Dispatcher {
+  const { agentAt, onCall, onProofRefused, injection, victimOf, garble } = options;
+  return {
+    dispatch: async (rpc, { authority, peer, signal }, handle) => {
+      let code: StatusName | undefined = 'OK';
+      try {
+        const agent = agentAt(authority);
+        if (agent === undefined) throw nodeIsDown();
+        return await injection.around({
+          rpc,
+          signal,
+          victim: victimOf(authority, peer),
+          work: (effects) => handle(withFaults(agent, effects)),
+          garble,
+        });
+      } catch (error) {
+        if (error instanceof UnansweredError) {
+          code = undefined;
+          throw nodeIsDown();
+        }
+        const failure = toRpcError(error);
+        if (failure instanceof RpcError && failure.reason === 'PROOF_INVALID') onProofRefused();
+        code = statusName(failure instanceof RpcError ? failure.code : status.INTERNAL);
+        throw failure;
+      } finally {
+        if (code !== undefined) onCall(rpc, code);
+      }
+    },
+  };
+}

@@ -1,0 +1,88 @@
+// Implements the agent's platform for a simulated machine whose whole disk is one folder.
+
+import { join, posix } from 'node:path';
+import type { Facts } from '../../../shared/agent/core/inventory.js';
+import type { FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
+import type { Release } from '../../../shared/agent/core/release.js';
+import type { FileContent, Files } from '../../../shared/agent/state/files.js';
+import { settingsFile } from '../../../shared/agent/state/layout.js';
+import type { NodeStore } from '../../../shared/agent/state/node-store.js';
+import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
+import { type Clock, sleep } from '../../../shared/clock.js';
+import type { Identity } from '../../../shared/identity.js';
+import { defaultFileMode } from '../../../shared/node-files.js';
+import { factsOf } from './facts.js';
+import { helperFilesFolder, isHelperFile } from './helper-files.js';
+import { Placement } from './placement.js';
+import { findSslFolder } from './ssl-folder.js';
+
+export interface MockPlatformOptions {
+  readonly identity: Identity;
+  /** The node's folder, absolute. */
+  readonly directory: string;
+  readonly files: Files;
+  readonly upgradable: boolean;
+  readonly upgradeTimeMs: number;
+  readonly clock: Clock;
+}
+
+/** A release that fault injection has marked: the upgrade succeeds but leaves the version unchanged. */
+export interface IneffectiveRelease extends Release {
+  readonly ineffective: true;
+}
+
+export class MockPlatform implements Platform {
+  readonly #options: MockPlatformOptions;
+
+  constructor(options: MockPlatformOptions) {
+    this.#options = options;
+  }
+
+  get configDirectory(): string {
+    return this.#options.directory;
+  }
+
+  get upgrade(): Platform['upgrade'] {
+    const { upgradable, upgradeTimeMs, clock } = this.#options;
+    if (!upgradable) return undefined;
+    return async (release, signal) => {
+      await sleep(clock, upgradeTimeMs, signal);
+      return 'ineffective' in release ? undefined : release.version;
+    };
+  }
+
+  async readFacts(): Promise<Facts> {
+    return factsOf(this.#options.identity);
+  }
+
+  resolveSslDir(sslDir: string): SslFolder {
+    return findSslFolder(sslDir, this.#options.directory);
+  }
+
+  /** Ignores owners and special mode bits: a mock node must not affect the machine that runs it. */
+  async planFiles({ standardFiles, helperFiles }: FilePlanRequest): Promise<FileContent[]> {
+    return [
+      ...standardFiles,
+      ...helperFiles.map(({ path, content, mode = defaultFileMode }) => ({
+        path: posix.join(helperFilesFolder, path),
+        content,
+        mode: (mode & 0o777) | 0o400,
+      })),
+    ];
+  }
+
+  async activate(store: NodeStore, provisioningByDefault: boolean): Promise<boolean> {
+    const { directory, files } = this.#options;
+    const present = await files.list(directory);
+    if (present.length === 0) return true;
+    const { configuration } = store.state;
+    const placement = new Placement(directory, files);
+    await placement.removeAllBut(configuration, present);
+    if (configuration?.status === 'COMMITTED') await placement.install(configuration);
+    const hasHelperFiles =
+      configuration?.status !== 'WITHDRAWN' && configuration?.files.some(isHelperFile) === true;
+    const settings = await files.read(join(directory, settingsFile));
+    if (settings === undefined) return !hasHelperFiles;
+    return enablesProvisioning(parseSettings(settings.toString()), { provisioningByDefault, hasHelperFiles });
+  }
+}

@@ -1,0 +1,99 @@
+// Implements NodeAgentService: converts each request, calls the agent and converts the result.
+
+import type { NodeAgentServiceServer } from '../../gen/slipway/node/v1/node.js';
+import { type CallContext, unary } from '../../grpc/handler.js';
+import { readNodeMetadata } from '../../grpc/node-metadata.js';
+import type { Logger } from '../../logger.js';
+import { fromDuration, toDuration } from '../../wire/time.js';
+import type { ServedAgent } from '../core/agent.js';
+import type { Call } from '../core/call.js';
+import { fromInventory, fromPresence, fromRunRecord, toConfiguration, toSubject } from './convert.js';
+import { toRpcError } from './refusals.js';
+
+export const servedRpcs = [
+  'Identify',
+  'GetJwt',
+  'GenerateEd25519Key',
+  'GetInventory',
+  'GenerateCsr',
+  'UpdateRelease',
+  'Configure',
+  'Restart',
+  'Shutdown',
+  'Reprovision',
+  'GetRunStatus',
+] as const;
+
+export type ServedRpc = (typeof servedRpcs)[number];
+
+/** The largest request that an agent accepts: 16 MiB of files, plus the rest of a configuration. */
+export const maxRequestBytes = 20 * 2 ** 20;
+
+/** Chooses the agent for each call. It may also wrap the call, for example to log or count it. */
+export interface Dispatcher {
+  /**
+   * @param handle serves the call with the given agent
+   * @throws DownError if no agent is available
+   */
+  dispatch<Res extends object>(
+    rpc: ServedRpc,
+    context: CallContext,
+    handle: (agent: ServedAgent) => Promise<Res>,
+  ): Promise<Res>;
+}
+
+/** Returns the handlers of NodeAgentService. */
+export function createNodeAgentApi(dispatcher: Dispatcher, log: Logger): NodeAgentServiceServer {
+  return {
+    identify: serve('Identify', async (agent) => fromPresence(agent.identify())),
+    getJwt: serve('GetJwt', async (agent, call) => {
+      const { token, ecdhPublic } = await agent.getJwt(call);
+      return { jwt: token.reveal(), ecdhPublic };
+    }),
+    generateEd25519Key: serve('GenerateEd25519Key', (agent, call, request) =>
+      agent.generateEd25519Key(call, request.nonce),
+    ),
+    generateCsr: serve('GenerateCsr', async (agent, call, request) => {
+      const { csrPem, publicKeyPem, sslDirectory } = await agent.generateCsr(call, toSubject(request));
+      return { csrPem, publicKeyPem, sslDir: sslDirectory };
+    }),
+    getInventory: serve('GetInventory', async (agent, call) => fromInventory(await agent.getInventory(call))),
+    getRunStatus: serve('GetRunStatus', async (agent, call, request: { runId: string }) =>
+      fromRunRecord(await agent.getRunStatus(call, request.runId)),
+    ),
+    updateRelease: serve('UpdateRelease', async (agent, call, { repository, version }) => {
+      await agent.updateRelease(call, { repository, version });
+      return { message: 'the release is replaced, and the node restarts' };
+    }),
+    configure: serve('Configure', async (agent, call, request) => ({
+      message: 'the configuration is committed',
+      configurationDigest: Buffer.from(await agent.configure(call, toConfiguration(request)), 'hex'),
+    })),
+    restart: serve('Restart', async (agent, call, request) => {
+      const restartingIn = await agent.restart(call, fromDuration(request.splay));
+      return { message: 'the node restarts', restartingIn: toDuration(restartingIn) };
+    }),
+    shutdown: serve('Shutdown', async (agent, call) => ({
+      message: 'the node stops',
+      stoppingIn: toDuration(await agent.shutdown(call)),
+    })),
+    reprovision: serve('Reprovision', async (agent, call) => ({
+      message: 'the node restarts into provisioning mode',
+      restartingIn: toDuration(await agent.reprovision(call)),
+    })),
+  };
+
+  function serve<Req, Res extends object>(
+    rpc: ServedRpc,
+    handle: (agent: ServedAgent, call: Call, request: Req) => Promise<Res>,
+  ) {
+    return unary<Req, Res>(log, async (request, context) => {
+      const call: Call = { caller: readNodeMetadata(context.metadata), signal: context.signal };
+      try {
+        return await dispatcher.dispatch(rpc, context, (agent) => handle(agent, call, request));
+      } catch (error) {
+        throw toRpcError(error);
+      }
+    });
+  }
+}

@@ -1,0 +1,63 @@
+// Defines what the agent core needs from the machine it runs on: facts, file placement, activation and
+// upgrades. The real agent and the mock node each implement it.
+
+import type { NodeFile } from '../../node-files.js';
+import type { FileContent } from '../state/files.js';
+import type { NodeStore, OwnKeys } from '../state/node-store.js';
+import type { Facts } from './inventory.js';
+import type { Release } from './release.js';
+
+export interface Platform {
+  /** Absolute path of the directory that holds server.conf and the keys after activation. */
+  readonly configDirectory: string;
+
+  /** Returns the facts of the machine. Omits a fact that cannot be read, and never rejects. */
+  readFacts(): Promise<Facts>;
+
+  /** Maps the ssl_dir of a Configure request to a folder. An empty ssl_dir selects the default. */
+  resolveSslDir(sslDir: string): SslFolder;
+
+  /**
+   * Returns the files to stage for a configuration, with the paths that {@link activate} will install them
+   * at. Changes nothing on disk.
+   *
+   * @throws RefusedError if a file cannot be installed on this machine
+   */
+  planFiles(request: FilePlanRequest): Promise<FileContent[]>;
+
+  /**
+   * Runs at the start of each boot, before the agent serves calls. Installs the configuration that is
+   * committed in the store, if there is one. It must be safe to interrupt at any point and call again.
+   *
+   * @param provisioningByDefault the token's `chpd` claim
+   * @returns true if the node starts in provisioning mode
+   */
+  activate(store: NodeStore, provisioningByDefault: boolean): Promise<boolean>;
+
+  /**
+   * Installs another release. Undefined if the node is not upgradable.
+   *
+   * @returns the version that is now installed, or undefined if the version did not change
+   * @throws UpgradeError; the signal's reason if it is aborted
+   */
+  readonly upgrade: ((release: Release, signal: AbortSignal) => Promise<string | undefined>) | undefined;
+}
+
+export type SslFolder =
+  | {
+      readonly ok: true;
+      /** Relative to the configuration directory (empty for that directory itself), or absolute. */
+      readonly folder: string;
+    }
+  | { readonly ok: false; readonly problem: string };
+
+export interface FilePlanRequest {
+  /** The result of {@link Platform.resolveSslDir}. */
+  readonly sslFolder: string;
+  /** Settings, credentials and policies. Relative paths start at the configuration directory. */
+  readonly standardFiles: readonly FileContent[];
+  /** The `files` of the helper's reply. */
+  readonly helperFiles: readonly NodeFile[];
+  /** Reads the keys that the node generated for this configuration. */
+  readonly readOwnKeys: () => Promise<OwnKeys>;
+}
