@@ -1,15 +1,13 @@
-// Warns of what may happen often: at once, then once a minute at most, with how often it happened meanwhile. Each time
-// by itself is for the debug log.
+// A rate-limited warning: logs the first occurrence immediately, then at most once a minute with a count.
 
 import type { Clock } from './clock.js';
 
-/** How often it is said, at most: milliseconds. */
-const everyMs = 60_000;
+const intervalMs = 60_000;
 
 export class ThrottledWarning {
   readonly #clock: Clock;
   readonly #warn: (message: string) => void;
-  #unsaid = 0;
+  #occurrences = 0;
   #notBefore = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, warn: (message: string) => void) {
@@ -18,16 +16,16 @@ export class ThrottledWarning {
   }
 
   /**
-   * It happened once more.
+   * Records an occurrence, and logs the warning if the interval has passed.
    *
-   * @param say is given how often it happened since it was said last, this time included
+   * @param format receives the number of occurrences since the last warning, including this one
    */
-  count(say: (times: number) => string): void {
-    this.#unsaid++;
+  record(format: (occurrences: number) => string): void {
+    this.#occurrences++;
     const now = this.#clock.monotonic();
     if (now < this.#notBefore) return;
-    this.#warn(say(this.#unsaid));
-    this.#unsaid = 0;
-    this.#notBefore = now + everyMs;
+    this.#warn(format(this.#occurrences));
+    this.#occurrences = 0;
+    this.#notBefore = now + intervalMs;
   }
 }

@@ -1,32 +1,32 @@
-// A bound on how much goes on at once, first come first served. One slot makes it a lock.
+// A FIFO counting semaphore. With one permit, it is a mutex.
 
-interface Waiting {
-  readonly enter: () => void;
+interface Waiter {
+  readonly grant: () => void;
 }
 
 export class Semaphore {
-  #free: number;
-  // Insertion order is the order of turns; a Set lets one that gave up leave from the middle.
-  readonly #waiting = new Set<Waiting>();
+  #available: number;
+  // A Set keeps insertion order and lets an aborted waiter be removed from the middle.
+  readonly #waiters = new Set<Waiter>();
 
-  constructor(count: number) {
-    this.#free = count;
+  constructor(permits: number) {
+    this.#available = permits;
   }
 
-  /** How many wait for a slot. */
+  /** The number of callers that are waiting for a permit. */
   get waiting(): number {
-    return this.#waiting.size;
+    return this.#waiters.size;
   }
 
   /**
-   * Waits for a slot.
+   * Waits for a permit.
    *
-   * @returns gives the slot back; a second call does nothing
-   * @throws the signal's reason where it is aborted before the slot was had
+   * @returns an idempotent function that releases the permit
+   * @throws the signal's reason if it is aborted before the permit is granted
    */
-  async take(signal?: AbortSignal): Promise<() => void> {
+  async acquire(signal?: AbortSignal): Promise<() => void> {
     signal?.throwIfAborted();
-    if (this.#free > 0) this.#free--;
+    if (this.#available > 0) this.#available--;
     else await this.#wait(signal);
     let held = true;
     return () => {
@@ -36,9 +36,9 @@ export class Semaphore {
     };
   }
 
-  /** Does the work with a slot held. */
+  /** Runs `work` while holding a permit. */
   async use<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    const release = await this.take(signal);
+    const release = await this.acquire(signal);
     try {
       return await work();
     } finally {
@@ -49,26 +49,26 @@ export class Semaphore {
   #wait(signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       const onAbort = () => {
-        this.#waiting.delete(waiting);
+        this.#waiters.delete(waiter);
         reject(signal?.reason);
       };
-      const waiting: Waiting = {
-        enter: () => {
+      const waiter: Waiter = {
+        grant: () => {
           signal?.removeEventListener('abort', onAbort);
           resolve();
         },
       };
-      this.#waiting.add(waiting);
+      this.#waiters.add(waiter);
       signal?.addEventListener('abort', onAbort, { once: true });
     });
   }
 
   #release(): void {
-    for (const next of this.#waiting) {
-      this.#waiting.delete(next);
-      next.enter();
+    for (const next of this.#waiters) {
+      this.#waiters.delete(next);
+      next.grant();
       return;
     }
-    this.#free++;
+    this.#available++;
   }
 }

@@ -1,4 +1,4 @@
-// An agent of the mock node on a disk and a clock of the test's, boot after boot, and calls to it.
+// A test fixture that boots an agent on a fake disk and a fake clock, and builds calls to it.
 
 import { randomBytes } from 'node:crypto';
 import { MockPlatform } from '../../services/mock-node/platform/mock-platform.js';
@@ -29,18 +29,17 @@ export class AgentBench {
   readonly clock = new FakeClock();
   readonly files = new CrashingFiles();
   readonly platform = this.#newPlatform(true);
-  /** Stops that agents accepted. */
+  /** The stops that were accepted, across all boots. */
   readonly stops: PendingStop[] = [];
-  /** Upgrades that agents accepted, and those of them that failed. */
   readonly upgrades = { accepted: 0, failed: 0 };
-  /** Configurations that agents committed. */
+  /** The number of configurations that were committed. */
   commits = 0;
-  /** Of the boot that is up. */
+  /** The ID of the current boot. */
   bootId = newBootId();
   challenge: Uint8Array = randomBytes(32);
   #fence = 1n;
 
-  /** Boots from what is on the disk. */
+  /** Starts a boot from the state on disk. */
   async boot(
     secret?: string,
     changes: Partial<AgentOptions> & { upgradable?: boolean } = {},
@@ -90,13 +89,13 @@ export class AgentBench {
     return new MockPlatform({ identity, directory, files, upgradable, upgradeTimeMs: 1_000, clock });
   }
 
-  /** A run whose fence is higher than those before. */
+  /** Returns a run with a higher fence than all earlier ones. */
   newRun(): Run {
     this.#fence += 1n;
     return { runId: newRunId(), fence: this.#fence };
   }
 
-  /** A call of the run to the boot that is up. */
+  /** Returns a call from the run to the current boot. */
   callOf(
     { runId, fence }: Run,
     changes: Partial<Call['caller']> = {},
@@ -119,7 +118,7 @@ export class AgentBench {
     return readNodeState(this.directory, this.files);
   }
 
-  /** Makes the next write of a path that matches wait until the returned function is called. */
+  /** Blocks writes to matching paths until the returned function is called. */
   holdWrites(matching: RegExp): () => void {
     let release: () => void = () => {};
     const released = new Promise<void>((resolve) => {
@@ -130,7 +129,7 @@ export class AgentBench {
   }
 }
 
-/** A configuration of which every part says which one it is. */
+/** Returns a configuration whose digest, settings and policy all contain `version`. */
 export function configuration(version: number, more: Record<string, string> = {}): Configuration {
   return agentConfiguration({
     digest: version.toString(16).padStart(64, '0'),
@@ -139,7 +138,7 @@ export function configuration(version: number, more: Record<string, string> = {}
   });
 }
 
-/** @returns the reason for which a call was refused, or `done` */
+/** Returns `done` if the call succeeds, otherwise its refusal reason or error text. */
 export async function reasonOf(call: Promise<unknown>): Promise<string> {
   return await call.then(
     () => 'done',

@@ -1,8 +1,8 @@
-// Configurations as the mock node's agent gets them, for tests.
+// Builds agent configurations for tests.
 
 import type { Configuration } from '../../shared/agent/core/configuration.js';
 
-/** @returns a configuration that is in order and as small as can be, but for the changes */
+/** Returns a minimal valid configuration with the given overrides. */
 export function agentConfiguration(changes: Partial<Configuration> = {}): Configuration {
   return {
     digest: '0'.repeat(64),

@@ -1,5 +1,5 @@
-// A disk that can fail at any operation and then forgets what was not synced. Names reach the disk in the
-// order in which they were changed, as on a journaling file system, but only a sync says how far.
+// An in-memory file system that can lose power at any operation and then drops unsynced changes. Changes
+// become durable in order, as on a journaling file system, but only a sync guarantees durability.
 
 import { dirname } from 'node:path';
 import type { Files } from '../../shared/agent/state/files.js';
@@ -9,12 +9,12 @@ interface File {
   readonly mode: number;
 }
 
-/** Folders have undefined. */
+/** Maps paths to files. Folders map to undefined. */
 type Tree = Map<string, File | undefined>;
 
 type Change = (tree: Tree) => void;
 
-/** The power is gone: neither this operation nor any later one happens. */
+/** Simulates a power loss. This operation and all later ones fail until the reboot. */
 export class PowerLossError extends Error {
   override readonly name = 'PowerLossError';
 }
@@ -27,33 +27,33 @@ export class CrashingFiles implements Files {
   #crashAt = Number.POSITIVE_INFINITY;
   #dead = false;
 
-  /** Called before each write; the write waits for it, and fails where it rejects. */
+  /** Awaited before each write. If it rejects, the write fails. */
   beforeWrite: (path: string) => Promise<void> = async () => {};
 
-  /** The same for each removal. */
+  /** Like `beforeWrite`, for removals. */
   beforeRemove: (path: string) => Promise<void> = async () => {};
 
-  /** The same for each sync of a folder. */
+  /** Like `beforeWrite`, for folder syncs. */
   beforeSync: (directory: string) => Promise<void> = async () => {};
 
-  /** How many operations that change something were begun. */
+  /** The number of mutating operations that have started. */
   get operations(): number {
     return this.#operations;
   }
 
-  /** Crashes within the operation of this number, counted from 1 and from now. */
+  /** Schedules a crash during the nth mutating operation from now, counting from 1. */
   crashAt(operation: number): void {
     this.#crashAt = this.#operations + operation;
   }
 
   /**
-   * Starts again after a crash, or after the process was killed.
+   * Recovers from a crash or a killed process.
    *
-   * @param kept how many of the changes that were not synced reached the disk, given how many there are
+   * @param kept given the number of unsynced changes, returns how many of them survive
    */
   reboot(kept: (unsynced: number) => number): void {
-    const reached = this.#unsynced.slice(0, kept(this.#unsynced.length));
-    for (const change of reached) change(this.#durable);
+    const surviving = this.#unsynced.slice(0, kept(this.#unsynced.length));
+    for (const change of surviving) change(this.#durable);
     this.#live = new Map(this.#durable);
     this.#unsynced = [];
     this.#crashAt = Number.POSITIVE_INFINITY;
@@ -125,17 +125,17 @@ export class CrashingFiles implements Files {
     this.#unsynced = [];
   }
 
-  #begin(halfway: () => void): void {
+  #begin(applyPartially: () => void): void {
     this.#checkPower();
     this.#operations++;
     if (this.#operations < this.#crashAt) return;
-    halfway();
+    applyPartially();
     this.#dead = true;
-    throw new PowerLossError('the power is gone');
+    throw new PowerLossError('simulated power loss');
   }
 
   #checkPower(): void {
-    if (this.#dead) throw new PowerLossError('the power is gone');
+    if (this.#dead) throw new PowerLossError('simulated power loss');
   }
 
   #change(change: Change): void {

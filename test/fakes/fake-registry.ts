@@ -1,4 +1,4 @@
-// Discovery as nodes see it: keeps what was reported and answers what the test says.
+// A fake of discovery's node registry that records reports and returns a scripted reply.
 
 import type { Registry, Report } from '../../shared/agent/reports/report.js';
 
@@ -6,7 +6,7 @@ type Answer = (report: Report, signal: AbortSignal) => number | Promise<number>;
 
 export class FakeRegistry implements Registry {
   readonly reports: Report[] = [];
-  /** Gives the wait before the next report in milliseconds, or throws. */
+  /** Returns the milliseconds until the next report, or throws. */
   answer: Answer = () => 10_000;
 
   async report(report: Report, signal: AbortSignal): Promise<number> {

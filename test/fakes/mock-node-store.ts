@@ -1,7 +1,7 @@
 // A node store that starts with the mock node's platform, for tests of the on-disk format.
 
 import { MockPlatform } from '../../services/mock-node/platform/mock-platform.js';
-import { NodeStore, type NodeStoreOptions, type Start } from '../../shared/agent/state/node-store.js';
+import { NodeStore, type NodeStoreOptions, type StartResult } from '../../shared/agent/state/node-store.js';
 import { FakeClock } from './fake-clock.js';
 
 export class MockNodeStore extends NodeStore {
@@ -17,7 +17,7 @@ export class MockNodeStore extends NodeStore {
     });
   }
 
-  start(provisioningByDefault: boolean, now: number): Promise<Start> {
+  start(provisioningByDefault: boolean, now: number): Promise<StartResult> {
     return this.open(
       () => this.#platform.activate(this, provisioningByDefault),
       () => now,

@@ -97,7 +97,7 @@ test('a node is upgraded, withdraws what it was configured with, and is configur
   expect(await node.identify()).toMatchObject({ provisioning: false, version: '1.0' });
   expect(await node.refusal(newRun(), 'Configure', configureRequest())).toMatchObject({ reason: 'STOPPING' });
   const repeat = node.call('UpdateRelease', release, authority);
-  expect(await upgrading).toEqual({ message: 'the release is replaced, and the node restarts' });
+  expect(await upgrading).toEqual({ message: 'the release is installed; restarting' });
   expect(await repeat).toEqual(await upgrading);
 
   const boot = async () => (await node.identify().catch(() => before)).boot_id;
@@ -142,7 +142,7 @@ test('a node that is reprovisioned comes back with nothing of its configuration 
   const again = newRun();
   const authority = await node.authority(again);
   const reply = await node.call('Reprovision', {}, authority);
-  expect(reply).toMatchObject({ message: 'the node restarts into provisioning mode' });
+  expect(reply).toMatchObject({ message: 'restarting in provisioning mode' });
   expect(reply.restarting_in).not.toBeNull();
   expect(await node.call('Reprovision', {}, authority)).toMatchObject({ message: reply.message });
   await expect.poll(() => app.swarm.counts.PROVISIONING, patience).toBe(1);

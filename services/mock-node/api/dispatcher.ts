@@ -1,7 +1,7 @@
 // Routes each call to the mock node that it was dialled for, injects faults around it, and counts it.
 
 import { status } from '@grpc/grpc-js';
-import { nodeIsDown, toRpcError } from '../../../shared/agent/api/refusals.js';
+import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
 import type { Dispatcher, ServedRpc } from '../../../shared/agent/api/service.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { RpcError, type StatusName, statusName } from '../../../shared/grpc/errors.js';
@@ -36,7 +36,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       let code: StatusName | undefined = 'OK';
       try {
         const agent = agentAt(authority);
-        if (agent === undefined) throw nodeIsDown();
+        if (agent === undefined) throw nodeDownError();
         return await injection.around({
           rpc,
           signal,
@@ -47,7 +47,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher {
       } catch (error) {
         if (error instanceof UnansweredError) {
           code = undefined;
-          throw nodeIsDown();
+          throw nodeDownError();
         }
         const failure = toRpcError(error);
         if (failure instanceof RpcError && failure.reason === 'PROOF_INVALID') onProofRefused();

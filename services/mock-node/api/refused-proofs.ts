@@ -12,7 +12,7 @@ export class RefusedProofs {
 
   /** A call was refused with PROOF_INVALID. */
   count(): void {
-    this.#warning.count((times) => {
+    this.#warning.record((times) => {
       const calls = times === 1 ? '1 call was' : `${times} calls were`;
       return (
         `${calls} refused with PROOF_INVALID: the caller has another provisioning secret than this node, or somebody ` +

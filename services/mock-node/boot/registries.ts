@@ -1,9 +1,9 @@
 // Whom nodes report to, and as whom: a channel for each way in which discovery is known, shared by all nodes that
 // know it so. A token is sent over no connection that was not verified (design, section 8, "First contact").
 
-import { FailedReports } from '../../../shared/agent/reports/failed-reports.js';
-import { RegistryClient, type Speaker } from '../../../shared/agent/reports/registry-client.js';
+import { RegistryClient, type ReportCredentials } from '../../../shared/agent/reports/registry-client.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
+import { ReportFailureLog } from '../../../shared/agent/reports/report-failure-log.js';
 import type { Clock } from '../../../shared/clock.js';
 import { insecureNodeCredentials } from '../../../shared/grpc/credentials.js';
 import { type RegistryAnchor, registryCredentials } from '../../../shared/tls/channel-credentials.js';
@@ -21,7 +21,7 @@ export interface RegistriesOptions {
   readonly warn: (message: string) => void;
 }
 
-export interface Reporting extends Speaker {
+export interface Reporting extends ReportCredentials {
   /** Hex SHA-256 of the certificate of discovery's CA, as the token has it; empty where it has none. */
   readonly caSha256: string;
 }
@@ -29,25 +29,25 @@ export interface Reporting extends Speaker {
 export class Registries {
   readonly #options: RegistriesOptions;
   readonly #clients = new Map<string, RegistryClient>();
-  readonly #failed: FailedReports;
+  readonly #failed: ReportFailureLog;
   #warned = false;
 
   constructor(options: RegistriesOptions) {
     this.#options = options;
-    this.#failed = new FailedReports(options.clock, options.warn);
+    this.#failed = new ReportFailureLog(options.clock, options.warn);
   }
 
   /** @returns where a boot reports to; undefined where it has no way to know discovery */
   open(boot: Reporting): Registry | undefined {
     const { tls, caPem, clock } = this.#options;
-    if (!tls) return this.#clientOf('', () => insecureNodeCredentials(clock)).as(boot);
+    if (!tls) return this.#clientOf('', () => insecureNodeCredentials(clock)).forBoot(boot);
     const anchor = anchorOf(caPem, boot.caSha256);
     if (anchor === undefined) {
       this.#warnOnce();
       return undefined;
     }
     const name = anchor.kind === 'CA' ? 'CA' : anchor.caSha256;
-    return this.#clientOf(name, () => registryCredentials(anchor, clock)).as(boot);
+    return this.#clientOf(name, () => registryCredentials(anchor, clock)).forBoot(boot);
   }
 
   /** Closes all channels. A later report opens another. */
@@ -59,8 +59,14 @@ export class Registries {
     let client = this.#clients.get(name);
     if (client === undefined) {
       const { address, lingerMs, clock } = this.#options;
-      const failed = this.#failed.count.bind(this.#failed);
-      client = new RegistryClient({ address, credentials: credentials(), lingerMs, clock, failed });
+      const failed = this.#failed.record.bind(this.#failed);
+      client = new RegistryClient({
+        address,
+        credentials: credentials(),
+        lingerMs,
+        clock,
+        onFailure: failed,
+      });
       this.#clients.set(name, client);
     }
     return client;

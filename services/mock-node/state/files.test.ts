@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { diskFiles, sharingSyncs } from '../../../shared/agent/state/files.js';
+import { coalesceSyncs, diskFiles } from '../../../shared/agent/state/files.js';
 import { MemoryFiles } from './memory-files.js';
 
 let folder: string;
@@ -59,7 +59,7 @@ describe.each([
 
 test('syncs of a folder that come while one is under way share the next', async () => {
   const releases: (() => void)[] = [];
-  const shared = sharingSyncs(
+  const shared = coalesceSyncs(
     { ...diskFiles, sync: () => new Promise<void>((resolve) => releases.push(resolve)) },
     '/nodes',
   );

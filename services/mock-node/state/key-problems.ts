@@ -3,7 +3,7 @@
 import { dirname, join } from 'node:path';
 import type { Files } from '../../../shared/agent/state/files.js';
 import {
-  fitsKey,
+  matchesPrivateKey,
   publicKeyOfSeed,
   publicKeyOfToken,
   readCertificate,
@@ -37,7 +37,7 @@ export async function findMisfits(read: ReadFile, certificates: readonly string[
     if (certificate === undefined || key === undefined) continue;
     const parsed = readCertificate(certificate);
     if (parsed === undefined) problems.push(`${path} is no certificate`);
-    else if (!fitsKey(parsed, key)) problems.push(`${path} is not for ${keyPath}`);
+    else if (!matchesPrivateKey(parsed, key)) problems.push(`${path} is not for ${keyPath}`);
   }
   return problems;
 }

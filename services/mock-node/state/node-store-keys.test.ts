@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { FileContent } from '../../../shared/agent/state/files.js';
-import { committed, reached, withdrawn } from '../../../shared/agent/state/node-state.js';
+import {
+  commitConfiguration,
+  withdrawConfiguration,
+  withStage,
+} from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity } from '../../../shared/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
@@ -47,7 +51,7 @@ async function start(files: CrashingFiles): Promise<MockNodeStore> {
 
 async function makeSeed(store: MockNodeStore, index: number): Promise<void> {
   const seed = { path: 'server.seed', content: seedOf(index), mode: 0o600 };
-  const change = (state: MockNodeStore['state']) => reached(state, newRunId(), 'KEYED', now);
+  const change = (state: MockNodeStore['state']) => withStage(state, newRunId(), 'KEYED', now);
   await store.replaceKeys([seed], ['server.jwt'], change, () => {});
 }
 
@@ -60,7 +64,7 @@ async function makeRequest(store: MockNodeStore, index: number): Promise<void> {
   await store.replaceKeys(
     keys,
     madeForOldOnes,
-    (state) => reached(state, newRunId(), 'KEYED', now),
+    (state) => withStage(state, newRunId(), 'KEYED', now),
     () => {},
   );
 }
@@ -99,7 +103,7 @@ async function filesFor(store: MockNodeStore, wish: Wish): Promise<FileContent[]
 async function configure(store: MockNodeStore, wish: Wish): Promise<void> {
   const digest = wish.version.toString(16).padStart(64, '0');
   await store.saveWithFiles(await filesFor(store, wish), (state, staged) =>
-    committed(state, newRunId(), { ...staged, digest }, now),
+    commitConfiguration(state, newRunId(), { ...staged, digest }, now),
   );
 }
 
@@ -120,7 +124,7 @@ async function take(store: MockNodeStore, files: CrashingFiles, step: Step): Pro
       await configure(store, step.wish);
       return store;
     case 'withdraw':
-      await store.save(withdrawn);
+      await store.save(withdrawConfiguration);
       return store;
     case 'start':
       return await start(files);
@@ -295,7 +299,7 @@ describe('keys that were made', () => {
       'csr.pem',
       'private.pem',
     ]);
-    await store.save(withdrawn);
+    await store.save(withdrawConfiguration);
     store = await start(files);
     expect((await files.list(`${directory}/ssl`)).sort()).toEqual(['csr.pem', 'private.pem']);
     expect(await store.readOwnKeys()).toEqual({

@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { FileContent } from '../../../shared/agent/state/files.js';
 import {
-  adopted,
-  committed,
+  adoptConfiguration,
+  commitConfiguration,
   findRun,
-  reached,
-  waitsAlready,
-  withdrawn,
+  isAlreadyCommitted,
+  withdrawConfiguration,
+  withStage,
 } from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity, type RunId } from '../../../shared/identity.js';
@@ -49,12 +49,12 @@ async function configure(
   provision = false,
 ): Promise<void> {
   const digest = digestOf(version);
-  if (waitsAlready(store.state, digest)) {
-    await store.save((state) => adopted(state, runId, now));
+  if (isAlreadyCommitted(store.state, digest)) {
+    await store.save((state) => adoptConfiguration(state, runId, now));
     return;
   }
   await store.saveWithFiles(contents(version, provision), (state, staged) =>
-    committed(state, runId, { ...staged, digest }, now),
+    commitConfiguration(state, runId, { ...staged, digest }, now),
   );
 }
 
@@ -103,7 +103,7 @@ describe('a start', () => {
     const store = newStore(files);
     await store.start(false, now);
     await store.saveWithFiles([{ path: 'server.conf', content: 'a = 1\n', mode: 0o600 }], (state, staged) =>
-      committed(state, newRunId(), { ...staged, digest: digestOf(1) }, now),
+      commitConfiguration(state, newRunId(), { ...staged, digest: digestOf(1) }, now),
     );
     expect(await newStore(files).start(true, now)).toEqual({ provisioning: true, upgraded: false });
     expect(await newStore(files).start(false, now)).toEqual({ provisioning: false, upgraded: false });
@@ -115,7 +115,7 @@ describe('a start', () => {
     await configure(store, newRunId(), 2);
     const configured = newStore(files);
     await configured.start(false, now);
-    await configured.save(withdrawn);
+    await configured.save(withdrawConfiguration);
 
     const next = newStore(files);
     expect(await next.start(false, now)).toEqual({ provisioning: true, upgraded: false });
@@ -127,14 +127,14 @@ describe('a start', () => {
     const files = new CrashingFiles();
     const store = newStore(files);
     const hold = { site: 'default', fence: 2n ** 60n, runId: newRunId(), lastCallAt: now };
-    await store.save((state) => ({ ...state, hold }));
+    await store.save((state) => ({ ...state, lockHolder: hold }));
     const second = newStore(files);
     await second.start(false, now);
-    expect(second.state.hold).toEqual(hold);
+    expect(second.state.lockHolder).toEqual(hold);
     await configure(second, hold.runId, 1);
     const third = newStore(files);
     await third.start(false, now);
-    expect(third.state.hold).toBeUndefined();
+    expect(third.state.lockHolder).toBeUndefined();
   });
 });
 
@@ -154,7 +154,7 @@ test('what is thrown before the commit leaves everything as it was', async () =>
   const store = newStore(files);
   const commit = store.saveWithFiles(
     contents(1),
-    (state, staged) => committed(state, newRunId(), { ...staged, digest: digestOf(1) }, now),
+    (state, staged) => commitConfiguration(state, newRunId(), { ...staged, digest: digestOf(1) }, now),
     () => {
       throw new Error('gave up');
     },
@@ -170,7 +170,7 @@ test('only the latest runs are remembered', async () => {
   const files = new CrashingFiles();
   const store = newStore(files);
   const runs = Array.from({ length: 20 }, newRunId);
-  for (const runId of runs) await store.save((state) => reached(state, runId, 'FAILED', now));
+  for (const runId of runs) await store.save((state) => withStage(state, runId, 'FAILED', now));
   expect(store.state.runs.map((run) => run.runId)).toEqual(runs.slice(-16));
 });
 
@@ -179,7 +179,7 @@ test('a configuration is confirmed with its digest also where its run was forgot
   const store = newStore(files);
   const runId = newRunId();
   await configure(store, runId, 1);
-  for (let run = 0; run < 20; run++) await store.save((state) => reached(state, newRunId(), 'FAILED', now));
+  for (let run = 0; run < 20; run++) await store.save((state) => withStage(state, newRunId(), 'FAILED', now));
   const next = newStore(files);
   await next.start(false, now);
   expect(findRun(next.state, runId)).toMatchObject({ stage: 'CONFIRMED', configurationDigest: digestOf(1) });
@@ -220,7 +220,7 @@ async function run(store: MockNodeStore, files: CrashingFiles, step: Step): Prom
       await configure(store, newRunId(), step.version);
       return store;
     case 'withdraw':
-      await store.save(withdrawn);
+      await store.save(withdrawConfiguration);
       return store;
     case 'start': {
       const next = newStore(files);

@@ -1,5 +1,5 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { committed } from '../../../shared/agent/state/node-state.js';
+import { commitConfiguration } from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity } from '../../../shared/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
@@ -39,7 +39,7 @@ beforeEach(async () => {
   ];
   const digest = '0'.repeat(64);
   await store.saveWithFiles(contents, (state, staged) =>
-    committed(state, newRunId(), { ...staged, digest }, now),
+    commitConfiguration(state, newRunId(), { ...staged, digest }, now),
   );
   expect(await problems()).toEqual([]);
   await start();
@@ -112,7 +112,7 @@ test('a start that puts files in place while they are looked at is no problem', 
     { path: 'server.jwt', content: tokenFor(seed), mode: 0o600 },
   ];
   await store.saveWithFiles(contents, (state, staged) =>
-    committed(state, newRunId(), { ...staged, digest: '1'.repeat(64) }, now),
+    commitConfiguration(state, newRunId(), { ...staged, digest: '1'.repeat(64) }, now),
   );
   const read = files.read.bind(files);
   files.read = async (path) => {

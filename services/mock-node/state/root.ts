@@ -1,7 +1,7 @@
 // Where the nodes' folders are: in the one that is given, or in memory.
 
 import { mkdir } from 'node:fs/promises';
-import { diskFiles, type Files, sharingSyncs } from '../../../shared/agent/state/files.js';
+import { coalesceSyncs, diskFiles, type Files } from '../../../shared/agent/state/files.js';
 import { MemoryFiles } from './memory-files.js';
 
 export interface StateRoot {
@@ -19,5 +19,5 @@ const memoryDirectory = '/var/lib/slipway-node';
 export async function openStateRoot(directory: string | undefined): Promise<StateRoot> {
   if (directory === undefined) return { directory: memoryDirectory, files: new MemoryFiles() };
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  return { directory, files: sharingSyncs(diskFiles, directory) };
+  return { directory, files: coalesceSyncs(diskFiles, directory) };
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { committed, findRun, reached } from '../../../shared/agent/state/node-state.js';
-import { upgraded, upgradeFailed, upgrading } from '../../../shared/agent/state/upgrade.js';
+import { commitConfiguration, findRun, withStage } from '../../../shared/agent/state/node-state.js';
+import { beginUpgrade, completeUpgrade, failUpgrade } from '../../../shared/agent/state/upgrade.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity, type RunId } from '../../../shared/identity.js';
 import { CrashingFiles } from '../../../test/fakes/crashing-files.js';
@@ -19,7 +19,7 @@ function newStore(files: CrashingFiles): MockNodeStore {
 function configure(store: MockNodeStore, by: RunId, provision: boolean): Promise<void> {
   const content = `plugin.choria.server.provision = ${provision}\n`;
   return store.saveWithFiles([{ path: 'server.conf', content, mode: 0o600 }], (state, staged) =>
-    committed(state, by, { ...staged, digest: 'ab'.repeat(32) }, now),
+    commitConfiguration(state, by, { ...staged, digest: 'ab'.repeat(32) }, now),
   );
 }
 
@@ -28,7 +28,7 @@ describe('an upgrade', () => {
     const files = new CrashingFiles();
     const store = newStore(files);
     await configure(store, runId, false);
-    await store.save((state) => upgrading(state, runId, now));
+    await store.save((state) => beginUpgrade(state, runId, now));
     expect(await newStore(files).start(false, now)).toMatchObject({ provisioning: true });
     expect(await readNodeState(directory, files)).toMatchObject({ status: 'NONE', problems: [] });
   });
@@ -38,15 +38,15 @@ describe('an upgrade', () => {
     await configure(newStore(files), runId, true);
     const store = newStore(files);
     await store.start(false, now);
-    await store.save((state) => upgrading(state, newRunId(), now));
+    await store.save((state) => beginUpgrade(state, newRunId(), now));
     expect(store.state.configuration?.status).toBe('INSTALLED');
   });
 
   test('that is done is told by the first start after it, and only by that', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
-    await store.save((state) => upgrading(state, runId, now));
-    await store.save((state) => upgraded(state, runId, '2.0', now));
+    await store.save((state) => beginUpgrade(state, runId, now));
+    await store.save((state) => completeUpgrade(state, runId, '2.0', now));
     const next = newStore(files);
     expect(await next.start(false, now)).toEqual({ provisioning: true, upgraded: true });
     expect(next.state).toMatchObject({ release: '2.0' });
@@ -59,7 +59,7 @@ describe('an upgrade', () => {
   test('that was cut off has failed, with the release before it', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
-    await store.save((state) => upgrading(state, runId, now));
+    await store.save((state) => beginUpgrade(state, runId, now));
     const next = newStore(files);
     expect(await next.start(false, now + 5)).toEqual({ provisioning: true, upgraded: false });
     expect(next.state.release).toBeUndefined();
@@ -69,9 +69,9 @@ describe('an upgrade', () => {
 
   test('that failed leaves the release before it, whatever was written meanwhile', async () => {
     const store = newStore(new CrashingFiles());
-    await store.save((state) => upgraded(state, newRunId(), '2.0', now));
-    await store.save((state) => upgraded(state, runId, '3.0', now));
-    await store.save((state) => upgradeFailed(state, runId, '2.0', now));
+    await store.save((state) => completeUpgrade(state, newRunId(), '2.0', now));
+    await store.save((state) => completeUpgrade(state, runId, '3.0', now));
+    await store.save((state) => failUpgrade(state, runId, '2.0', now));
     expect(store.state).toMatchObject({ release: '2.0', upgraded: false });
     expect(findRun(store.state, runId)?.stage).toBe('FAILED');
   });
@@ -88,7 +88,7 @@ test('a manifest of a program that knew no upgrades is read', async () => {
     configurations: 3,
     release: undefined,
     upgraded: false,
-    formerHolds: [],
+    formerLockHolders: [],
   });
 });
 
@@ -97,7 +97,7 @@ test('a configured node that was told to restart once more has come up with its 
   await configure(newStore(files), runId, false);
   const configured = newStore(files);
   await configured.start(false, now);
-  await configured.save((state) => reached(state, runId, 'RESTARTING', now));
+  await configured.save((state) => withStage(state, runId, 'RESTARTING', now));
   const next = newStore(files);
   await next.start(false, now);
   expect(findRun(next.state, runId)?.stage).toBe('CONFIRMED');

@@ -92,8 +92,8 @@ describe('the next boot has the disk only when the one that crashed has let go o
   ): Promise<Node> {
     const node = bench.newNode();
     await node.start();
-    let goOn = () => {};
-    const held = new Promise<void>((resolve) => (goOn = resolve));
+    let resume = () => {};
+    const held = new Promise<void>((resolve) => (resume = resolve));
     const reached = new Promise<void>((resolve) => {
       bench.files.beforeWrite = bench.files.beforeSync = (path) => {
         if (!isThere(path)) return Promise.resolve();
@@ -107,7 +107,7 @@ describe('the next boot has the disk only when the one that crashed has let go o
     node.crash();
     await bench.clock.advance(5_000);
     expect([node.phase, bench.opened]).toEqual(['DOWN', 1]);
-    goOn();
+    resume();
     await acting;
     await bench.clock.advance(0);
     expect(bench.opened).toBe(2);

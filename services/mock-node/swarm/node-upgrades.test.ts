@@ -65,7 +65,7 @@ describe('an upgrade', () => {
     await bench.clock.advance(500);
     node.crash();
     await bench.clock.advance(200);
-    expect(await upgrading).toBe('DownError');
+    expect(await upgrading).toBe('AgentStoppedError');
     expect(bench.registry.types).toEqual(['STARTUP', 'SHUTDOWN', 'STARTUP']);
     expect(bench.registry.last.version).toBe('1.0');
     expect(await agentOf(node).getRunStatus(bench.callTo(node, run), run)).toMatchObject({ stage: 'FAILED' });

@@ -190,7 +190,7 @@ export class Node {
 
   #expectNoStop(boot: MockBoot): void {
     this.#enter('PROVISIONING');
-    boot.reporter?.goOn();
+    boot.reporter?.resume();
   }
 
   async #goDown(boot: MockBoot, { again, lastWordsMs: wordsMs }: Departure): Promise<void> {

@@ -34,7 +34,7 @@ describe('a swarm', () => {
 
   test('boots its nodes only as there is room for boots', async () => {
     const boots = new Semaphore(1);
-    const release = await boots.take();
+    const release = await boots.acquire();
     const swarm = newSwarm(3, boots);
     const started = swarm.start(0);
     await bench.clock.advance(1_000);

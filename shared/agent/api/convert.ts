@@ -1,4 +1,4 @@
-// Between the wire and the agent's types. Generated types go no further than this folder.
+// Converts between the generated NodeAgentService messages and the agent's domain types.
 
 import {
   type ConfigureRequest,
@@ -13,7 +13,7 @@ import { toTimestamp } from '../../wire/time.js';
 import type { Configuration } from '../core/configuration.js';
 import type { Inventory } from '../core/inventory.js';
 import type { CsrSubject } from '../core/own-keys.js';
-import type { Presence } from '../core/replies.js';
+import type { AgentInfo } from '../core/replies.js';
 import type { RunRecord } from '../state/node-state.js';
 
 export function toConfiguration(request: ConfigureRequest): Configuration {
@@ -38,18 +38,18 @@ export function toSubject(request: GenerateCsrRequest): CsrSubject {
   return { commonName, country, province, locality, organization, organizationalUnit };
 }
 
-export function fromPresence(presence: Presence): IdentifyResponse {
+export function fromAgentInfo(info: AgentInfo): IdentifyResponse {
   return {
-    identity: presence.identity,
-    bootId: presence.bootId,
-    challenge: Buffer.from(presence.challenge),
-    provisioning: presence.provisioning,
-    version: presence.version,
+    identity: info.identity,
+    bootId: info.bootId,
+    challenge: Buffer.from(info.challenge),
+    provisioning: info.provisioning,
+    version: info.version,
     features: {
-      jwt: presence.hasToken,
+      jwt: info.hasToken,
       ed25519: true,
       pki: true,
-      upgrades: presence.upgradable,
+      upgrades: info.upgradable,
       files: true,
     },
   };
@@ -65,7 +65,7 @@ export function fromInventory(inventory: Inventory): GetInventoryResponse {
   };
 }
 
-/** @param record undefined where the node knows nothing of the run */
+/** @param record undefined if the node has no record of the run */
 export function fromRunRecord(record: RunRecord | undefined): GetRunStatusResponse {
   if (record === undefined) {
     return { stage: RunStage.NONE, configurationDigest: Buffer.of(), updatedAt: undefined };

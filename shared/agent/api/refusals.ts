@@ -1,36 +1,48 @@
-// The status that each refusal of an agent becomes on the wire (design, section 3).
+// Maps the agent's errors to gRPC statuses.
 
 import { status } from '@grpc/grpc-js';
 import { RpcError } from '../../grpc/errors.js';
-import { DownError, NotServedError, type Refusal, RefusedError, UpgradeError } from '../core/refusal.js';
+import {
+  AgentStoppedError,
+  type Refusal,
+  RefusedError,
+  UnsupportedError,
+  UpgradeError,
+} from '../core/refusal.js';
 
-/** @returns what the caller is told; an error that nobody planned is given back as it is */
+/** Returns the RpcError for an expected error. Returns any other error unchanged. */
 export function toRpcError(error: unknown): unknown {
-  if (error instanceof RefusedError) return refused(error.refusal);
-  if (error instanceof DownError) return nodeIsDown();
-  if (error instanceof NotServedError) return new RpcError(status.UNIMPLEMENTED, error.message);
+  if (error instanceof RefusedError) return fromRefusal(error.refusal);
+  if (error instanceof AgentStoppedError) return nodeDownError();
+  if (error instanceof UnsupportedError) return new RpcError(status.UNIMPLEMENTED, error.message);
   if (error instanceof UpgradeError) {
     return new RpcError(status.FAILED_PRECONDITION, error.message, { reason: error.reason });
   }
   return error;
 }
 
-/** Nobody answers at the address now. */
-export function nodeIsDown(): RpcError {
+/** Returns the error for a call that arrives while the node is down. */
+export function nodeDownError(): RpcError {
   return new RpcError(status.UNAVAILABLE, 'the node is down');
 }
 
-function refused(refusal: Refusal): RpcError {
+function fromRefusal(refusal: Refusal): RpcError {
   const { reason } = refusal;
   switch (reason) {
     case 'IDENTITY_MISMATCH':
-      return new RpcError(status.FAILED_PRECONDITION, 'another node is meant', { reason });
+      return new RpcError(status.FAILED_PRECONDITION, 'the call is addressed to a different node identity', {
+        reason,
+      });
     case 'REBOOTED':
-      return new RpcError(status.FAILED_PRECONDITION, 'another boot of this node is meant', { reason });
+      return new RpcError(
+        status.FAILED_PRECONDITION,
+        'the call is addressed to a different boot of this node',
+        { reason },
+      );
     case 'PROOF_INVALID':
       return new RpcError(
         status.UNAUTHENTICATED,
-        'the proof does not match: it is made with another provisioning secret than this node holds, or for another ' +
+        'the proof does not match: it was computed with a different provisioning secret, or for a different ' +
           'connection',
         { reason },
       );
@@ -41,12 +53,12 @@ function refused(refusal: Refusal): RpcError {
     case 'STOPPING':
       return new RpcError(status.FAILED_PRECONDITION, 'the node is about to stop or restart', { reason });
     case 'LOCKED':
-      return new RpcError(status.ABORTED, `site ${JSON.stringify(refusal.site)} holds the node`, {
+      return new RpcError(status.ABORTED, `the node is locked by site ${JSON.stringify(refusal.site)}`, {
         reason,
         retryAfterMs: refusal.retryAfterMs,
       });
     case 'STALE_FENCE':
-      return new RpcError(status.ABORTED, 'a later run holds the node', {
+      return new RpcError(status.ABORTED, 'the fence is stale: a later run has locked the node', {
         reason,
         metadata: {
           fence: refusal.fence.toString(),
@@ -54,21 +66,23 @@ function refused(refusal: Refusal): RpcError {
         },
       });
     case 'ARGUMENT_INVALID':
-      return new RpcError(status.INVALID_ARGUMENT, describe(refusal.violations), {
+      return new RpcError(status.INVALID_ARGUMENT, formatViolations(refusal.violations), {
         reason,
         violations: refusal.violations,
       });
     case 'KEY_CHANGED':
-      return new RpcError(status.FAILED_PRECONDITION, refusal.what, { reason });
+      return new RpcError(status.FAILED_PRECONDITION, refusal.message, { reason });
     case 'PROVISIONING_ENABLED':
       return new RpcError(
         status.FAILED_PRECONDITION,
-        'the node would start in provisioning mode: what is written does not disable it',
+        'the node would restart in provisioning mode: no committed configuration disables provisioning',
         { reason },
       );
   }
 }
 
-function describe(violations: readonly { readonly field: string; readonly description: string }[]): string {
+function formatViolations(
+  violations: readonly { readonly field: string; readonly description: string }[],
+): string {
   return violations.map(({ field, description }) => `${field}: ${description}`).join('; ');
 }

@@ -7,7 +7,7 @@ import type { Logger } from '../../logger.js';
 import { fromDuration, toDuration } from '../../wire/time.js';
 import type { ServedAgent } from '../core/agent.js';
 import type { Call } from '../core/call.js';
-import { fromInventory, fromPresence, fromRunRecord, toConfiguration, toSubject } from './convert.js';
+import { fromAgentInfo, fromInventory, fromRunRecord, toConfiguration, toSubject } from './convert.js';
 import { toRpcError } from './refusals.js';
 
 export const servedRpcs = [
@@ -33,7 +33,7 @@ export const maxRequestBytes = 20 * 2 ** 20;
 export interface Dispatcher {
   /**
    * @param handle serves the call with the given agent
-   * @throws DownError if no agent is available
+   * @throws AgentStoppedError if no agent is available
    */
   dispatch<Res extends object>(
     rpc: ServedRpc,
@@ -45,7 +45,7 @@ export interface Dispatcher {
 /** Returns the handlers of NodeAgentService. */
 export function createNodeAgentApi(dispatcher: Dispatcher, log: Logger): NodeAgentServiceServer {
   return {
-    identify: serve('Identify', async (agent) => fromPresence(agent.identify())),
+    identify: serve('Identify', async (agent) => fromAgentInfo(agent.identify())),
     getJwt: serve('GetJwt', async (agent, call) => {
       const { token, ecdhPublic } = await agent.getJwt(call);
       return { jwt: token.reveal(), ecdhPublic };
@@ -63,7 +63,7 @@ export function createNodeAgentApi(dispatcher: Dispatcher, log: Logger): NodeAge
     ),
     updateRelease: serve('UpdateRelease', async (agent, call, { repository, version }) => {
       await agent.updateRelease(call, { repository, version });
-      return { message: 'the release is replaced, and the node restarts' };
+      return { message: 'the release is installed; restarting' };
     }),
     configure: serve('Configure', async (agent, call, request) => ({
       message: 'the configuration is committed',
@@ -71,14 +71,14 @@ export function createNodeAgentApi(dispatcher: Dispatcher, log: Logger): NodeAge
     })),
     restart: serve('Restart', async (agent, call, request) => {
       const restartingIn = await agent.restart(call, fromDuration(request.splay));
-      return { message: 'the node restarts', restartingIn: toDuration(restartingIn) };
+      return { message: 'restarting', restartingIn: toDuration(restartingIn) };
     }),
     shutdown: serve('Shutdown', async (agent, call) => ({
-      message: 'the node stops',
+      message: 'shutting down',
       stoppingIn: toDuration(await agent.shutdown(call)),
     })),
     reprovision: serve('Reprovision', async (agent, call) => ({
-      message: 'the node restarts into provisioning mode',
+      message: 'restarting in provisioning mode',
       restartingIn: toDuration(await agent.reprovision(call)),
     })),
   };

@@ -1,5 +1,4 @@
-// Whom one boot of a node lets in: checks each caller in the order of the table (checks.ts), and remembers who
-// holds the node and which stop is pending.
+// Admission control for one boot: runs the caller checks, and tracks the site lock and the pending stop.
 
 import type { Clock } from '../../clock.js';
 import { type BootId, type Identity, parseRunId, type RunId } from '../../identity.js';
@@ -8,19 +7,19 @@ import { verifyProof } from '../../trust/proof.js';
 import type { NodeState } from '../state/node-state.js';
 import type { Caller, PendingStop, Rpc } from './call.js';
 import { checkAdmission } from './checks.js';
-import { DownError, RefusedError } from './refusal.js';
+import { AgentStoppedError, RefusedError } from './refusal.js';
 import { SiteLock } from './site-lock.js';
 
 export interface AdmissionOptions {
   readonly identity: Identity;
   readonly bootId: BootId;
-  /** 32 random bytes of this boot. */
+  /** 32 random bytes, generated for this boot. */
   readonly challenge: Uint8Array;
-  /** Hex SHA-256 of the certificate that this boot serves with; empty without TLS. */
+  /** Hex SHA-256 of this boot's server certificate. Empty without TLS. */
   readonly certificateSha256: string;
-  /** Without one, any proof is accepted. */
+  /** The provisioning secret. Without one, any proof is accepted. */
   readonly secret: Secret | undefined;
-  /** Whether this boot came up in provisioning mode. */
+  /** True if this boot started in provisioning mode. */
   readonly provisioning: boolean;
   readonly clock: Clock;
 }
@@ -28,41 +27,41 @@ export interface AdmissionOptions {
 export class Admission {
   readonly #options: AdmissionOptions;
   readonly siteLock: SiteLock;
-  /** The stop that was accepted. */
+  /** The stop that has been accepted, if any. */
   pending: PendingStop | undefined;
-  /** Nobody is let in any more. */
+  /** True once the agent is stopping. All calls are then rejected. */
   closed = false;
 
-  /** @param stored who held the node in earlier boots, as the disk has it */
-  constructor(options: AdmissionOptions, stored: Pick<NodeState, 'hold' | 'formerHolds'>) {
+  /** @param stored the lock holders that earlier boots persisted */
+  constructor(options: AdmissionOptions, stored: Pick<NodeState, 'lockHolder' | 'formerLockHolders'>) {
     this.#options = options;
     this.siteLock = new SiteLock(options.clock, options.provisioning ? stored : undefined);
   }
 
   /**
-   * From here on the caller's run holds the node.
+   * Checks the caller and gives the site lock to its run.
    *
-   * @throws RefusedError, DownError
+   * @throws RefusedError, AgentStoppedError
    */
   admit(rpc: Rpc, caller: Caller): RunId {
-    if (this.closed) throw new DownError();
+    if (this.closed) throw new AgentStoppedError();
     const { identity, bootId, provisioning, secret, clock } = this.#options;
     const refusal = checkAdmission(rpc, caller, {
       identity,
       bootId,
       provisioning,
       hasSecret: secret !== undefined,
-      acceptsProof: (of) => this.#acceptsProof(of),
+      acceptsProof: (candidate) => this.#acceptsProof(candidate),
       pending: this.pending,
-      hold: this.siteLock.current,
-      holdOfSite: this.siteLock.of(caller.site),
+      lockHolder: this.siteLock.current,
+      lastHolderOfSite: this.siteLock.lastHolderOf(caller.site),
       now: clock.monotonic(),
     });
     if (refusal !== undefined) throw new RefusedError(refusal);
     const runId = parseRunId(caller.run);
-    // The checks have passed: both are there.
+    // checkAdmission has already rejected a call that lacks either value.
     if (runId === undefined || caller.fence === undefined) throw new Error('admitted without run or fence');
-    this.siteLock.take({ site: caller.site, fence: caller.fence, runId });
+    this.siteLock.acquire({ site: caller.site, fence: caller.fence, runId });
     return runId;
   }
 

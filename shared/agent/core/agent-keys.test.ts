@@ -6,7 +6,7 @@ import { settle } from '../../../test/fakes/fake-clock.js';
 import { Secret } from '../../secret.js';
 import { verifyChallenge } from '../../trust/challenge.js';
 import { proof } from '../../trust/proof.js';
-import { NotServedError } from './refusal.js';
+import { UnsupportedError } from './refusal.js';
 
 let bench: AgentBench;
 
@@ -29,13 +29,13 @@ function serverToken(publicKey: Buffer): string {
   return `${part({ alg: 'EdDSA' })}.${part({ public_key: publicKey.toString('hex') })}.AA`;
 }
 
-/** A configuration that the next start comes up with, out of provisioning mode. */
+/** Returns a configuration that has a server token and disables provisioning. */
 function withToken(version: number, serverJwt: string) {
   return agentConfiguration({ ...configuration(version), serverJwt });
 }
 
-describe('the token', () => {
-  test('comes with a key pair that every call makes anew', async () => {
+describe('GetJwt', () => {
+  test('returns the token and a new ECDH key on each call', async () => {
     const agent = await bench.boot(undefined, { token: new Secret('the.provisioning.token') });
     const run = bench.newRun();
     const first = await agent.getJwt(bench.callOf(run));
@@ -46,43 +46,43 @@ describe('the token', () => {
     expect(agent.identify().hasToken).toBe(true);
   });
 
-  test('is not served by a node without one, but to those who may ask', async () => {
+  test('is unsupported without a token, but checks admission first', async () => {
     const agent = await bench.boot();
-    await expect(agent.getJwt(bench.callOf(bench.newRun()))).rejects.toBeInstanceOf(NotServedError);
+    await expect(agent.getJwt(bench.callOf(bench.newRun()))).rejects.toBeInstanceOf(UnsupportedError);
     expect(await reasonOf(agent.getJwt(bench.callOf(bench.newRun(), { identity: 'other' })))).toBe(
       'IDENTITY_MISMATCH',
     );
     expect(agent.identify().hasToken).toBe(false);
   });
 
-  test('is asked for in vain by a caller that gave up: the key pair stays', async () => {
+  test('keeps the previous key pair if the caller has cancelled', async () => {
     const agent = await bench.boot(undefined, { token: new Secret('t') });
     const run = bench.newRun();
     const { ecdhPublic } = await agent.getJwt(bench.callOf(run));
-    const gone = AbortSignal.abort(new Error('gave up'));
-    await expect(agent.getJwt(bench.callOf(run, {}, gone))).rejects.toThrow('gave up');
+    const aborted = AbortSignal.abort(new Error('cancelled'));
+    await expect(agent.getJwt(bench.callOf(run, {}, aborted))).rejects.toThrow('cancelled');
     expect(
       await reasonOf(agent.configure(bench.callOf(run), agentConfiguration({ nodeEcdhPublic: ecdhPublic }))),
     ).toBe('done');
   });
 });
 
-test('a proof is bound to the certificate that the boot serves with', async () => {
+test("a proof is bound to the boot's server certificate", async () => {
   const certificateSha256 = 'ab'.repeat(32);
   const agent = await bench.boot('s3cret', { certificateSha256 });
   const run = bench.newRun();
-  const asked = (seen: string) => {
+  const attempt = (seen: string) => {
     const { identity, challenge } = bench;
     const given = proof({ secret: 's3cret', identity, runId: run.runId, challenge, certificateSha256: seen });
     return reasonOf(agent.getInventory(bench.callOf(run, { proof: given })));
   };
-  expect(await asked('')).toBe('PROOF_INVALID');
-  expect(await asked('cd'.repeat(32))).toBe('PROOF_INVALID');
-  expect(await asked(certificateSha256)).toBe('done');
+  expect(await attempt('')).toBe('PROOF_INVALID');
+  expect(await attempt('cd'.repeat(32))).toBe('PROOF_INVALID');
+  expect(await attempt(certificateSha256)).toBe('done');
 });
 
-describe('an ed25519 key', () => {
-  test('is proven by a signature that is good for this run and nonce alone', async () => {
+describe('GenerateEd25519Key', () => {
+  test('returns a signature that is valid only for this run and nonce', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const { publicKey, signature, directory } = await agent.generateEd25519Key(bench.callOf(run), nonce);
@@ -98,7 +98,7 @@ describe('an ed25519 key', () => {
     expect((await bench.onDisk()).problems).toEqual([]);
   });
 
-  test('is another one each time, and what was made for the one before does not fit', async () => {
+  test('generates a new key each time, so a token for the previous key is refused', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const first = await agent.generateEd25519Key(bench.callOf(run), nonce);
@@ -110,7 +110,7 @@ describe('an ed25519 key', () => {
     expect(await given(second.publicKey)).toBe('done');
   });
 
-  test('survives boots, and its token goes with the configuration', async () => {
+  test('stores a key that survives a reboot, and its token is installed with the configuration', async () => {
     const agent = await bench.boot();
     const { publicKey } = await agent.generateEd25519Key(bench.callOf(bench.newRun()), nonce);
     await agent.stop();
@@ -126,7 +126,7 @@ describe('an ed25519 key', () => {
     expect((await bench.onDisk()).problems).toEqual([]);
   });
 
-  test('withdraws a configuration that was not restarted into', async () => {
+  test('withdraws a committed configuration', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1));
@@ -139,12 +139,12 @@ describe('an ed25519 key', () => {
     expect(bench.commits).toBe(1);
   });
 
-  test('is not made where the token before it cannot be removed', async () => {
+  test('keeps the old key if the old token cannot be removed', async () => {
     const agent = await bench.boot();
     const { publicKey } = await agent.generateEd25519Key(bench.callOf(bench.newRun()), nonce);
-    const still = withToken(1, serverToken(publicKey));
+    const base = withToken(1, serverToken(publicKey));
     await agent.configure(bench.callOf(bench.newRun()), {
-      ...still,
+      ...base,
       configurationJson: '{"plugin.choria.server.provision":"true"}',
     });
     await agent.stop();
@@ -160,16 +160,16 @@ describe('an ed25519 key', () => {
     expect(await bench.files.read(`${bench.directory}/server.jwt`)).toBeUndefined();
   });
 
-  test('is not made for a caller that gave up', async () => {
+  test('generates no key if the caller has cancelled', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const release = bench.holdWrites(/staging-\d+\/0$/);
     const first = agent.configure(bench.callOf(run), configuration(1));
-    const giveUp = new AbortController();
-    const second = agent.generateEd25519Key(bench.callOf(run, {}, giveUp.signal), nonce);
-    const failed = expect(second).rejects.toThrow('gave up');
+    const cancel = new AbortController();
+    const second = agent.generateEd25519Key(bench.callOf(run, {}, cancel.signal), nonce);
+    const failed = expect(second).rejects.toThrow('cancelled');
     await settle();
-    giveUp.abort(new Error('gave up'));
+    cancel.abort(new Error('cancelled'));
     await failed;
     release();
     await first;
@@ -178,8 +178,8 @@ describe('an ed25519 key', () => {
   });
 });
 
-describe('a certificate signing request', () => {
-  test('comes with its key in the folder of the node', async () => {
+describe('GenerateCsr', () => {
+  test("stores the request and its key in the node's folder", async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const { csrPem, sslDirectory } = await agent.generateCsr(bench.callOf(run), subject);
@@ -193,37 +193,39 @@ describe('a certificate signing request', () => {
     expect((await bench.onDisk()).problems).toEqual([]);
   });
 
-  test('has no effect for a caller that gave up while its key was made', async () => {
-    const giveUp = new AbortController();
+  test('has no effect if the caller cancels during key generation', async () => {
+    const cancel = new AbortController();
     const agent = await bench.boot(undefined, {
       newCsr: async () => {
-        giveUp.abort(new Error('gave up'));
+        cancel.abort(new Error('cancelled'));
         return { csrPem: 'csr', publicKeyPem: 'public', privateKeyPem: 'private' };
       },
     });
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1));
-    const asked = agent.generateCsr(bench.callOf(run, {}, giveUp.signal), subject);
-    await expect(asked).rejects.toThrow('gave up');
+    const attempt = agent.generateCsr(bench.callOf(run, {}, cancel.signal), subject);
+    await expect(attempt).rejects.toThrow('cancelled');
     expect(await bench.onDisk()).toMatchObject({ status: 'COMMITTED', stage: 'CONFIGURED' });
     expect(await bench.files.list(`${bench.directory}/ssl`)).toEqual([]);
   });
 
-  test('whose turn does not come in time leaves no trace', async () => {
-    const giveUp = new AbortController();
+  test('records nothing if the caller cancels while key generation is queued', async () => {
+    const cancel = new AbortController();
     const agent = await bench.boot(undefined, {
       newCsr: (_subject, signal) => {
-        giveUp.abort(new Error('gave up'));
+        cancel.abort(new Error('cancelled'));
         return Promise.reject(signal.reason);
       },
     });
     const run = bench.newRun();
-    await expect(agent.generateCsr(bench.callOf(run, {}, giveUp.signal), subject)).rejects.toThrow('gave up');
+    await expect(agent.generateCsr(bench.callOf(run, {}, cancel.signal), subject)).rejects.toThrow(
+      'cancelled',
+    );
     expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toBeUndefined();
   });
 });
 
-test('settings that do not say are for provisioning where the token says so', async () => {
+test('provisioning stays enabled by default if the token sets chpd', async () => {
   const agent = await bench.boot(undefined, { provisioningByDefault: true });
   const run = bench.newRun();
   await agent.configure(bench.callOf(run), configuration(1));
@@ -232,12 +234,12 @@ test('settings that do not say are for provisioning where the token says so', as
   expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('done');
 });
 
-test('what no node would take is told before what this one does not take any more', async () => {
+test('ARGUMENT_INVALID takes precedence over KEY_CHANGED', async () => {
   const agent = await bench.boot();
   const changed = { nodeEcdhPublic: new Uint8Array(32) };
-  const asked = (changes: Parameters<typeof agentConfiguration>[0]) =>
+  const attempt = (changes: Parameters<typeof agentConfiguration>[0]) =>
     reasonOf(agent.configure(bench.callOf(bench.newRun()), agentConfiguration({ ...changed, ...changes })));
-  expect(await asked({})).toBe('KEY_CHANGED');
-  expect(await asked({ certificatePem: 'no certificate' })).toBe('ARGUMENT_INVALID');
-  expect(await asked({ serverJwt: 'no token' })).toBe('ARGUMENT_INVALID');
+  expect(await attempt({})).toBe('KEY_CHANGED');
+  expect(await attempt({ certificatePem: 'no certificate' })).toBe('ARGUMENT_INVALID');
+  expect(await attempt({ serverJwt: 'no token' })).toBe('ARGUMENT_INVALID');
 });

@@ -1,4 +1,4 @@
-// What an agent is made of: who it is in this boot, what it holds, and what it needs of the machine.
+// Defines the settings and dependencies of an agent.
 
 import type { Logger } from '../../logger.js';
 import type { Random } from '../../random.js';
@@ -10,25 +10,25 @@ import type { NewCsr } from './own-keys.js';
 import type { Platform } from './platform.js';
 
 export interface AgentOptions extends AdmissionOptions {
-  /** The release of a node that was never upgraded. */
+  /** The version to report if the node has never been upgraded. */
   readonly version: string;
   readonly platform: Platform;
-  /** The provisioning token; without one GetJwt is not served. */
+  /** The provisioning token. Without one, GetJwt is unsupported. */
   readonly token: Secret | undefined;
-  /** Whether settings that do not say so enable provisioning. */
+  /** True if provisioning stays enabled when the settings do not mention it. */
   readonly provisioningByDefault: boolean;
-  /** Open already. */
+  /** Must already be open. */
   readonly store: NodeStore;
-  /** Rejects with the signal's reason where it is aborted before the turn of this request has come. */
+  /** Rejects with the signal's reason if the signal is aborted while the request is queued. */
   readonly newCsr: NewCsr;
   readonly random: Random;
   readonly log: Logger;
-  /** A stop was accepted and is on disk: the machine is to go down at its time. */
+  /** Called after a stop is accepted and persisted. The owner must end the boot at `stop.at`. */
   readonly onStopAccepted: (stop: PendingStop) => void;
-  /** An upgrade was accepted and is on disk: a stop will follow, unless it fails. */
+  /** Called after an upgrade is accepted and persisted. A stop follows unless the upgrade fails. */
   readonly onUpgradeAccepted: () => void;
-  /** It failed: the node stays up as it was. */
+  /** Called if the upgrade fails. The node keeps running its current release. */
   readonly onUpgradeFailed: () => void;
-  /** A configuration was committed; repeats of one that waits already are not told. */
+  /** Called after a configuration is committed, but not for a repeat of the one that is already committed. */
   readonly onCommitted: () => void;
 }

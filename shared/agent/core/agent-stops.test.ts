@@ -3,7 +3,7 @@ import { AgentBench, configuration, type Run, reasonOf } from '../../../test/fak
 import { PowerLossError } from '../../../test/fakes/crashing-files.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import type { Agent } from './agent.js';
-import { DownError } from './refusal.js';
+import { AgentStoppedError } from './refusal.js';
 
 let bench: AgentBench;
 
@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 
 describe('a stop', () => {
-  test('of a node that would start in provisioning mode is refused', async () => {
+  test('is refused if the node would restart in provisioning mode', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
@@ -23,7 +23,7 @@ describe('a stop', () => {
     expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('done');
   });
 
-  test('into what was committed though the disk failed after it goes by that', async () => {
+  test('uses a configuration that was committed even though the following sync failed', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1, { 'plugin.choria.server.provision': 'false' }));
@@ -38,7 +38,7 @@ describe('a stop', () => {
     expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
   });
 
-  test('into a configuration that another one failed to replace is accepted', async () => {
+  test('uses the earlier configuration if its replacement failed', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1));
@@ -49,7 +49,7 @@ describe('a stop', () => {
     expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('done');
   });
 
-  test('that is pending is told again to its own run and refuses all others', async () => {
+  test('is idempotent for its own run while pending, and other calls are refused', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1));
@@ -62,7 +62,7 @@ describe('a stop', () => {
     expect(await reasonOf(agent.restart(bench.callOf(bench.newRun()), 0))).toBe('STOPPING');
   });
 
-  test('that is pending stays so whatever a repeat of it brings', async () => {
+  test('stays pending after an invalid retry', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1));
@@ -71,7 +71,7 @@ describe('a stop', () => {
     expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'RESTARTING' });
   });
 
-  test('for good leaves a record of it', async () => {
+  test('by Shutdown is recorded for the next boot', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.shutdown(bench.callOf(run));
@@ -81,7 +81,7 @@ describe('a stop', () => {
     expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'STOPPING' });
   });
 
-  test('by Reprovision leads back into provisioning mode with nothing left', async () => {
+  test('by Reprovision removes the configuration and returns to provisioning mode', async () => {
     const agent = await bench.boot();
     await agent.configure(bench.callOf(bench.newRun()), configuration(1));
     await agent.stop();
@@ -105,8 +105,10 @@ describe('a stop', () => {
   });
 });
 
-describe('whatever operation of a stop is the last', () => {
-  /** Boots into the mode, stops, and cuts the power within every operation up to the next boot. */
+describe('after a power loss at any point of a stop', () => {
+  /**
+   * Repeats the stop with a crash at each file operation up to the next boot. Returns the distinct outcomes.
+   */
   async function outcomes(configured: boolean, stop: (agent: Agent, run: Run) => Promise<number>) {
     const seen = new Set<string>();
     for (const kept of [(n: number) => n, () => 0, (n: number) => n >> 1]) {
@@ -121,7 +123,7 @@ describe('whatever operation of a stop is the last', () => {
         }
         const run = bench.newRun();
         bench.files.crashAt(operation);
-        const told = await reasonOf(stop(agent, run));
+        const result = await reasonOf(stop(agent, run));
         await agent.stop();
         crashed = await bench.boot().then(
           () => false,
@@ -135,21 +137,21 @@ describe('whatever operation of a stop is the last', () => {
         const { problems, runs } = await bench.onDisk();
         expect(problems).toEqual([]);
         const record = runs.find(({ runId }) => runId === run.runId)?.stage ?? 'NONE';
-        if (told === 'done') expect(record).not.toBe('NONE');
+        if (result === 'done') expect(record).not.toBe('NONE');
         seen.add(`${record} ${provisioning ? 'provisioning' : 'configured'}`);
       }
     }
     return [...seen].sort();
   }
 
-  test('Reprovision happened or not', async () => {
+  test('Reprovision has taken effect completely or not at all', async () => {
     expect(await outcomes(true, (agent, run) => agent.reprovision(bench.callOf(run)))).toEqual([
       'NONE configured',
       'RESTARTING provisioning',
     ]);
   });
 
-  test('a node that is to restart comes up with its configuration', async () => {
+  test('a restarting node starts with its configuration', async () => {
     expect(await outcomes(false, (agent, run) => agent.restart(bench.callOf(run), 0))).toEqual([
       'NONE configured',
       'RESTARTING configured',
@@ -157,7 +159,7 @@ describe('whatever operation of a stop is the last', () => {
   });
 });
 
-test('what GetRunStatus tells is on the disk', async () => {
+test('GetRunStatus returns only durable state', async () => {
   const agent = await bench.boot();
   await agent.configure(bench.callOf(bench.newRun()), configuration(1));
   await agent.stop();
@@ -167,32 +169,32 @@ test('what GetRunStatus tells is on the disk', async () => {
   bench.files.beforeSync = () => new Promise((resolve) => (synced = resolve));
   const stopping = configured.reprovision(bench.callOf(run));
   await settle();
-  let told: unknown = 'nothing yet';
-  const asked = configured.getRunStatus(bench.callOf(run), run.runId).then((record) => {
-    told = record?.stage;
+  let result: unknown = 'nothing yet';
+  const query = configured.getRunStatus(bench.callOf(run), run.runId).then((record) => {
+    result = record?.stage;
   });
   await settle();
-  expect(told).toBe('nothing yet');
+  expect(result).toBe('nothing yet');
   synced();
-  await Promise.all([stopping, asked]);
-  expect(told).toBe('RESTARTING');
+  await Promise.all([stopping, query]);
+  expect(result).toBe('RESTARTING');
 });
 
-test('an agent that goes down takes no call and commits nothing more', async () => {
+test('a stopping agent rejects calls and commits nothing more', async () => {
   const agent = await bench.boot();
   const run = bench.newRun();
   const release = bench.holdWrites(/manifest\.json\.new$/);
   const configuring = agent.configure(bench.callOf(run), configuration(1));
   const waiting = agent.configure(bench.callOf(run), configuration(2));
   const both = Promise.all([
-    expect(configuring).rejects.toBeInstanceOf(DownError),
-    expect(waiting).rejects.toBeInstanceOf(DownError),
+    expect(configuring).rejects.toBeInstanceOf(AgentStoppedError),
+    expect(waiting).rejects.toBeInstanceOf(AgentStoppedError),
   ]);
   await settle();
   const stopping = agent.stop();
   release();
   await Promise.all([both, stopping]);
-  await expect(agent.getInventory(bench.callOf(run))).rejects.toBeInstanceOf(DownError);
-  expect(() => agent.identify()).toThrow(DownError);
+  await expect(agent.getInventory(bench.callOf(run))).rejects.toBeInstanceOf(AgentStoppedError);
+  expect(() => agent.identify()).toThrow(AgentStoppedError);
   expect(await bench.onDisk()).toMatchObject({ configurations: 0 });
 });

@@ -3,7 +3,7 @@ import { AgentBench, configuration, type Run, reasonOf } from '../../../test/fak
 import { PowerLossError } from '../../../test/fakes/crashing-files.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import type { Agent } from './agent.js';
-import { DownError, NotServedError } from './refusal.js';
+import { AgentStoppedError, UnsupportedError } from './refusal.js';
 
 const release = { repository: 'https://releases.example.net', version: '2.0' };
 
@@ -13,9 +13,9 @@ beforeEach(() => {
   bench = new AgentBench();
 });
 
-/** What becomes of a promise, as it stands now. */
-function watched(call: Promise<unknown>): { now: string } {
-  const seen = { now: 'waits' };
+/** Returns an object whose `now` field tracks the state of the call. */
+function track(call: Promise<unknown>): { now: string } {
+  const seen = { now: 'pending' };
   void reasonOf(call).then((reason) => {
     seen.now = reason;
   });
@@ -23,19 +23,19 @@ function watched(call: Promise<unknown>): { now: string } {
 }
 
 async function upgrade(agent: Agent, run: Run, to = release): Promise<string> {
-  const upgrading = watched(agent.updateRelease(bench.callOf(run), to));
+  const upgrading = track(agent.updateRelease(bench.callOf(run), to));
   await bench.clock.advance(1_000);
   return upgrading.now;
 }
 
 describe('an upgrade', () => {
-  test('takes its time, answers, and restarts into provisioning mode with the release', async () => {
+  test('replies after the installation, then restarts in provisioning mode with the new release', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     expect(agent.identify()).toMatchObject({ version: '1.0', upgradable: true });
-    const upgrading = watched(agent.updateRelease(bench.callOf(run), release));
+    const upgrading = track(agent.updateRelease(bench.callOf(run), release));
     await bench.clock.advance(999);
-    expect(upgrading.now).toBe('waits');
+    expect(upgrading.now).toBe('pending');
     expect(agent.identify()).toMatchObject({ provisioning: false, version: '1.0' });
     expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADING' });
     expect(bench.stops).toEqual([]);
@@ -54,14 +54,14 @@ describe('an upgrade', () => {
     expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
   });
 
-  test('to an older release is a downgrade, and done', async () => {
+  test('accepts an older release', async () => {
     const agent = await bench.boot();
     expect(await upgrade(agent, bench.newRun(), { ...release, version: '0.9' })).toBe('done');
     await agent.stop();
     expect((await bench.boot()).identify().version).toBe('0.9');
   });
 
-  test('withdraws the configuration that waits for a start', async () => {
+  test('withdraws a committed configuration', async () => {
     const agent = await bench.boot();
     await agent.configure(bench.callOf(bench.newRun()), configuration(1));
     expect(await upgrade(agent, bench.newRun())).toBe('done');
@@ -71,11 +71,11 @@ describe('an upgrade', () => {
     expect(await bench.onDisk()).toMatchObject({ status: 'NONE', problems: [] });
   });
 
-  test('without effect restarts the node with the release that it had', async () => {
+  test('that has no effect restarts the node with its previous release', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const ineffective = { ...release, ineffective: true };
-    const upgrading = watched(agent.updateRelease(bench.callOf(run), ineffective));
+    const upgrading = track(agent.updateRelease(bench.callOf(run), ineffective));
     await bench.clock.advance(1_000);
     expect(upgrading.now).toBe('done');
     expect(bench.stops).toHaveLength(1);
@@ -85,17 +85,17 @@ describe('an upgrade', () => {
     expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
   });
 
-  test('that is pending is joined by its own run, and refuses all others', async () => {
+  test('can be joined by its own run while pending, and other calls are refused', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
-    const first = watched(agent.updateRelease(bench.callOf(run), release));
-    const waiting = watched(agent.updateRelease(bench.callOf(run), release));
+    const first = track(agent.updateRelease(bench.callOf(run), release));
+    const waiting = track(agent.updateRelease(bench.callOf(run), release));
     await bench.clock.advance(500);
-    const late = watched(agent.updateRelease(bench.callOf(run), release));
+    const late = track(agent.updateRelease(bench.callOf(run), release));
     expect(await reasonOf(agent.updateRelease(bench.callOf(bench.newRun()), release))).toBe('STOPPING');
     expect(await reasonOf(agent.configure(bench.callOf(run), configuration(1)))).toBe('STOPPING');
     expect(await reasonOf(agent.getInventory(bench.callOf(run)))).toBe('STOPPING');
-    expect([first.now, waiting.now, late.now]).toEqual(['waits', 'waits', 'waits']);
+    expect([first.now, waiting.now, late.now]).toEqual(['pending', 'pending', 'pending']);
     await bench.clock.advance(500);
     expect([first.now, waiting.now, late.now]).toEqual(['done', 'done', 'done']);
     expect(await reasonOf(agent.updateRelease(bench.callOf(run), release))).toBe('done');
@@ -104,10 +104,10 @@ describe('an upgrade', () => {
     expect(bench.stops).toHaveLength(1);
   });
 
-  test('is not joined by who wants another release, which changes nothing of its record', async () => {
+  test("refuses a retry for a different release and keeps the run's stage", async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
-    const upgrading = watched(agent.updateRelease(bench.callOf(run), release));
+    const upgrading = track(agent.updateRelease(bench.callOf(run), release));
     await settle();
     const another = { ...release, version: '3.0' };
     expect(await reasonOf(agent.updateRelease(bench.callOf(run), another))).toBe('STOPPING');
@@ -124,7 +124,7 @@ describe('an upgrade', () => {
     { ...release, version: '2.0\n' },
     { ...release, version: '2'.repeat(129) },
     { ...release, repository: 'https://a\r\nb' },
-  ])('to what is no release is refused, and remembered: %j', async (bad) => {
+  ])('refuses an invalid release and records the failure: %j', async (bad) => {
     const agent = await bench.boot();
     const run = bench.newRun();
     expect(await reasonOf(agent.updateRelease(bench.callOf(run), bad))).toBe('ARGUMENT_INVALID');
@@ -132,11 +132,11 @@ describe('an upgrade', () => {
     expect(agent.identify().provisioning).toBe(true);
   });
 
-  test('of a node that cannot be upgraded is not served', async () => {
+  test('is unsupported if the node is not upgradable', async () => {
     const agent = await bench.boot(undefined, { upgradable: false });
     expect(agent.identify().upgradable).toBe(false);
     const call = bench.callOf(bench.newRun());
-    await expect(agent.updateRelease(call, release)).rejects.toBeInstanceOf(NotServedError);
+    await expect(agent.updateRelease(call, release)).rejects.toBeInstanceOf(UnsupportedError);
     expect((await agent.getInventory(call)).upgradable).toBe(false);
     expect(await reasonOf(agent.updateRelease(bench.callOf({ ...bench.newRun(), fence: 0n }), release))).toBe(
       'STALE_FENCE',
@@ -154,42 +154,42 @@ describe('an upgrade', () => {
   });
 });
 
-describe('a caller that gives up', () => {
-  test('before the upgrade is accepted leaves no effect', async () => {
+describe('cancellation by the caller', () => {
+  test('has no effect on the node before the upgrade is accepted', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1));
-    const release1 = bench.holdWrites(/manifest\.json\.new$/);
-    const giveUp = new AbortController();
-    const upgrading = watched(agent.updateRelease(bench.callOf(run, {}, giveUp.signal), release));
+    const resumeWrites = bench.holdWrites(/manifest\.json\.new$/);
+    const cancel = new AbortController();
+    const upgrading = track(agent.updateRelease(bench.callOf(run, {}, cancel.signal), release));
     await settle();
-    giveUp.abort(new Error('gave up'));
-    release1();
+    cancel.abort(new Error('cancelled'));
+    resumeWrites();
     await settle();
-    expect(upgrading.now).toContain('gave up');
+    expect(upgrading.now).toContain('cancelled');
     await bench.clock.advance(10_000);
     expect(bench.upgrades.accepted).toBe(0);
     expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'CONFIGURED' });
     expect(await bench.onDisk()).toMatchObject({ status: 'COMMITTED', release: undefined, problems: [] });
   });
 
-  test('after it does not stop it', async () => {
+  test('does not stop an accepted upgrade', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
-    const giveUp = new AbortController();
-    const upgrading = watched(agent.updateRelease(bench.callOf(run, {}, giveUp.signal), release));
+    const cancel = new AbortController();
+    const upgrading = track(agent.updateRelease(bench.callOf(run, {}, cancel.signal), release));
     await bench.clock.advance(500);
-    giveUp.abort(new Error('gave up'));
+    cancel.abort(new Error('cancelled'));
     await settle();
-    expect(upgrading.now).toContain('gave up');
+    expect(upgrading.now).toContain('cancelled');
     await bench.clock.advance(500);
     expect(bench.stops).toHaveLength(1);
     expect(await bench.onDisk()).toMatchObject({ release: '2.0', runs: [{ stage: 'UPGRADED' }] });
   });
 });
 
-describe('a disk that fails', () => {
-  test('at the acceptance is the failure of the run, and nothing is upgraded', async () => {
+describe('a disk error', () => {
+  test('during acceptance fails the run without upgrading', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     let writes = 0;
@@ -201,33 +201,36 @@ describe('a disk that fails', () => {
     expect(await upgrade(agent, run)).toBe('done');
   });
 
-  test.each(['write', 'sync'])('at the end, in a %s, leaves the release and the node up', async (where) => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    const upgrading = watched(agent.updateRelease(bench.callOf(run), release));
-    await bench.clock.advance(500);
-    const failOnce = () => {
-      bench.files.beforeWrite = async () => {};
-      bench.files.beforeSync = async () => {};
-      return Promise.reject(new Error('no space left'));
-    };
-    if (where === 'write') bench.files.beforeWrite = failOnce;
-    else bench.files.beforeSync = failOnce;
-    await bench.clock.advance(500);
-    expect(upgrading.now).toContain('no space left');
-    expect(bench.upgrades).toEqual({ accepted: 1, failed: 1 });
-    expect(bench.stops).toEqual([]);
-    expect(agent.identify().provisioning).toBe(true);
-    expect(await bench.onDisk()).toMatchObject({ release: undefined, runs: [{ stage: 'FAILED' }] });
-    await agent.configure(bench.callOf(run), configuration(1));
-    await agent.stop();
-    expect((await bench.boot()).identify()).toMatchObject({ provisioning: false, version: '1.0' });
-  });
+  test.each(['write', 'sync'])(
+    'in the final %s keeps the node running with its old release',
+    async (operation) => {
+      const agent = await bench.boot();
+      const run = bench.newRun();
+      const upgrading = track(agent.updateRelease(bench.callOf(run), release));
+      await bench.clock.advance(500);
+      const failOnce = () => {
+        bench.files.beforeWrite = async () => {};
+        bench.files.beforeSync = async () => {};
+        return Promise.reject(new Error('no space left'));
+      };
+      if (operation === 'write') bench.files.beforeWrite = failOnce;
+      else bench.files.beforeSync = failOnce;
+      await bench.clock.advance(500);
+      expect(upgrading.now).toContain('no space left');
+      expect(bench.upgrades).toEqual({ accepted: 1, failed: 1 });
+      expect(bench.stops).toEqual([]);
+      expect(agent.identify().provisioning).toBe(true);
+      expect(await bench.onDisk()).toMatchObject({ release: undefined, runs: [{ stage: 'FAILED' }] });
+      await agent.configure(bench.callOf(run), configuration(1));
+      await agent.stop();
+      expect((await bench.boot()).identify()).toMatchObject({ provisioning: false, version: '1.0' });
+    },
+  );
 
-  test('for good makes the node restart, which finds out what has become of it', async () => {
+  test('that persists restarts the node, and the next boot marks the run as failed', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
-    const upgrading = watched(agent.updateRelease(bench.callOf(run), release));
+    const upgrading = track(agent.updateRelease(bench.callOf(run), release));
     await bench.clock.advance(500);
     bench.files.beforeWrite = () => Promise.reject(new Error('no space left'));
     await bench.clock.advance(500);
@@ -241,10 +244,12 @@ describe('a disk that fails', () => {
   });
 });
 
-test('an agent that goes down cuts an upgrade off, and the next boot has the release before it', async () => {
+test('stopping the agent aborts an upgrade, and the next boot runs the previous release', async () => {
   const agent = await bench.boot();
   const run = bench.newRun();
-  const upgrading = expect(agent.updateRelease(bench.callOf(run), release)).rejects.toBeInstanceOf(DownError);
+  const upgrading = expect(agent.updateRelease(bench.callOf(run), release)).rejects.toBeInstanceOf(
+    AgentStoppedError,
+  );
   await bench.clock.advance(500);
   await agent.stop();
   await upgrading;
@@ -255,7 +260,7 @@ test('an agent that goes down cuts an upgrade off, and the next boot has the rel
   expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
 });
 
-test('whatever operation of an upgrade is the last, the node has one release, and says which', async () => {
+test("after a power loss at any point of an upgrade, the version matches the run's stage", async () => {
   const seen = new Set<string>();
   for (const kept of [(n: number) => n, () => 0, (n: number) => n >> 1]) {
     let crashed = true;
@@ -265,9 +270,9 @@ test('whatever operation of an upgrade is the last, the node has one release, an
       const [before, run] = [bench.newRun(), bench.newRun()];
       await agent.configure(bench.callOf(before), configuration(1));
       bench.files.crashAt(operation);
-      const told = await upgrade(agent, run);
+      const result = await upgrade(agent, run);
       await agent.stop();
-      // The start that follows may be the last operation as well.
+      // The crash may also happen during the next start.
       const starting = await bench.boot().catch((error) => {
         if (!(error instanceof PowerLossError)) throw error;
         return undefined;
@@ -280,7 +285,7 @@ test('whatever operation of an upgrade is the last, the node has one release, an
       const stage = onDisk.runs.find(({ runId }) => runId === run.runId)?.stage ?? 'NONE';
       seen.add(`${stage} ${version} ${provisioning ? 'provisioning' : 'configured'}`);
       expect(onDisk.problems).toEqual([]);
-      if (told === 'done') expect(stage).toBe('UPGRADED');
+      if (result === 'done') expect(stage).toBe('UPGRADED');
       expect(onDisk.runs.find(({ runId }) => runId === before.runId)?.stage).toBe(
         provisioning ? 'CONFIGURED' : 'CONFIRMED',
       );

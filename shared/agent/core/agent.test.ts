@@ -10,7 +10,7 @@ beforeEach(() => {
   bench = new AgentBench();
 });
 
-test('a run configures and restarts the node, and the next boot knows it', async () => {
+test('a run configures and restarts the node, and the next boot confirms the run', async () => {
   const agent = await bench.boot();
   const run = bench.newRun();
   expect(agent.identify()).toMatchObject({
@@ -37,7 +37,7 @@ test('a run configures and restarts the node, and the next boot knows it', async
   expect(bench.commits).toBe(1);
 });
 
-test('the facts of the inventory are JSON that a double would change', async () => {
+test('the inventory preserves large integers in the facts', async () => {
   const agent = await bench.boot();
   const { factsJson, machinesJson } = await agent.getInventory(bench.callOf(bench.newRun()));
   expect(JSON.parse(factsJson)).toMatchObject({ fqdn: bench.identity });
@@ -46,22 +46,22 @@ test('the facts of the inventory are JSON that a double would change', async () 
   expect(JSON.parse(machinesJson)).toEqual([]);
 });
 
-describe('a secret', () => {
+describe('a node with a secret', () => {
   const proofBy = (secret: string, runId: RunId, challenge = bench.challenge) =>
     proof({ secret, identity: bench.identity, runId, challenge, certificateSha256: '' });
 
-  test('asks for a proof by it, bound to this boot and run', async () => {
+  test('requires a proof that is bound to the secret, the boot and the run', async () => {
     const agent = await bench.boot('s3cret');
     const run = bench.newRun();
-    const asked = (given: string) => reasonOf(agent.getInventory(bench.callOf(run, { proof: given })));
-    expect(await asked('')).toBe('PROOF_INVALID');
-    expect(await asked(proofBy('other', run.runId))).toBe('PROOF_INVALID');
-    expect(await asked(proofBy('s3cret', newRunId()))).toBe('PROOF_INVALID');
-    expect(await asked(proofBy('s3cret', run.runId, new Uint8Array(32)))).toBe('PROOF_INVALID');
-    expect(await asked(proofBy('s3cret', run.runId))).toBe('done');
+    const attempt = (given: string) => reasonOf(agent.getInventory(bench.callOf(run, { proof: given })));
+    expect(await attempt('')).toBe('PROOF_INVALID');
+    expect(await attempt(proofBy('other', run.runId))).toBe('PROOF_INVALID');
+    expect(await attempt(proofBy('s3cret', newRunId()))).toBe('PROOF_INVALID');
+    expect(await attempt(proofBy('s3cret', run.runId, new Uint8Array(32)))).toBe('PROOF_INVALID');
+    expect(await attempt(proofBy('s3cret', run.runId))).toBe('done');
   });
 
-  test('lets a configured node be restarted by who knows it', async () => {
+  test('accepts a restart with a valid proof after it is configured', async () => {
     const agent = await bench.boot('s3cret');
     const run = bench.newRun();
     const call = () => bench.callOf(run, { proof: proofBy('s3cret', run.runId) });
@@ -74,7 +74,7 @@ describe('a secret', () => {
 });
 
 describe('a configuration', () => {
-  test('of the same content counts once and becomes the later run’s', async () => {
+  test('with the same content is committed once and reassigned to the later run', async () => {
     const agent = await bench.boot();
     const first = bench.newRun();
     const second = bench.newRun();
@@ -88,7 +88,7 @@ describe('a configuration', () => {
     });
   });
 
-  test('of other content replaces the one that waits', async () => {
+  test('with different content replaces the committed one', async () => {
     const agent = await bench.boot();
     await agent.configure(bench.callOf(bench.newRun()), configuration(1));
     await agent.configure(bench.callOf(bench.newRun()), configuration(2));
@@ -100,7 +100,7 @@ describe('a configuration', () => {
     expect(onDisk.settings.get('version')).toBe('2');
   });
 
-  test('that is refused is remembered as the run’s failure', async () => {
+  test('that is refused marks the run as failed', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const bad = { ...configuration(1), configurationJson: '{}' };
@@ -114,7 +114,7 @@ describe('a configuration', () => {
     });
   });
 
-  test('that the disk does not take is a failure and leaves the one before', async () => {
+  test('that cannot be written fails the run and keeps the previous one', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1));
@@ -131,7 +131,7 @@ describe('a configuration', () => {
     });
   });
 
-  test('that is committed though the disk failed after it is completed by its repeat', async () => {
+  test('whose final sync failed can be completed by a retry', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const bytes = configuration(1, { 'plugin.choria.server.provision': 'false' });
@@ -147,15 +147,15 @@ describe('a configuration', () => {
     expect(await bench.onDisk()).toMatchObject({ configurations: 1, problems: [] });
   });
 
-  test('whose caller gives up before the commit has no effect', async () => {
+  test('has no effect if the caller cancels before the commit', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const release = bench.holdWrites(/staging-\d+\/0$/);
-    const giveUp = new AbortController();
-    const configuring = agent.configure(bench.callOf(run, {}, giveUp.signal), configuration(1));
-    const failed = expect(configuring).rejects.toThrow('gave up');
+    const cancel = new AbortController();
+    const configuring = agent.configure(bench.callOf(run, {}, cancel.signal), configuration(1));
+    const failed = expect(configuring).rejects.toThrow('cancelled');
     await settle();
-    giveUp.abort(new Error('gave up'));
+    cancel.abort(new Error('cancelled'));
     release();
     await failed;
     expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toBeUndefined();
@@ -163,23 +163,23 @@ describe('a configuration', () => {
     expect(bench.commits).toBe(0);
   });
 
-  test('whose caller gives up while another has its turn has no effect', async () => {
+  test('has no effect if the caller cancels while it is queued', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const release = bench.holdWrites(/staging-\d+\/0$/);
-    const giveUp = new AbortController();
+    const cancel = new AbortController();
     const first = agent.configure(bench.callOf(run), configuration(1));
-    const second = agent.configure(bench.callOf(run, {}, giveUp.signal), configuration(2));
-    const failed = expect(second).rejects.toThrow('gave up');
+    const second = agent.configure(bench.callOf(run, {}, cancel.signal), configuration(2));
+    const failed = expect(second).rejects.toThrow('cancelled');
     await settle();
-    giveUp.abort(new Error('gave up'));
+    cancel.abort(new Error('cancelled'));
     await failed;
     release();
     await first;
     expect(await bench.onDisk()).toMatchObject({ digest: configuration(1).digest });
   });
 
-  test('is not committed any more once a later run has taken the node', async () => {
+  test('is not committed after a later run has locked the node', async () => {
     const agent = await bench.boot();
     const early = bench.newRun();
     const late = bench.newRun();
@@ -197,7 +197,7 @@ describe('a configuration', () => {
 });
 
 describe('mutating calls', () => {
-  test('are done one at a time, in order', async () => {
+  test('run one at a time, in order', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     const release = bench.holdWrites(/staging-1\/0$/);

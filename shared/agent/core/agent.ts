@@ -1,5 +1,5 @@
-// One boot of one node: admits calls, does what they ask, and remembers it in the node's store. When and how
-// the machine goes down is swarm/'s matter; what is checked, and in which order, is in checks.ts.
+// The agent for one boot of a node: admits each call, executes it and persists the result in the node's
+// store.
 
 import { join } from 'node:path';
 import type { RunId } from '../../identity.js';
@@ -13,22 +13,30 @@ import {
   serverTokenFile,
   sslFolder,
 } from '../state/layout.js';
-import { findRun, type NodeState, type RunRecord, reached, withdrawn } from '../state/node-state.js';
+import {
+  findRun,
+  type NodeState,
+  type RunRecord,
+  withdrawConfiguration,
+  withStage,
+} from '../state/node-state.js';
 import { Admission } from './admission.js';
 import type { AgentOptions } from './agent-options.js';
 import type { Call, StopRpc } from './call.js';
 import type { Configuration } from './configuration.js';
 import { ConfigurationCommitter } from './configuration-committer.js';
 import type { Inventory } from './inventory.js';
-import { type Gate, MutationLock } from './mutation-lock.js';
+import { type CommitGuard, MutationLock } from './mutation-lock.js';
 import { type CsrSubject, newEd25519Key } from './own-keys.js';
-import { DownError, NotServedError } from './refusal.js';
+import { AgentStoppedError, UnsupportedError } from './refusal.js';
 import type { Release } from './release.js';
-import type { Csr, Presence, ProvenKey, TokenAndKey } from './replies.js';
-import { Upgrades } from './upgrades.js';
+import type { AgentInfo, Csr, SignedPublicKey, TokenAndKey } from './replies.js';
+import { Upgrader } from './upgrader.js';
 
-/** How long after Shutdown, Reprovision or an upgrade the agent goes down, so that the reply is out: milliseconds. */
-const farewellMs = 100;
+/**
+ * The delay before the agent stops after Shutdown, Reprovision or an upgrade, so that the reply can be sent.
+ */
+const stopDelayMs = 100;
 
 /** The calls that an agent serves. A decorator can implement it to alter their results. */
 export type ServedAgent = Omit<Agent, 'stop'>;
@@ -38,11 +46,11 @@ export class Agent {
   readonly #admission: Admission;
   readonly #mutations: MutationLock;
   readonly #committer: ConfigurationCommitter;
-  readonly #upgrades: Upgrades;
-  /** Of the release that this boot runs. */
+  readonly #upgrader: Upgrader;
+  /** The version that this boot runs. */
   readonly #version: string;
-  /** Of the last GetJwt. */
-  #exchange: X25519Pair | undefined;
+  /** The key pair from the most recent GetJwt. */
+  #ecdhKeyPair: X25519Pair | undefined;
 
   constructor(options: AgentOptions) {
     this.#options = options;
@@ -50,29 +58,29 @@ export class Agent {
     const admission = this.#admission;
     this.#mutations = new MutationLock({
       admission,
-      readiness: () => ({
+      requestContext: () => ({
         platform: options.platform,
         enablesProvisioning: this.#committer.enablesProvisioning,
       }),
       ...options,
     });
     this.#committer = new ConfigurationCommitter({ admission, mutations: this.#mutations, ...options });
-    this.#upgrades = new Upgrades({
+    this.#upgrader = new Upgrader({
       admission,
       save: this.#mutations.save.bind(this.#mutations),
-      farewellMs,
+      stopDelayMs,
       ...options,
     });
     this.#version = options.store.state.release ?? options.version;
   }
 
   /**
-   * Open to all; checks nothing.
+   * Describes the node. Requires no authentication.
    *
-   * @throws DownError
+   * @throws AgentStoppedError
    */
-  identify(): Presence {
-    if (this.#admission.closed) throw new DownError();
+  identify(): AgentInfo {
+    if (this.#admission.closed) throw new AgentStoppedError();
     const { identity, bootId, challenge, provisioning, token, platform } = this.#options;
     return {
       identity,
@@ -86,39 +94,40 @@ export class Agent {
   }
 
   /**
-   * Makes a fresh key pair for the exchange of a private key; the one before is of no more use.
+   * Returns the provisioning token and a new ECDH public key, which replaces the previous one. The
+   * provisioner uses that key to encrypt a private key for the node.
    *
-   * @throws RefusedError, DownError, NotServedError
+   * @throws RefusedError, AgentStoppedError, UnsupportedError
    */
   async getJwt(call: Call): Promise<TokenAndKey> {
     this.#admission.admit('GetJwt', call.caller);
     const { token } = this.#options;
     if (token === undefined) {
-      await this.#mutations.keepHold();
-      throw new NotServedError('the node has no provisioning token');
+      await this.#mutations.persistLockHolder();
+      throw new UnsupportedError('the node has no provisioning token');
     }
-    return await this.#mutations.take({ rpc: 'GetJwt' }, call, async (_runId, gate) => {
-      await this.#mutations.keepHold();
-      gate();
-      this.#exchange = newX25519Pair();
-      return { token, ecdhPublic: this.#exchange.publicKey };
+    return await this.#mutations.run({ rpc: 'GetJwt' }, call, async (_runId, guard) => {
+      await this.#mutations.persistLockHolder();
+      guard();
+      this.#ecdhKeyPair = newX25519Pair();
+      return { token, ecdhPublic: this.#ecdhKeyPair.publicKey };
     });
   }
 
   /**
-   * Makes a new ed25519 key. A server token goes first, and a configuration that waits for a start is withdrawn:
-   * they were made for the key before.
+   * Generates a new ed25519 key. First removes the server token and withdraws a committed configuration,
+   * because both belong to the previous key.
    *
    * @param nonce 32 bytes
-   * @throws RefusedError, DownError; the signal's reason where the caller gave up before anything was changed;
-   *   errors of the file system, which leave the key as it was
+   * @throws RefusedError, AgentStoppedError; the signal's reason if the caller cancels before anything has
+   *   changed; file system errors, which leave the key unchanged
    */
-  generateEd25519Key(call: Call, nonce: Uint8Array): Promise<ProvenKey> {
-    return this.#mutations.take({ rpc: 'GenerateEd25519Key', nonce }, call, async (runId, gate) => {
+  generateEd25519Key(call: Call, nonce: Uint8Array): Promise<SignedPublicKey> {
+    return this.#mutations.run({ rpc: 'GenerateEd25519Key', nonce }, call, async (runId, guard) => {
       const { identity, platform, store } = this.#options;
       const { privateKey, publicKey, seedHex } = newEd25519Key();
       const seed = { path: seedFile, content: seedHex, mode: 0o600 };
-      await store.replaceKeys([seed], [serverTokenFile], this.#keyed(runId), gate);
+      await store.replaceKeys([seed], [serverTokenFile], this.#markKeyed(runId), guard);
       return {
         publicKey,
         signature: signChallenge({ identity, runId, nonce }, privateKey),
@@ -127,25 +136,25 @@ export class Agent {
     });
   }
 
-  /** Makes a new RSA key and a certificate signing request for it. Otherwise as {@link generateEd25519Key}. */
+  /** Generates an RSA key and a certificate signing request. Otherwise like {@link generateEd25519Key}. */
   generateCsr(call: Call, subject: CsrSubject): Promise<Csr> {
-    return this.#mutations.take({ rpc: 'GenerateCsr', subject }, call, async (runId, gate) => {
+    return this.#mutations.run({ rpc: 'GenerateCsr', subject }, call, async (runId, guard) => {
       const { platform, store, newCsr } = this.#options;
       const { privateKeyPem, ...csr } = await newCsr(subject, call.signal);
       const keys = [
         { path: csrKeyFile, content: privateKeyPem, mode: 0o600 },
         { path: csrFile, content: csr.csrPem, mode: 0o644 },
       ];
-      const madeForOldOnes = [`${sslFolder}/${certificateName}`, csrFile, csrKeyFile];
-      await store.replaceKeys(keys, madeForOldOnes, this.#keyed(runId), gate);
+      const obsoletePaths = [`${sslFolder}/${certificateName}`, csrFile, csrKeyFile];
+      await store.replaceKeys(keys, obsoletePaths, this.#markKeyed(runId), guard);
       return { ...csr, sslDirectory: join(platform.configDirectory, sslFolder) };
     });
   }
 
-  /** @throws RefusedError, DownError */
+  /** @throws RefusedError, AgentStoppedError */
   async getInventory(call: Call): Promise<Inventory> {
     this.#admission.admit('GetInventory', call.caller);
-    await this.#mutations.keepHold();
+    await this.#mutations.persistLockHolder();
     const { platform } = this.#options;
     return {
       version: this.#version,
@@ -155,84 +164,85 @@ export class Agent {
   }
 
   /**
-   * @param runId the run asked about, as the caller wrote it
-   * @returns its record, or undefined where the node knows nothing of it
-   * @throws RefusedError, DownError
+   * @param runId the run to look up, as the caller sent it
+   * @returns the run's record, or undefined if the node has none
+   * @throws RefusedError, AgentStoppedError
    */
   async getRunStatus(call: Call, runId: string): Promise<RunRecord | undefined> {
     this.#admission.admit('GetRunStatus', call.caller);
-    await this.#mutations.keepHold();
+    await this.#mutations.persistLockHolder();
     return findRun(this.#options.store.state, runId.toLowerCase());
   }
 
   /**
-   * Replaces the release, and restarts with it into provisioning mode. A configuration that waits for a start is
-   * withdrawn first. A repeat in the same run joins the upgrade that is under way.
+   * Installs a release and restarts in provisioning mode. First withdraws a committed configuration. A retry
+   * from the same run joins the upgrade in progress.
    *
-   * @throws RefusedError, DownError, NotServedError; the signal's reason where the caller gave up: before the upgrade
-   *   was accepted it has no effect, from then on it goes on; errors of the file system, which leave the release as
-   *   it was
+   * @throws RefusedError, AgentStoppedError, UnsupportedError, UpgradeError; the signal's reason if the
+   *   caller cancels (an accepted upgrade continues); file system errors, which leave the release unchanged
    */
   async updateRelease(call: Call, release: Release): Promise<void> {
     const { upgrade } = this.#options.platform;
     if (upgrade === undefined) {
       this.#admission.admit('UpdateRelease', call.caller);
-      await this.#mutations.keepHold();
-      throw new NotServedError('the release of the node cannot be replaced');
+      await this.#mutations.persistLockHolder();
+      throw new UnsupportedError('this node does not support upgrades');
     }
-    const { done } = await this.#mutations.take({ rpc: 'UpdateRelease', release }, call, (runId, gate) =>
-      this.#upgrades.accept(runId, release, gate, upgrade),
+    const { done } = await this.#mutations.run({ rpc: 'UpdateRelease', release }, call, (runId, guard) =>
+      this.#upgrader.accept(runId, release, guard, upgrade),
     );
-    await orGivenUp(done, call.signal);
+    await raceAbort(done, call.signal);
   }
 
   /**
-   * Commits a configuration. The same content as the one that waits already changes only whose it is.
+   * Commits a configuration. If the same content is already committed, only reassigns it to the caller's run.
    *
    * @returns the hex digest of the committed configuration
-   * @throws RefusedError, DownError; the signal's reason where the caller gave up before the commit
+   * @throws RefusedError, AgentStoppedError; the signal's reason if the caller cancels before the commit
    */
   async configure(call: Call, configuration: Configuration): Promise<string> {
-    await this.#mutations.take({ rpc: 'Configure', configuration }, call, (runId, gate) =>
-      this.#committer.commit(runId, configuration, this.#exchange, gate),
+    await this.#mutations.run({ rpc: 'Configure', configuration }, call, (runId, guard) =>
+      this.#committer.commit(runId, configuration, this.#ecdhKeyPair, guard),
     );
     return configuration.digest;
   }
 
   /**
-   * Accepts a restart at a random moment within the splay.
+   * Schedules a restart at a random time within the splay.
    *
-   * @returns milliseconds until then
-   * @throws RefusedError, DownError; the signal's reason where the caller gave up before it was accepted
+   * @returns the milliseconds until the restart
+   * @throws RefusedError, AgentStoppedError; the signal's reason if the caller cancels before the restart is
+   *   accepted
    */
   restart(call: Call, splayMs: number): Promise<number> {
-    return this.#mutations.take({ rpc: 'Restart', splayMs }, call, (runId, gate) => {
-      const record = (state: NodeState, now: number) => reached(state, runId, 'RESTARTING', now);
-      return this.#acceptStop('Restart', runId, this.#options.random() * splayMs, record, gate);
+    return this.#mutations.run({ rpc: 'Restart', splayMs }, call, (runId, guard) => {
+      const record = (state: NodeState, now: number) => withStage(state, runId, 'RESTARTING', now);
+      return this.#acceptStop('Restart', runId, this.#options.random() * splayMs, record, guard);
     });
   }
 
-  /** Accepts a stop for good. Otherwise as {@link restart}. */
+  /** Schedules a permanent stop. Otherwise like {@link restart}. */
   shutdown(call: Call): Promise<number> {
-    return this.#mutations.take({ rpc: 'Shutdown' }, call, (runId, gate) => {
-      const record = (state: NodeState, now: number) => reached(state, runId, 'STOPPING', now);
-      return this.#acceptStop('Shutdown', runId, farewellMs, record, gate);
+    return this.#mutations.run({ rpc: 'Shutdown' }, call, (runId, guard) => {
+      const record = (state: NodeState, now: number) => withStage(state, runId, 'STOPPING', now);
+      return this.#acceptStop('Shutdown', runId, stopDelayMs, record, guard);
     });
   }
 
-  /** Accepts the return to provisioning mode. Otherwise as {@link restart}. */
+  /** Schedules a restart into provisioning mode. Otherwise like {@link restart}. */
   reprovision(call: Call): Promise<number> {
-    return this.#mutations.take({ rpc: 'Reprovision' }, call, (runId, gate) => {
-      const record = (state: NodeState, now: number) => withdrawn(reached(state, runId, 'RESTARTING', now));
-      return this.#acceptStop('Reprovision', runId, farewellMs, record, gate);
+    return this.#mutations.run({ rpc: 'Reprovision' }, call, (runId, guard) => {
+      const record = (state: NodeState, now: number) =>
+        withdrawConfiguration(withStage(state, runId, 'RESTARTING', now));
+      return this.#acceptStop('Reprovision', runId, stopDelayMs, record, guard);
     });
   }
 
-  /** Takes no more calls, lets the one that is being committed finish, and closes the store. */
+  /** Rejects further calls, waits for the running mutation to finish, and closes the store. */
   async stop(): Promise<void> {
     this.#admission.closed = true;
-    await this.#mutations.end(async () => {
-      await this.#upgrades.stop();
+    await this.#mutations.runAfterPending(async () => {
+      await this.#upgrader.stop();
       await this.#options.store.close();
     });
   }
@@ -242,25 +252,25 @@ export class Agent {
     runId: RunId,
     delayMs: number,
     record: (state: NodeState, now: number) => NodeState,
-    gate: Gate,
+    guard: CommitGuard,
   ): Promise<number> {
     const { clock, onStopAccepted } = this.#options;
     if (this.#admission.pending === undefined) {
-      await this.#mutations.save((state) => record(state, clock.now()), gate);
+      await this.#mutations.save((state) => record(state, clock.now()), guard);
       this.#admission.pending = { rpc, runId, at: clock.monotonic() + delayMs };
       onStopAccepted(this.#admission.pending);
     }
     return Math.max(0, this.#admission.pending.at - clock.monotonic());
   }
 
-  #keyed(runId: RunId): (state: NodeState) => NodeState {
+  #markKeyed(runId: RunId): (state: NodeState) => NodeState {
     return (state) =>
-      this.#admission.siteLock.writtenInto(reached(state, runId, 'KEYED', this.#options.clock.now()));
+      this.#admission.siteLock.applyTo(withStage(state, runId, 'KEYED', this.#options.clock.now()));
   }
 }
 
-/** The work goes on where the caller gives up. */
-function orGivenUp<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+/** Settles like `work`, or rejects when the signal is aborted. Aborting does not cancel the work. */
+function raceAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);
     if (signal.aborted) onAbort();

@@ -14,7 +14,7 @@ function fieldsOf(changes: Partial<Configuration>): string[] {
 describe('configuration_json is refused', () => {
   test.each([
     ['that is empty', ''],
-    ['that is no JSON', '{"a":'],
+    ['that is not JSON', '{"a":'],
     ['that is an array', '["a"]'],
     ['that is null', 'null'],
     ['that is a string', '"a"'],
@@ -32,7 +32,7 @@ describe('configuration_json is refused', () => {
   });
 });
 
-test('settings keep their order, whatever their names', () => {
+test('settings keep their order, whatever their keys are', () => {
   const read = readSettings('{"z":"1","__proto__":"2","a":""}');
   expect(read.ok && [...read.settings]).toEqual([
     ['z', '1'],
@@ -41,7 +41,7 @@ test('settings keep their order, whatever their names', () => {
   ]);
 });
 
-test('descriptions name keys and never hold a value', () => {
+test('violations contain keys but never values', () => {
   const json = '{"password":"hunter2\\n"}';
   const [violation] = checkConfiguration({ ...configuration, configurationJson: json }, platform);
   expect(violation?.description).toContain('password');
@@ -63,7 +63,7 @@ describe('the name of a policy is refused', () => {
     expect(fieldsOf({ actionPolicies: new Map([[name, 'x']]) })).toEqual(['action_policies']);
   });
 
-  test('for its own suffix', () => {
+  test('without the suffix of its policy type', () => {
     expect(fieldsOf({ opaPolicies: new Map([['a.policy', 'x']]) })).toEqual(['opa_policies']);
     expect(fieldsOf({ opaPolicies: new Map([['a.rego', 'x']]) })).toEqual([]);
     expect(fieldsOf({ actionPolicies: new Map([['a.policy', 'x']]) })).toEqual([]);
@@ -82,15 +82,15 @@ describe('a key', () => {
   const publicKey = Uint8Array.of(9, ...new Uint8Array(31));
   const exchange = { nodeEcdhPublic: publicKey, provisionerEcdhPublic: publicKey };
 
-  test('with an exchange and encrypted passes', () => {
+  test('is accepted if it is encrypted and has both ECDH keys', () => {
     expect(fieldsOf({ keyPem: pem(encrypted), ...exchange })).toEqual([]);
   });
 
-  test('without an exchange is refused', () => {
+  test('is refused without ECDH keys', () => {
     expect(fieldsOf({ keyPem: pem(encrypted) })).toEqual(['node_ecdh_public', 'provisioner_ecdh_public']);
   });
 
-  test('with an exchange whose secret anybody knows is refused', () => {
+  test('is refused with a low-order ECDH key', () => {
     const keyPemOf = { keyPem: pem(encrypted), ...exchange };
     expect(fieldsOf({ ...keyPemOf, provisionerEcdhPublic: new Uint8Array(32) })).toEqual([
       'provisioner_ecdh_public',
@@ -102,14 +102,14 @@ describe('a key', () => {
   });
 });
 
-test('a certificate and a server token that are none are refused', () => {
+test('a malformed certificate and a malformed server token are refused', () => {
   expect(fieldsOf({ certificatePem: 'no certificate', serverJwt: 'no token' })).toEqual([
     'certificate_pem',
     'server_jwt',
   ]);
 });
 
-test('every problem is told at once', () => {
+test('all violations are returned together', () => {
   const changes = {
     configurationJson: '{"a":1,"b":2}',
     actionPolicies: new Map([['x', '']]),
@@ -130,7 +130,7 @@ test('a splay is from 0 s to 1 h', () => {
   }
 });
 
-test('only what a configuration has becomes a file', () => {
+test('only the non-empty parts of a configuration become files', () => {
   const settings = new Map([['a', '1']]);
   expect(filesOf(configuration, { settings, sslFolder: 'ssl', privateKeyPem: '' })).toEqual([
     { path: 'server.conf', content: 'a = 1\n', mode: 0o600 },
@@ -179,14 +179,14 @@ describe('the subject of a certificate signing request', () => {
     expect(checkSubject({ ...subject, commonName: '' })).toMatchObject([{ field: 'common_name' }]);
   });
 
-  test('is refused with what no certificate can have', () => {
+  test('is refused if a field is invalid', () => {
     const bad = { ...subject, country: 'Malta', locality: 'a\nb', organization: 'x'.repeat(129) };
     expect(checkSubject(bad).map(({ field }) => field)).toEqual(['country', 'locality', 'organization']);
     expect(checkSubject({ ...subject, country: 'MT', organizationalUnit: 'Ops & Co' })).toEqual([]);
   });
 });
 
-test('ssl_dir is refused where the agent keeps other files', () => {
+test("ssl_dir is refused if it overlaps the agent's other files", () => {
   for (const sslDir of ['state', '/nodes/web-1/policies/x', 'server.conf', 'a\nb']) {
     expect(fieldsOf({ sslDir })).toEqual(['ssl_dir']);
   }

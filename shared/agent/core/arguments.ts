@@ -1,5 +1,5 @@
-// Which arguments an agent takes (design, section 3: ARGUMENT_INVALID). Every problem is told at once, by the
-// name of its field in the request; descriptions name keys and file names, never values.
+// Validates RPC arguments. Returns all violations at once, each with the name of its request field.
+// Descriptions may contain setting keys and file names, but never values.
 
 import { checkNodeFiles } from '../../node-files.js';
 import { isOfLowOrder } from '../../trust/low-order.js';
@@ -10,10 +10,10 @@ import type { CsrSubject } from './own-keys.js';
 import type { Platform } from './platform.js';
 import type { Violation } from './refusal.js';
 
-const longestSplayMs = 3_600_000;
-const longestFileName = 255;
+const maxSplayMs = 3_600_000;
+const maxFileNameBytes = 255;
 
-/** @returns the violations in the arguments of Configure; empty if there are none */
+/** Validates the arguments of Configure. */
 export function checkConfiguration(
   configuration: Configuration,
   platform: Pick<Platform, 'resolveSslDir'>,
@@ -33,22 +33,22 @@ export function checkConfiguration(
   ];
 }
 
-/** @returns what is wrong with the arguments of Restart; empty where nothing is */
+/** Validates the splay of Restart. */
 export function checkSplay(splayMs: number): Violation[] {
-  if (splayMs >= 0 && splayMs <= longestSplayMs) return [];
+  if (splayMs >= 0 && splayMs <= maxSplayMs) return [];
   return [{ field: 'splay', description: 'must be from 0 s to 1 h' }];
 }
 
-/** @returns what is wrong with the arguments of GenerateEd25519Key; empty where nothing is */
+/** Validates the nonce of GenerateEd25519Key. */
 export function checkNonce(nonce: Uint8Array): Violation[] {
   return nonce.length === 32 ? [] : [{ field: 'nonce', description: 'expected 32 bytes' }];
 }
 
-/** A name of the site's, not of X.520: an identity may be that long. */
-const longestCommonName = 253;
-const longestNamePart = 128;
+/** Longer than X.520 allows, because a node identity can have 253 characters. */
+const maxCommonNameLength = 253;
+const maxNamePartLength = 128;
 
-/** @returns what is wrong with the arguments of GenerateCsr; empty where nothing is */
+/** Validates the subject of GenerateCsr. */
 export function checkSubject(subject: CsrSubject): Violation[] {
   const parts = [
     ['common_name', subject.commonName],
@@ -67,12 +67,12 @@ export function checkSubject(subject: CsrSubject): Violation[] {
 function findPartProblem(field: string, value: string): string | undefined {
   if (field === 'common_name' && value === '') return 'is missing';
   if (field === 'country') return /^(?:[A-Za-z]{2})?$/.test(value) ? undefined : 'expected two letters';
-  const longest = field === 'common_name' ? longestCommonName : longestNamePart;
-  if (value.length > longest) return `is longer than ${longest} characters`;
+  const maxLength = field === 'common_name' ? maxCommonNameLength : maxNamePartLength;
+  if (value.length > maxLength) return `is longer than ${maxLength} characters`;
   return hasControlCharacter(value) ? 'a control character is not allowed' : undefined;
 }
 
-/** Reads configuration_json: a JSON object of strings, of which each fits on a line of server.conf. */
+/** Parses configuration_json: a JSON object of strings, each of which must fit on one line of server.conf. */
 export function readSettings(
   json: string,
 ):
@@ -105,9 +105,9 @@ function parseJson(json: string): unknown {
 function findSettingProblem(key: string, value: unknown): string | undefined {
   const name = JSON.stringify(key);
   if (typeof value !== 'string') return `${name}: expected a string`;
-  if (/[\r\n]/.test(key) || /[\r\n]/.test(value)) return `${name}: holds a line break`;
-  // Such a key would read back as another one.
-  if (!/^[^=#\s](?:[^=]*[^=\s])?$/.test(key)) return `${name}: is no key`;
+  if (/[\r\n]/.test(key) || /[\r\n]/.test(value)) return `${name}: contains a line break`;
+  // Such a key would be parsed differently when server.conf is read back.
+  if (!/^[^=#\s](?:[^=]*[^=\s])?$/.test(key)) return `${name}: is not a valid setting key`;
   return undefined;
 }
 
@@ -115,29 +115,29 @@ function checkKey({ keyPem, nodeEcdhPublic, provisionerEcdhPublic }: Configurati
   if (keyPem === '') return [];
   const violations: Violation[] = [];
   if (nodeEcdhPublic.length !== 32) {
-    violations.push({ field: 'node_ecdh_public', description: 'a key needs an exchange: expected 32 bytes' });
+    violations.push({ field: 'node_ecdh_public', description: 'must be 32 bytes when key_pem is set' });
   }
   if (provisionerEcdhPublic.length !== 32) {
     violations.push({
       field: 'provisioner_ecdh_public',
-      description: 'a key needs an exchange: expected 32 bytes',
+      description: 'must be 32 bytes when key_pem is set',
     });
   } else if (isOfLowOrder(provisionerEcdhPublic)) {
-    violations.push({ field: 'provisioner_ecdh_public', description: 'is a point of low order' });
+    violations.push({ field: 'provisioner_ecdh_public', description: 'is a low-order point' });
   }
   const encrypted = /^Proc-Type: 4,ENCRYPTED\r?$/m.test(keyPem) && /^DEK-Info: \S/m.test(keyPem);
   if (!encrypted) violations.push({ field: 'key_pem', description: 'is not encrypted' });
   return violations;
 }
 
-/** Whether they were made for the node's keys is asked only of what can be read. */
+/** Checks only that the certificate and the token can be parsed. */
 function checkCredentials({ certificatePem, serverJwt }: Configuration): Violation[] {
   const violations: Violation[] = [];
   if (certificatePem !== '' && readCertificate(certificatePem) === undefined) {
-    violations.push({ field: 'certificate_pem', description: 'is no certificate in PEM' });
+    violations.push({ field: 'certificate_pem', description: 'is not a PEM certificate' });
   }
   if (serverJwt !== '' && publicKeyOfToken(serverJwt) === undefined) {
-    violations.push({ field: 'server_jwt', description: 'is no token' });
+    violations.push({ field: 'server_jwt', description: 'is not a JWT' });
   }
   return violations;
 }
@@ -155,11 +155,11 @@ function findNameProblem(name: string, suffix: string): string | undefined {
   if (/[/\\]/.test(name)) return 'a path is not allowed';
   if (hasControlCharacter(name)) return 'a control character is not allowed';
   if (!name.endsWith(suffix) || name.length === suffix.length) return `must end in ${suffix}`;
-  if (Buffer.byteLength(name) > longestFileName) return `is longer than ${longestFileName} bytes`;
+  if (Buffer.byteLength(name) > maxFileNameBytes) return `is longer than ${maxFileNameBytes} bytes`;
   return undefined;
 }
 
 function hasControlCharacter(text: string): boolean {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the purpose is to find them
   return /[\u0000-\u001f\u007f]/.test(text);
 }

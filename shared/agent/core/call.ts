@@ -1,4 +1,4 @@
-// A call as the agent sees it: which RPC, who calls, and with what.
+// Domain types for a call to the agent: the RPC, the caller and the arguments.
 
 import type { ReceivedNodeMetadata } from '../../grpc/node-metadata.js';
 import type { RunId } from '../../identity.js';
@@ -6,7 +6,7 @@ import type { Configuration } from './configuration.js';
 import type { CsrSubject } from './own-keys.js';
 import type { Release } from './release.js';
 
-/** The RPCs that are checked: all but Identify. */
+/** The RPCs that go through admission: all except Identify. */
 export type Rpc =
   | 'GetJwt'
   | 'GenerateEd25519Key'
@@ -19,20 +19,19 @@ export type Rpc =
   | 'Reprovision'
   | 'GetRunStatus';
 
-/** The RPCs after which the agent stops, for good or to start again. */
+/** The RPCs after which the agent stops or restarts. */
 export type StopRpc = 'Restart' | 'Shutdown' | 'UpdateRelease' | 'Reprovision';
 
-/** What a caller says of itself, not checked. */
+/** The caller's metadata, not yet validated. */
 export type Caller = ReceivedNodeMetadata;
 
-/** A call, not checked. */
 export interface Call {
   readonly caller: Caller;
-  /** Aborted when the caller gave up or its deadline passed. */
+  /** Aborted when the caller cancels or the deadline passes. */
   readonly signal: AbortSignal;
 }
 
-/** Arguments of the RPCs that change something. */
+/** The arguments of the mutating RPCs. */
 export type Arguments =
   | { readonly rpc: 'GenerateEd25519Key'; readonly nonce: Uint8Array }
   | { readonly rpc: 'GenerateCsr'; readonly subject: CsrSubject }
@@ -41,19 +40,19 @@ export type Arguments =
   | { readonly rpc: 'Restart'; readonly splayMs: number }
   | { readonly rpc: 'GetJwt' | 'Shutdown' | 'Reprovision' };
 
-/** Who holds the node: the run whose call last passed. */
-export interface Hold {
+/** The run that holds the site lock, which is the run whose call was admitted last. */
+export interface LockHolder {
   readonly site: string;
   readonly fence: bigint;
   readonly runId: RunId;
-  /** Monotonic milliseconds of its last call. */
+  /** Monotonic time of its last call, in milliseconds. */
   readonly lastCallAt: number;
 }
 
-/** A stop that was accepted and has not happened yet. */
+/** A stop that has been accepted but has not happened yet. */
 export interface PendingStop {
   readonly rpc: StopRpc;
   readonly runId: RunId;
-  /** Monotonic milliseconds; infinite while an upgrade is still running. */
+  /** When to stop, in monotonic milliseconds. Infinite while an upgrade is running. */
   readonly at: number;
 }

@@ -3,7 +3,7 @@ import { AgentBench } from '../../../test/fakes/agent-bench.js';
 import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
 import { newBootId, newRunId, parseIdentity } from '../../identity.js';
 import type { Arguments, Caller, PendingStop, Rpc, StopRpc } from './call.js';
-import { checkAdmission, checkRequest, type Standing } from './checks.js';
+import { type AdmissionContext, checkAdmission, checkRequest } from './checks.js';
 
 const identity = parseIdentity('web-1.example.net') ?? '';
 const bootId = newBootId();
@@ -21,36 +21,36 @@ const caller: Caller = {
   fence: 100n,
 };
 
-const waiting: Standing = {
+const unconfigured: AdmissionContext = {
   identity,
   bootId,
   provisioning: true,
   hasSecret: true,
   acceptsProof: ({ proof }) => proof === 'right',
   pending: undefined,
-  hold: undefined,
-  holdOfSite: undefined,
+  lockHolder: undefined,
+  lastHolderOfSite: undefined,
   now,
 };
 
-const configured: Standing = { ...waiting, provisioning: false };
+const configured: AdmissionContext = { ...unconfigured, provisioning: false };
 
-function pending(rpc: StopRpc, of = runId): PendingStop {
-  return { rpc, runId: of, at: now + 500 };
+function pending(rpc: StopRpc, run = runId): PendingStop {
+  return { rpc, runId: run, at: now + 500 };
 }
 
-function heldBy(site: string, fence: bigint, of = otherRun, idleMs = 0): Standing['hold'] {
-  return { site, fence, runId: of, lastCallAt: now - idleMs };
+function heldBy(site: string, fence: bigint, run = otherRun, idleMs = 0): AdmissionContext['lockHolder'] {
+  return { site, fence, runId: run, lastCallAt: now - idleMs };
 }
 
-/** The node, held by the caller's own site. */
-function heldByOwn(fence: bigint, of = otherRun, idleMs = 0): Standing {
-  const hold = heldBy(caller.site, fence, of, idleMs);
-  return { ...waiting, hold, holdOfSite: hold };
+/** Returns a node that the caller's own site has locked. */
+function heldByOwn(fence: bigint, run = otherRun, idleMs = 0): AdmissionContext {
+  const lockHolder = heldBy(caller.site, fence, run, idleMs);
+  return { ...unconfigured, lockHolder, lastHolderOfSite: lockHolder };
 }
 
-function reasonOf(rpc: Rpc, of: Caller, node: Standing): string {
-  return checkAdmission(rpc, of, node)?.reason ?? 'admitted';
+function reasonOf(rpc: Rpc, candidate: Caller, node: AdmissionContext): string {
+  return checkAdmission(rpc, candidate, node)?.reason ?? 'admitted';
 }
 
 const everyRpc: readonly Rpc[] = [
@@ -66,47 +66,49 @@ const everyRpc: readonly Rpc[] = [
   'GetRunStatus',
 ];
 
-describe('what is wrong is told in the order of the table', () => {
-  // Each row mends what the row before was refused for.
+describe('the admission checks run in order', () => {
+  // Each row fixes the problem for which the previous row was refused.
   const wrong: Caller = { ...caller, identity: 'other', boot: newBootId(), proof: 'wrong', fence: 50n };
   const held = heldBy('elsewhere', 100n);
-  const rows: readonly [string, Caller, Standing][] = [
-    ['IDENTITY_MISMATCH', wrong, { ...configured, pending: pending('Shutdown', otherRun), hold: held }],
+  const rows: readonly [string, Caller, AdmissionContext][] = [
+    ['IDENTITY_MISMATCH', wrong, { ...configured, pending: pending('Shutdown', otherRun), lockHolder: held }],
     [
       'REBOOTED',
       { ...wrong, identity },
-      { ...configured, pending: pending('Shutdown', otherRun), hold: held },
+      { ...configured, pending: pending('Shutdown', otherRun), lockHolder: held },
     ],
     [
       'PROOF_INVALID',
       { ...caller, proof: 'wrong', fence: 50n },
-      { ...configured, pending: pending('Shutdown', otherRun), hold: held },
+      { ...configured, pending: pending('Shutdown', otherRun), lockHolder: held },
     ],
     [
       'NOT_PROVISIONING',
       { ...caller, fence: 50n },
-      { ...configured, pending: pending('Shutdown', otherRun), hold: held },
+      { ...configured, pending: pending('Shutdown', otherRun), lockHolder: held },
     ],
     [
       'STOPPING',
       { ...caller, fence: 50n },
-      { ...waiting, pending: pending('Shutdown', otherRun), hold: held },
+      { ...unconfigured, pending: pending('Shutdown', otherRun), lockHolder: held },
     ],
-    ['LOCKED', { ...caller, site: '', run: '', fence: undefined }, { ...waiting, hold: held }],
+    ['LOCKED', { ...caller, site: '', run: '', fence: undefined }, { ...unconfigured, lockHolder: held }],
     ['STALE_FENCE', { ...caller, run: '', fence: 50n }, heldByOwn(100n)],
-    ['ARGUMENT_INVALID', { ...caller, run: '' }, waiting],
-    ['admitted', caller, waiting],
+    ['ARGUMENT_INVALID', { ...caller, run: '' }, unconfigured],
+    ['admitted', caller, unconfigured],
   ];
-  test.each(rows)('%s', (reason, of, node) => {
-    expect(reasonOf('Configure', of, node)).toBe(reason);
+  test.each(rows)('%s', (reason, candidate, node) => {
+    expect(reasonOf('Configure', candidate, node)).toBe(reason);
   });
 });
 
-test('an identity in upper case is the same identity', () => {
-  expect(reasonOf('Configure', { ...caller, identity: identity.toUpperCase() }, waiting)).toBe('admitted');
+test('identities are case-insensitive', () => {
+  expect(reasonOf('Configure', { ...caller, identity: identity.toUpperCase() }, unconfigured)).toBe(
+    'admitted',
+  );
 });
 
-describe('the mode in which each RPC passes', () => {
+describe('the modes in which each RPC is admitted', () => {
   const withoutSecret = { hasSecret: false, acceptsProof: () => true };
   test.each<[Rpc, string, string, string]>([
     // RPC, in provisioning mode, configured, configured without a secret
@@ -121,19 +123,19 @@ describe('the mode in which each RPC passes', () => {
     ['Reprovision', 'PROVISIONING', 'admitted', 'admitted'],
     ['GetRunStatus', 'admitted', 'admitted', 'admitted'],
   ])('%s', (rpc, provisioning, isConfigured, isConfiguredWithoutSecret) => {
-    expect(reasonOf(rpc, caller, waiting)).toBe(provisioning);
+    expect(reasonOf(rpc, caller, unconfigured)).toBe(provisioning);
     expect(reasonOf(rpc, caller, configured)).toBe(isConfigured);
     expect(reasonOf(rpc, caller, { ...configured, ...withoutSecret })).toBe(isConfiguredWithoutSecret);
   });
 });
 
 describe('while a stop is pending', () => {
-  test.each<[StopRpc, Standing]>([
-    ['Restart', waiting],
-    ['Shutdown', waiting],
-    ['UpdateRelease', waiting],
+  test.each<[StopRpc, AdmissionContext]>([
+    ['Restart', unconfigured],
+    ['Shutdown', unconfigured],
+    ['UpdateRelease', unconfigured],
     ['Reprovision', configured],
-  ])('of %s only its repeat and GetRunStatus pass', (rpc, node) => {
+  ])('from %s, only its retry and GetRunStatus are admitted', (rpc, node) => {
     for (const each of everyRpc) {
       if (reasonOf(each, caller, node) !== 'admitted') continue;
       const expected = each === rpc || each === 'GetRunStatus' ? 'admitted' : 'STOPPING';
@@ -144,13 +146,13 @@ describe('while a stop is pending', () => {
   });
 });
 
-describe('a caller that does not say', () => {
+describe('a caller that omits', () => {
   test.each([
     ['its site', { site: '' }, 'slipway-site'],
     ['its run', { run: 'run-1' }, 'slipway-run'],
     ['its fence', { fence: undefined }, 'slipway-fence'],
-  ])('%s is told so', (_what, missing, field) => {
-    expect(checkAdmission('GetInventory', { ...caller, ...missing }, waiting)).toMatchObject({
+  ])('%s gets ARGUMENT_INVALID', (_what, missing, field) => {
+    expect(checkAdmission('GetInventory', { ...caller, ...missing }, unconfigured)).toMatchObject({
       reason: 'ARGUMENT_INVALID',
       violations: [{ field }],
     });
@@ -158,17 +160,20 @@ describe('a caller that does not say', () => {
 });
 
 describe('the lock of another site', () => {
-  test('holds for two minutes after its last call', () => {
+  test('expires two minutes after its last call', () => {
     const at = (idleMs: number) =>
-      checkAdmission('GetInventory', caller, { ...waiting, hold: heldBy('elsewhere', 1n, otherRun, idleMs) });
+      checkAdmission('GetInventory', caller, {
+        ...unconfigured,
+        lockHolder: heldBy('elsewhere', 1n, otherRun, idleMs),
+      });
     expect(at(0)).toEqual({ reason: 'LOCKED', site: 'elsewhere', retryAfterMs: 120_000 });
     expect(at(119_000)).toEqual({ reason: 'LOCKED', site: 'elsewhere', retryAfterMs: 1_000 });
     expect(at(120_000)).toBeUndefined();
   });
 
-  test('goes to the other site whatever its fence', () => {
-    const hold = heldBy('elsewhere', 10n ** 18n, otherRun, 120_000);
-    expect(reasonOf('GetInventory', caller, { ...waiting, hold })).toBe('admitted');
+  test('can be taken over with any fence after it expires', () => {
+    const lockHolder = heldBy('elsewhere', 10n ** 18n, otherRun, 120_000);
+    expect(reasonOf('GetInventory', caller, { ...unconfigured, lockHolder })).toBe('admitted');
   });
 });
 
@@ -177,16 +182,16 @@ describe('the fence of the same site', () => {
     ['lower than the one seen', 99n, runId, 'STALE_FENCE'],
     ['equal, of another run', 100n, otherRun, 'STALE_FENCE'],
     ['equal, of the same run', 100n, runId, 'admitted'],
-    ['higher, at once', 101n, otherRun, 'admitted'],
+    ['higher, without waiting', 101n, otherRun, 'admitted'],
   ])('%s', (_what, fence, run, expected) => {
     const node = heldByOwn(100n, runId, 0);
     expect(reasonOf('GetInventory', { ...caller, fence, run }, node)).toBe(expected);
-    // Another site that held it since and let go of it does not count.
-    const since = { ...node, hold: heldBy('elsewhere', 1n, otherRun, 120_000) };
+    // An expired lock from another site does not change the result.
+    const since = { ...node, lockHolder: heldBy('elsewhere', 1n, otherRun, 120_000) };
     expect(reasonOf('GetInventory', { ...caller, fence, run }, since)).toBe(expected);
   });
 
-  test('a stale one is told the fence seen and how long it has been idle', () => {
+  test('a STALE_FENCE refusal contains the current fence and its idle time', () => {
     const node = heldByOwn(100n, otherRun, 31_500);
     expect(checkAdmission('GetInventory', caller, node)).toEqual({
       reason: 'STALE_FENCE',
@@ -196,7 +201,7 @@ describe('the fence of the same site', () => {
   });
 });
 
-describe('what is asked for', () => {
+describe('the argument checks', () => {
   const configuration = agentConfiguration();
   const subject = {
     commonName: identity,
@@ -222,15 +227,15 @@ describe('what is asked for', () => {
       true,
       'ARGUMENT_INVALID',
     ],
-    ['a request', { rpc: 'GenerateCsr', subject }, true, 'admitted'],
+    ['a CSR', { rpc: 'GenerateCsr', subject }, true, 'admitted'],
     [
-      'a request for nobody',
+      'a CSR without a common name',
       { rpc: 'GenerateCsr', subject: { ...subject, commonName: '' } },
       true,
       'ARGUMENT_INVALID',
     ],
     ['a restart into provisioning mode', { rpc: 'Restart', splayMs: 0 }, true, 'PROVISIONING_ENABLED'],
-    ['a bad splay first', { rpc: 'Restart', splayMs: -1 }, true, 'ARGUMENT_INVALID'],
+    ['a bad splay, which takes precedence', { rpc: 'Restart', splayMs: -1 }, true, 'ARGUMENT_INVALID'],
     ['a restart out of provisioning mode', { rpc: 'Restart', splayMs: 1_000 }, false, 'admitted'],
     ['a release', { rpc: 'UpdateRelease', release: { repository: 'r', version: '2.0' } }, true, 'admitted'],
     [

@@ -1,39 +1,38 @@
-// What an agent checks of a call, and in which order: the table of design, section 3, as two lists. Between
-// them the caller takes the node: from there on it holds it, whatever its arguments are worth. Whether what Configure
-// brings fits the node's keys is checked after them (key-fit.ts).
+// The ordered checks that an agent applies to a call. The admission checks run first. A caller that passes
+// them acquires the site lock, even if the argument checks then refuse its request.
 
 import { parseIdentity, parseRunId } from '../../identity.js';
 import { checkConfiguration, checkNonce, checkSplay, checkSubject } from './arguments.js';
-import type { Arguments, Caller, Hold, PendingStop, Rpc } from './call.js';
+import type { Arguments, Caller, LockHolder, PendingStop, Rpc } from './call.js';
 import type { Platform } from './platform.js';
 import type { Refusal, Violation } from './refusal.js';
 import { checkRelease } from './release.js';
 
-/** What the checks look at of the node. */
-export interface Standing {
+/** The node state that the admission checks read. */
+export interface AdmissionContext {
   readonly identity: string;
   readonly bootId: string;
   readonly provisioning: boolean;
   readonly hasSecret: boolean;
-  /** True where the node has no secret. */
+  /** Always returns true if the node has no secret. */
   acceptsProof(caller: Caller): boolean;
   readonly pending: PendingStop | undefined;
-  readonly hold: Hold | undefined;
-  /** The one that the caller's site has or had last, whoever held the node since. */
-  readonly holdOfSite: Hold | undefined;
+  readonly lockHolder: LockHolder | undefined;
+  /** The most recent lock holder from the caller's site, even if another site has locked the node since. */
+  readonly lastHolderOfSite: LockHolder | undefined;
   /** Monotonic milliseconds. */
   readonly now: number;
 }
 
-/** What the checks of arguments look at of the node. */
-export interface Readiness {
+/** The node state that the argument checks read. */
+export interface RequestContext {
   readonly platform: Pick<Platform, 'resolveSslDir'>;
-  /** Whether the node, started with what is written, would be in provisioning mode. */
+  /** True if a restart now would bring the node up in provisioning mode. */
   readonly enablesProvisioning: boolean;
 }
 
-type AdmissionCheck = (rpc: Rpc, caller: Caller, node: Standing) => Refusal | undefined;
-type ArgumentCheck = (call: Arguments, node: Readiness) => Refusal | undefined;
+type AdmissionCheck = (rpc: Rpc, caller: Caller, node: AdmissionContext) => Refusal | undefined;
+type ArgumentCheck = (call: Arguments, node: RequestContext) => Refusal | undefined;
 
 const admissionChecks: readonly AdmissionCheck[] = [
   checkIdentity,
@@ -46,18 +45,18 @@ const admissionChecks: readonly AdmissionCheck[] = [
   checkCaller,
 ];
 
-const argumentChecks: readonly ArgumentCheck[] = [checkArguments, checkOutcomeOfRestart];
+const argumentChecks: readonly ArgumentCheck[] = [checkArguments, checkRestartLeavesProvisioning];
 
-/** How long a site holds a node after its last call: milliseconds. */
-const lockMs = 120_000;
+/** How long a site keeps the lock after its last call. */
+const lockTtlMs = 120_000;
 
-/** @returns the first reason to refuse the caller, or undefined where it may take the node */
-export function checkAdmission(rpc: Rpc, caller: Caller, node: Standing): Refusal | undefined {
+/** Returns the first reason to refuse the caller, or undefined if the caller is admitted. */
+export function checkAdmission(rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
   return firstRefusal(admissionChecks, (check) => check(rpc, caller, node));
 }
 
-/** @returns the first reason to refuse what an admitted caller asks for, or undefined */
-export function checkRequest(call: Arguments, node: Readiness): Refusal | undefined {
+/** Returns the first reason to refuse an admitted caller's request, or undefined if there is none. */
+export function checkRequest(call: Arguments, node: RequestContext): Refusal | undefined {
   return firstRefusal(argumentChecks, (check) => check(call, node));
 }
 
@@ -72,19 +71,19 @@ function firstRefusal<Check>(
   return undefined;
 }
 
-function checkIdentity(_rpc: Rpc, caller: Caller, node: Standing): Refusal | undefined {
+function checkIdentity(_rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
   return parseIdentity(caller.identity) === node.identity ? undefined : { reason: 'IDENTITY_MISMATCH' };
 }
 
-function checkBoot(_rpc: Rpc, caller: Caller, node: Standing): Refusal | undefined {
+function checkBoot(_rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
   return caller.boot.toLowerCase() === node.bootId ? undefined : { reason: 'REBOOTED' };
 }
 
-function checkProof(_rpc: Rpc, caller: Caller, node: Standing): Refusal | undefined {
+function checkProof(_rpc: Rpc, caller: Caller, node: AdmissionContext): Refusal | undefined {
   return node.acceptsProof(caller) ? undefined : { reason: 'PROOF_INVALID' };
 }
 
-function checkMode(rpc: Rpc, _caller: Caller, node: Standing): Refusal | undefined {
+function checkMode(rpc: Rpc, _caller: Caller, node: AdmissionContext): Refusal | undefined {
   switch (rpc) {
     case 'GetRunStatus':
       return undefined;
@@ -103,44 +102,48 @@ function checkMode(rpc: Rpc, _caller: Caller, node: Standing): Refusal | undefin
   }
 }
 
-function checkPendingStop(rpc: Rpc, caller: Caller, { pending }: Standing): Refusal | undefined {
+function checkPendingStop(rpc: Rpc, caller: Caller, { pending }: AdmissionContext): Refusal | undefined {
   if (pending === undefined || rpc === 'GetRunStatus') return undefined;
   if (rpc === pending.rpc && parseRunId(caller.run) === pending.runId) return undefined;
   return { reason: 'STOPPING' };
 }
 
-function checkLock(_rpc: Rpc, caller: Caller, { hold, now }: Standing): Refusal | undefined {
-  if (hold === undefined || hold.site === caller.site) return undefined;
-  const remainingMs = hold.lastCallAt + lockMs - now;
-  return remainingMs > 0 ? { reason: 'LOCKED', site: hold.site, retryAfterMs: remainingMs } : undefined;
+function checkLock(_rpc: Rpc, caller: Caller, { lockHolder, now }: AdmissionContext): Refusal | undefined {
+  if (lockHolder === undefined || lockHolder.site === caller.site) return undefined;
+  const remainingMs = lockHolder.lastCallAt + lockTtlMs - now;
+  return remainingMs > 0 ? { reason: 'LOCKED', site: lockHolder.site, retryAfterMs: remainingMs } : undefined;
 }
 
-function checkFence(_rpc: Rpc, caller: Caller, { holdOfSite: hold, now }: Standing): Refusal | undefined {
-  if (hold === undefined || caller.fence === undefined) return undefined;
-  if (caller.fence > hold.fence) return undefined;
-  if (caller.fence === hold.fence && parseRunId(caller.run) === hold.runId) return undefined;
-  return { reason: 'STALE_FENCE', fence: hold.fence, idleMs: now - hold.lastCallAt };
+function checkFence(
+  _rpc: Rpc,
+  caller: Caller,
+  { lastHolderOfSite: holder, now }: AdmissionContext,
+): Refusal | undefined {
+  if (holder === undefined || caller.fence === undefined) return undefined;
+  if (caller.fence > holder.fence) return undefined;
+  if (caller.fence === holder.fence && parseRunId(caller.run) === holder.runId) return undefined;
+  return { reason: 'STALE_FENCE', fence: holder.fence, idleMs: now - holder.lastCallAt };
 }
 
-/** Who does not say which site, run and fence it calls for cannot hold the node. */
+/** A caller cannot acquire the site lock without a site, a run ID and a fence. */
 function checkCaller(_rpc: Rpc, caller: Caller): Refusal | undefined {
   const violations: Violation[] = [];
   if (caller.site === '') violations.push({ field: 'slipway-site', description: 'is missing' });
   if (parseRunId(caller.run) === undefined) {
-    violations.push({ field: 'slipway-run', description: 'is missing or no UUID' });
+    violations.push({ field: 'slipway-run', description: 'is missing or not a UUID' });
   }
   if (caller.fence === undefined) {
-    violations.push({ field: 'slipway-fence', description: 'is missing or no decimal int64' });
+    violations.push({ field: 'slipway-fence', description: 'is missing or not a decimal int64' });
   }
   return violations.length === 0 ? undefined : { reason: 'ARGUMENT_INVALID', violations };
 }
 
-function checkArguments(call: Arguments, node: Readiness): Refusal | undefined {
+function checkArguments(call: Arguments, node: RequestContext): Refusal | undefined {
   const violations = findViolations(call, node);
   return violations.length === 0 ? undefined : { reason: 'ARGUMENT_INVALID', violations };
 }
 
-function findViolations(call: Arguments, { platform }: Readiness): Violation[] {
+function findViolations(call: Arguments, { platform }: RequestContext): Violation[] {
   switch (call.rpc) {
     case 'GenerateEd25519Key':
       return checkNonce(call.nonce);
@@ -159,6 +162,6 @@ function findViolations(call: Arguments, { platform }: Readiness): Violation[] {
   }
 }
 
-function checkOutcomeOfRestart(call: Arguments, node: Readiness): Refusal | undefined {
+function checkRestartLeavesProvisioning(call: Arguments, node: RequestContext): Refusal | undefined {
   return call.rpc === 'Restart' && node.enablesProvisioning ? { reason: 'PROVISIONING_ENABLED' } : undefined;
 }

@@ -1,17 +1,21 @@
-// What Configure does on a node in its turn: checks what came against the node's keys, and commits it. Its arguments
-// were checked already (checks.ts).
+// Executes Configure: verifies a validated configuration against the node's keys, then commits it.
 
 import type { RunId } from '../../identity.js';
 import type { X25519Pair } from '../../trust/key-transfer.js';
-import { adopted, committed, type NodeState, waitsAlready } from '../state/node-state.js';
+import {
+  adoptConfiguration,
+  commitConfiguration,
+  isAlreadyCommitted,
+  type NodeState,
+} from '../state/node-state.js';
 import type { OwnKeys, Staged } from '../state/node-store.js';
 import { enablesProvisioning } from '../state/settings.js';
 import type { Admission } from './admission.js';
 import type { AgentOptions } from './agent-options.js';
 import { readSettings } from './arguments.js';
-import { type Checked, type Configuration, filesOf } from './configuration.js';
-import { fitToKeys } from './key-fit.js';
-import type { Gate, MutationLock } from './mutation-lock.js';
+import { type Configuration, filesOf, type ValidatedConfiguration } from './configuration.js';
+import { matchNodeKeys } from './key-match.js';
+import type { CommitGuard, MutationLock } from './mutation-lock.js';
 import { RefusedError } from './refusal.js';
 
 export interface CommitterOptions
@@ -32,7 +36,7 @@ export class ConfigurationCommitter {
     this.#options = options;
   }
 
-  /** Whether the node, started with what is written, would be in provisioning mode. */
+  /** True if a restart now would bring the node up in provisioning mode. */
   get enablesProvisioning(): boolean {
     const { store, provisioning } = this.#options;
     const { configuration } = store.state;
@@ -40,51 +44,54 @@ export class ConfigurationCommitter {
   }
 
   /**
-   * The same content as the one that waits already changes only whose it is.
+   * Commits the configuration. If the same content is already committed, only reassigns it to this run.
    *
-   * @param exchange the pair of the last GetJwt; undefined before the first
-   * @throws RefusedError; what the gate throws; errors of the file system
+   * @param ecdhKeyPair the key pair from the most recent GetJwt, if there was one
+   * @throws RefusedError; errors from the guard; file system errors
    */
   async commit(
     runId: RunId,
     configuration: Configuration,
-    exchange: X25519Pair | undefined,
-    gate: Gate,
+    ecdhKeyPair: X25519Pair | undefined,
+    guard: CommitGuard,
   ): Promise<void> {
     const { store, platform, admission, mutations, clock, provisioningByDefault, onCommitted } =
       this.#options;
     const { digest } = configuration;
-    const checked = await this.#checkAgainstKeys(configuration, exchange);
-    if (waitsAlready(store.state, digest)) {
-      await mutations.save((state) => adopted(state, runId, clock.now()), gate);
+    const validated = await this.#checkAgainstKeys(configuration, ecdhKeyPair);
+    if (isAlreadyCommitted(store.state, digest)) {
+      await mutations.save((state) => adoptConfiguration(state, runId, clock.now()), guard);
       return;
     }
     const files = await platform.planFiles({
-      sslFolder: checked.sslFolder,
-      standardFiles: filesOf(configuration, checked),
+      sslFolder: validated.sslFolder,
+      standardFiles: filesOf(configuration, validated),
       helperFiles: configuration.files,
       readOwnKeys: () => store.readOwnKeys(),
     });
     const hasHelperFiles = configuration.files.length > 0;
-    const enables = enablesProvisioning(checked.settings, { provisioningByDefault, hasHelperFiles });
+    const enables = enablesProvisioning(validated.settings, { provisioningByDefault, hasHelperFiles });
     const commit = (state: NodeState, staged: Staged) => {
       const next = { digest, ...staged, enablesProvisioning: enables || undefined };
-      return admission.siteLock.writtenInto(committed(state, runId, next, clock.now()));
+      return admission.siteLock.applyTo(commitConfiguration(state, runId, next, clock.now()));
     };
-    await store.saveWithFiles(files, commit, gate);
+    await store.saveWithFiles(files, commit, guard);
     onCommitted();
   }
 
-  /** @throws RefusedError where what came was not made for the node's keys */
-  async #checkAgainstKeys(configuration: Configuration, exchange: X25519Pair | undefined): Promise<Checked> {
+  /** @throws RefusedError if the configuration does not match the node's keys */
+  async #checkAgainstKeys(
+    configuration: Configuration,
+    ecdhKeyPair: X25519Pair | undefined,
+  ): Promise<ValidatedConfiguration> {
     const { store, platform } = this.#options;
     const read = readSettings(configuration.configurationJson);
     const ssl = platform.resolveSslDir(configuration.sslDir);
-    if (!read.ok || !ssl.ok) throw new Error('the configuration was not checked');
+    if (!read.ok || !ssl.ok) throw new Error('the configuration reached the commit without validation');
     const { certificatePem, serverJwt } = configuration;
     const own = certificatePem === '' && serverJwt === '' ? noKeys : await store.readOwnKeys();
-    const fit = fitToKeys(configuration, ssl.folder, { exchange, ...own });
-    if (!fit.ok) throw new RefusedError(fit.refusal);
-    return { settings: read.settings, sslFolder: ssl.folder, privateKeyPem: fit.privateKeyPem };
+    const match = matchNodeKeys(configuration, ssl.folder, { ecdhKeyPair, ...own });
+    if (!match.ok) throw new RefusedError(match.refusal);
+    return { settings: read.settings, sslFolder: ssl.folder, privateKeyPem: match.privateKeyPem };
   }
 }

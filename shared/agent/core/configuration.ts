@@ -1,4 +1,4 @@
-// What Configure brings, in domain types, and the files that are made of it.
+// The domain type of a Configure request, and its conversion to files.
 
 import type { NodeFile } from '../../node-files.js';
 import type { FileContent } from '../state/files.js';
@@ -6,17 +6,17 @@ import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile 
 import { formatSettings, type Settings } from '../state/settings.js';
 
 export interface Configuration {
-  /** Hex SHA-256 over the fields of the call (design, section 3). */
+  /** Hex SHA-256 of the request's fields, as computed by `configurationDigest`. */
   readonly digest: string;
-  /** JSON text as it came. */
+  /** JSON text, as received. */
   readonly configurationJson: string;
-  /** Encrypted PEM; empty where there is none. */
+  /** Encrypted PEM. Empty if no key was sent. */
   readonly keyPem: string;
   readonly certificatePem: string;
   readonly caPem: string;
-  /** Empty for the agent's own choice. */
+  /** Empty selects the agent's default. */
   readonly sslDir: string;
-  /** X25519 public keys; empty where there is no key. */
+  /** X25519 public keys. Empty if no key was sent. */
   readonly nodeEcdhPublic: Uint8Array;
   readonly provisionerEcdhPublic: Uint8Array;
   readonly serverJwt: string;
@@ -26,25 +26,25 @@ export interface Configuration {
   readonly files: readonly NodeFile[];
 }
 
-/** What is made of a configuration once it was checked. */
-export interface Checked {
+/** The values that validation derives from a configuration. */
+export interface ValidatedConfiguration {
   readonly settings: Settings;
-  /** Where key and certificates go, relative to the node's folder; empty for that folder itself. */
+  /** The folder for the key and certificates, as returned by `Platform.resolveSslDir`. */
   readonly sslFolder: string;
-  /** Decrypted; empty where no key came. */
+  /** Decrypted. Empty if no key was sent. */
   readonly privateKeyPem: string;
 }
 
-/** @returns the files that make up the configuration, a private key before its certificate */
-export function filesOf(configuration: Configuration, checked: Checked): FileContent[] {
+/** Returns the standard files of a configuration. A private key precedes its certificate. */
+export function filesOf(configuration: Configuration, validated: ValidatedConfiguration): FileContent[] {
   const files: FileContent[] = [];
   const add = (path: string, content: string, mode: number) => {
     if (content !== '') files.push({ path, content, mode });
   };
-  const inSsl = (name: string) => (checked.sslFolder === '' ? name : `${checked.sslFolder}/${name}`);
-  add(settingsFile, formatSettings(checked.settings), 0o600);
+  const inSsl = (name: string) => (validated.sslFolder === '' ? name : `${validated.sslFolder}/${name}`);
+  add(settingsFile, formatSettings(validated.settings), 0o600);
   add(serverTokenFile, configuration.serverJwt.trim(), 0o600);
-  add(inSsl(privateKeyName), checked.privateKeyPem, 0o600);
+  add(inSsl(privateKeyName), validated.privateKeyPem, 0o600);
   add(inSsl(certificateName), configuration.certificatePem, 0o644);
   add(inSsl(caName), configuration.caPem, 0o644);
   for (const [name, content] of configuration.actionPolicies) {

@@ -1,99 +1,103 @@
-// The mutations in which calls change a node: one at a time, each checked again when its turn has come and once more at
-// the moment of its commit. What a call does in its turn is agent.ts's matter.
+// Serializes the calls that change a node's state.
 
 import { Semaphore } from '../../async/semaphore.js';
 import type { RunId } from '../../identity.js';
 import type { Logger } from '../../logger.js';
-import { type NodeState, reached } from '../state/node-state.js';
+import { type NodeState, withStage } from '../state/node-state.js';
 import type { NodeStore } from '../state/node-store.js';
 import type { Admission, AdmissionOptions } from './admission.js';
 import type { Arguments, Call } from './call.js';
-import { checkRequest, type Readiness } from './checks.js';
+import { checkRequest, type RequestContext } from './checks.js';
 import { RefusedError } from './refusal.js';
 
-/** Called at the last moment before a commit; throws where it must not happen. */
-export type Gate = () => void;
+/** Called immediately before a commit. Throws to cancel the commit. */
+export type CommitGuard = () => void;
 
 export interface MutationLockOptions extends Pick<AdmissionOptions, 'clock' | 'provisioning'> {
   readonly admission: Admission;
   readonly store: NodeStore;
-  /** What arguments are checked against when a turn has come. */
-  readonly readiness: () => Readiness;
+  /** Returns the current state for the argument checks. */
+  readonly requestContext: () => RequestContext;
   readonly log: Logger;
 }
 
 export class MutationLock {
   readonly #options: MutationLockOptions;
-  readonly #turn = new Semaphore(1);
+  readonly #mutex = new Semaphore(1);
 
   constructor(options: MutationLockOptions) {
     this.#options = options;
   }
 
   /**
-   * A call that changes something: refused at once where it can be, then in its turn, checked again because
-   * what was true may have changed while it waited, and once more at the moment of its commit.
+   * Runs a mutating call under the lock. Admission is checked three times, because another run can acquire
+   * the site lock in between: before queueing, after the wait, and in the guard just before the commit.
    *
-   * @throws RefusedError, DownError; the signal's reason where the caller gave up before the commit
+   * @throws RefusedError, AgentStoppedError; the signal's reason if the caller cancels before the commit
    */
-  async take<T>(request: Arguments, call: Call, act: (runId: RunId, gate: Gate) => Promise<T>): Promise<T> {
-    const { admission, readiness } = this.#options;
+  async run<T>(
+    request: Arguments,
+    call: Call,
+    mutate: (runId: RunId, guard: CommitGuard) => Promise<T>,
+  ): Promise<T> {
+    const { admission, requestContext } = this.#options;
     admission.admit(request.rpc, call.caller);
-    return await this.#turn.use(async () => {
+    return await this.#mutex.use(async () => {
       const runId = admission.admit(request.rpc, call.caller);
-      const refusal = checkRequest(request, readiness());
+      const refusal = checkRequest(request, requestContext());
       if (refusal !== undefined) {
         await this.#recordFailure(runId);
         throw new RefusedError(refusal);
       }
-      // What the gate throws is no failure of the work: the caller has given up, or the node is in other hands.
+      // An error from the guard means that the caller cancelled or is no longer admitted. It is not recorded
+      // as a failure of the run.
       let failed = true;
       try {
-        return await act(runId, () => {
+        return await mutate(runId, () => {
           failed = false;
           call.signal.throwIfAborted();
           admission.admit(request.rpc, call.caller);
           failed = true;
         });
       } catch (error) {
-        const gaveUp = call.signal.aborted && error === call.signal.reason;
-        if (failed && !gaveUp) await this.#recordFailure(runId);
+        const cancelled = call.signal.aborted && error === call.signal.reason;
+        if (failed && !cancelled) await this.#recordFailure(runId);
         throw error;
       }
     }, call.signal);
   }
 
-  /** Writes a transition, and who holds the node with it. */
-  save(change: (state: NodeState) => NodeState, gate?: Gate): Promise<void> {
+  /** Persists a state transition together with the current lock holder. */
+  save(change: (state: NodeState) => NodeState, guard?: CommitGuard): Promise<void> {
     const { store, admission } = this.#options;
-    return store.save((state) => admission.siteLock.writtenInto(change(state)), gate);
+    return store.save((state) => admission.siteLock.applyTo(change(state)), guard);
   }
 
   /**
-   * Writes who holds the node, where the disk does not know it yet; a configured node need not remember. What the
-   * store says when this resolves is on the disk.
+   * Persists the lock holder if the stored one is out of date. A configured node does not persist it. In both
+   * cases, the store's state is durable when the promise resolves.
    */
-  async keepHold(): Promise<void> {
+  async persistLockHolder(): Promise<void> {
     const { provisioning, store, admission } = this.#options;
-    await store.save((state) => (provisioning ? admission.siteLock.keptIn(state) : state));
+    await store.save((state) => (provisioning ? admission.siteLock.applyIfStale(state) : state));
   }
 
-  /** Does this when nobody has a turn any more. */
-  async end(last: () => Promise<void>): Promise<void> {
-    await this.#turn.use(last);
+  /** Runs `work` after all queued mutations have finished. */
+  async runAfterPending(work: () => Promise<void>): Promise<void> {
+    await this.#mutex.use(work);
   }
 
   /**
-   * The run's last mutating call failed here. Where not even that can be written, the record stays as it was; and so it
-   * does where the run has a stop pending, of which that call was a repeat that is none.
+   * Marks the run as FAILED, on a best-effort basis. Does nothing if a stop is pending: the failed call was
+   * then an invalid retry of that stop, which still goes ahead.
    */
   async #recordFailure(runId: RunId): Promise<void> {
     const { admission, clock, log } = this.#options;
     if (admission.pending !== undefined) return;
     try {
-      await this.save((state) => reached(state, runId, 'FAILED', clock.now()));
+      await this.save((state) => withStage(state, runId, 'FAILED', clock.now()));
     } catch (error) {
-      log.warn({ err: error, run_id: runId }, 'the failure of a call could not be recorded');
+      log.warn({ err: error, run_id: runId }, 'cannot record the failed call in the manifest');
     }
   }
 }

@@ -1,4 +1,4 @@
-// Makes the keys that a node makes itself: an ed25519 key, and an RSA key with its certificate signing request.
+// Generates a node's own keys: an ed25519 key, and an RSA key with a certificate signing request.
 
 import {
   createPublicKey,
@@ -15,7 +15,7 @@ export interface Ed25519Key {
   readonly privateKey: KeyObject;
   /** 32 bytes. */
   readonly publicKey: Buffer;
-  /** 64 lower case hex digits: what server.seed holds. */
+  /** 64 lower-case hex digits: the content of server.seed. */
   readonly seedHex: string;
 }
 
@@ -28,7 +28,7 @@ export function newEd25519Key(): Ed25519Key {
   };
 }
 
-/** Whom a certificate is asked for; an empty text is left out. */
+/** The subject of a certificate signing request. Empty fields are omitted. */
 export interface CsrSubject {
   readonly commonName: string;
   /** Two letters. */
@@ -47,17 +47,17 @@ export interface CsrWithKey {
   readonly privateKeyPem: string;
 }
 
-/** @param signal aborted when nobody waits for the request any more */
+/** @param signal aborted when the caller no longer needs the result */
 export type NewCsr = (subject: CsrSubject, signal: AbortSignal) => Promise<CsrWithKey>;
 
 const algorithm = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
 
-/** Making the key keeps a thread of the pool busy for a tenth of a second and more, but not the event loop. */
+/** Generates the key on the thread pool. This takes 100 ms or more, but does not block the event loop. */
 export async function newCsr(subject: CsrSubject): Promise<CsrWithKey> {
   const { privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 });
   const publicKey = createPublicKey(privateKey);
   const request = await Pkcs10CertificateRequestGenerator.create({
-    name: nameOf(subject),
+    name: toDistinguishedName(subject),
     keys: {
       privateKey: await webcrypto.subtle.importKey(
         'pkcs8',
@@ -83,8 +83,8 @@ export async function newCsr(subject: CsrSubject): Promise<CsrWithKey> {
   };
 }
 
-/** The types of strings are given: of a bare string the library would take what stands in quotes. */
-function nameOf(subject: CsrSubject): Name {
+/** Passes explicit string types, because the library would interpret quotes in a plain string. */
+function toDistinguishedName(subject: CsrSubject): Name {
   const parts = [
     ['C', { printableString: subject.country }],
     ['ST', { utf8String: subject.province }],
@@ -93,6 +93,6 @@ function nameOf(subject: CsrSubject): Name {
     ['OU', { utf8String: subject.organizationalUnit }],
     ['CN', { utf8String: subject.commonName }],
   ] as const;
-  const given = parts.filter(([, value]) => Object.values(value).join('') !== '');
-  return new Name(given.map(([type, value]) => ({ [type]: [value] })));
+  const nonEmpty = parts.filter(([, value]) => Object.values(value).join('') !== '');
+  return new Name(nonEmpty.map(([type, value]) => ({ [type]: [value] })));
 }

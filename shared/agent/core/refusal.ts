@@ -1,10 +1,10 @@
-// Why an agent refuses a call (design, section 3). api/refusals.ts gives each its status code.
+// The errors that an agent raises for a call that it does not execute.
 
 import type { AgentReason } from '../../grpc/reasons.js';
 
-/** A field of a request that was refused, and why. */
+/** An invalid request field. */
 export interface Violation {
-  /** Name of the field in the request, in proto spelling. */
+  /** The field's name in the proto file. */
   readonly field: string;
   readonly description: string;
 }
@@ -16,9 +16,9 @@ export type Refusal =
   | { readonly reason: 'LOCKED'; readonly site: string; readonly retryAfterMs: number }
   | { readonly reason: 'STALE_FENCE'; readonly fence: bigint; readonly idleMs: number }
   | { readonly reason: 'ARGUMENT_INVALID'; readonly violations: readonly Violation[] }
-  | { readonly reason: 'KEY_CHANGED'; readonly what: string };
+  | { readonly reason: 'KEY_CHANGED'; readonly message: string };
 
-/** An agent refused a call: it had no effect. */
+/** The agent refused the call. The request was not executed. */
 export class RefusedError extends Error {
   override readonly name = 'RefusedError';
   readonly refusal: Refusal;
@@ -33,18 +33,18 @@ export class RefusedError extends Error {
   }
 }
 
-/** The agent is down, or goes down while the call waits: it had no effect. */
-export class DownError extends Error {
-  override readonly name = 'DownError';
+/** The agent has stopped, or stopped while the call was waiting. The request was not executed. */
+export class AgentStoppedError extends Error {
+  override readonly name = 'AgentStoppedError';
 
   constructor() {
-    super('the agent is down');
+    super('the agent has stopped');
   }
 }
 
-/** The agent does not serve what was called: it had no effect. */
-export class NotServedError extends Error {
-  override readonly name = 'NotServedError';
+/** This node does not support the RPC. The request was not executed. */
+export class UnsupportedError extends Error {
+  override readonly name = 'UnsupportedError';
 }
 
 /** The platform could not install a release. The message is sent to the caller. */

@@ -1,21 +1,21 @@
-// A release of the agent, and which ones it takes (design, section 3: ARGUMENT_INVALID).
+// Defines and validates the release that UpdateRelease requests.
 
 import type { Violation } from './refusal.js';
 
 export interface Release {
-  /** Address of the repository that it comes from. */
+  /** The address of the repository to install from. */
   readonly repository: string;
   readonly version: string;
 }
 
-/** More, discovery does not take in a report. */
-const longestVersion = 128;
-const longestRepository = 2_048;
+/** Discovery rejects reports with a longer version. */
+const maxVersionLength = 128;
+const maxRepositoryLength = 2_048;
 
-/** @returns what is wrong with the arguments of UpdateRelease; empty where nothing is */
+/** Validates the arguments of UpdateRelease. */
 export function checkRelease({ repository, version }: Release): Violation[] {
   const fields = [
-    ['repository', findTextProblem(repository, longestRepository)],
+    ['repository', findTextProblem(repository, maxRepositoryLength)],
     ['version', findVersionProblem(version)],
   ] as const;
   return fields.flatMap(([field, description]) =>
@@ -23,13 +23,13 @@ export function checkRelease({ repository, version }: Release): Violation[] {
   );
 }
 
-/** @returns why the text cannot be the version of a release; undefined where it can */
+/** Returns the reason that a version is invalid, or undefined if it is valid. */
 export function findVersionProblem(version: string): string | undefined {
-  return findTextProblem(version, longestVersion);
+  return findTextProblem(version, maxVersionLength);
 }
 
-function findTextProblem(text: string, longest: number): string | undefined {
+function findTextProblem(text: string, maxLength: number): string | undefined {
   if (text === '') return 'is empty';
-  if (text.length > longest) return `is longer than ${longest} characters`;
+  if (text.length > maxLength) return `is longer than ${maxLength} characters`;
   return /\p{Cc}/u.test(text) ? 'a line break or another control character is not allowed' : undefined;
 }

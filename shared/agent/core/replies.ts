@@ -1,40 +1,39 @@
-// What an agent answers, in domain types; inventory and run records have files of their own.
+// Domain types for the agent's replies.
 
 import type { BootId, Identity } from '../../identity.js';
 import type { Secret } from '../../secret.js';
 import type { CsrWithKey } from './own-keys.js';
 
-/** What Identify tells. */
-export interface Presence {
+/** The result of Identify. */
+export interface AgentInfo {
   readonly identity: Identity;
   readonly bootId: BootId;
   readonly challenge: Uint8Array;
   readonly provisioning: boolean;
   readonly version: string;
   readonly hasToken: boolean;
-  /** Whether its release can be replaced. */
   readonly upgradable: boolean;
 }
 
-/** What GetJwt gives. */
+/** The result of GetJwt. */
 export interface TokenAndKey {
   readonly token: Secret;
   /** X25519, 32 bytes. */
   readonly ecdhPublic: Buffer;
 }
 
-/** What GenerateEd25519Key gives. */
-export interface ProvenKey {
+/** The result of GenerateEd25519Key. */
+export interface SignedPublicKey {
   /** 32 bytes. */
   readonly publicKey: Buffer;
-  /** 64 bytes, over the challenge. */
+  /** The 64-byte signature of the challenge. */
   readonly signature: Buffer;
-  /** Absolute path of the folder that holds the seed. */
+  /** Absolute path of the folder that contains the seed. */
   readonly directory: string;
 }
 
-/** What GenerateCsr gives. */
+/** The result of GenerateCsr. */
 export interface Csr extends Omit<CsrWithKey, 'privateKeyPem'> {
-  /** Absolute path of the folder that holds the key. */
+  /** Absolute path of the folder that contains the key. */
   readonly sslDirectory: string;
 }

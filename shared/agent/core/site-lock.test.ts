@@ -9,8 +9,8 @@ beforeEach(() => {
   bench = new AgentBench();
 });
 
-describe('who holds the node', () => {
-  test('is remembered across boots, with how long it has been idle', async () => {
+describe('the site lock', () => {
+  test('survives a reboot, including its idle time', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.getInventory(bench.callOf(run));
@@ -25,7 +25,7 @@ describe('who holds the node', () => {
     await expect(elsewhere).rejects.toMatchObject({ refusal: { reason: 'LOCKED', retryAfterMs: 75_000 } });
   });
 
-  test('gets the node back with a higher fence only, whoever held it meanwhile', async () => {
+  test("remembers a site's fence after another site has held the lock", async () => {
     const early = bench.newRun();
     const late = bench.newRun();
     const read = async (agent: Agent, run: Run, site: string) =>
@@ -48,7 +48,7 @@ describe('who holds the node', () => {
     expect(await read(next, { runId: newRunId(), fence: 0n }, 'elsewhere')).toBe('STALE_FENCE');
   });
 
-  test('is forgotten once the node is configured', async () => {
+  test('is cleared once the node is configured', async () => {
     const agent = await bench.boot();
     await agent.configure(bench.callOf(bench.newRun()), configuration(1));
     await agent.stop();
@@ -60,7 +60,7 @@ describe('who holds the node', () => {
     expect(await reasonOf(reading)).toBe('done');
   });
 
-  test('is written again once its last call is long after the one that was', async () => {
+  test('is persisted again if the stored time is out of date', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.getInventory(bench.callOf(run));
@@ -72,7 +72,7 @@ describe('who holds the node', () => {
     await expect(elsewhere).rejects.toMatchObject({ refusal: { reason: 'LOCKED', retryAfterMs: 30_000 } });
   });
 
-  test('is not written again by each of its calls', async () => {
+  test('is not persisted on every call', async () => {
     const agent = await bench.boot();
     const run = bench.newRun();
     await agent.getInventory(bench.callOf(run));

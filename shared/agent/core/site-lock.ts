@@ -1,70 +1,73 @@
-// Who holds a node: the site and run whose call last passed. A boot counts in monotonic time; on disk, where the
-// next boot finds it, stands the time of the wall.
+// Tracks the site and run that have locked the node. Uses monotonic time in memory, and wall-clock time on
+// disk so that the next boot can restore the lock.
 
 import type { Clock } from '../../clock.js';
-import { type NodeState, type StoredHold, withHold } from '../state/node-state.js';
-import type { Hold } from './call.js';
+import { type NodeState, type StoredLockHolder, withLockHolder } from '../state/node-state.js';
+import type { LockHolder } from './call.js';
 
-/** How many other sites' fences are remembered. */
-const sitesKept = 7;
+/** How many other sites' fences are kept. */
+const maxFormerSites = 7;
 
-/** How much older than it was the last call may look after a crash: milliseconds. */
-const precisionMs = 10_000;
+/** How far the persisted time of the last call may lag. This avoids a disk write for each call. */
+const maxPersistLagMs = 10_000;
 
 export class SiteLock {
   readonly #clock: Clock;
-  #hold: Hold | undefined;
-  /** Of other sites, the latest first. */
-  #former: readonly Hold[];
+  #holder: LockHolder | undefined;
+  /** The last holders from other sites, most recent first. */
+  #former: readonly LockHolder[];
 
-  /** @param stored what an earlier boot wrote; undefined where that is of no more account */
-  constructor(clock: Clock, stored: Pick<NodeState, 'hold' | 'formerHolds'> | undefined) {
+  /** @param stored the holders that an earlier boot persisted, or undefined to start unlocked */
+  constructor(clock: Clock, stored: Pick<NodeState, 'lockHolder' | 'formerLockHolders'> | undefined) {
     this.#clock = clock;
-    const recall = (of: StoredHold): Hold => {
-      const idleMs = Math.max(0, clock.now() - of.lastCallAt);
-      return { ...of, lastCallAt: clock.monotonic() - idleMs };
+    const fromStored = (holder: StoredLockHolder): LockHolder => {
+      const idleMs = Math.max(0, clock.now() - holder.lastCallAt);
+      return { ...holder, lastCallAt: clock.monotonic() - idleMs };
     };
-    this.#hold = stored?.hold && recall(stored.hold);
-    this.#former = stored?.formerHolds.map(recall) ?? [];
+    this.#holder = stored?.lockHolder && fromStored(stored.lockHolder);
+    this.#former = stored?.formerLockHolders.map(fromStored) ?? [];
   }
 
-  get current(): Hold | undefined {
-    return this.#hold;
+  get current(): LockHolder | undefined {
+    return this.#holder;
   }
 
-  /** @returns the hold that this site has or had last; undefined where it never held the node */
-  of(site: string): Hold | undefined {
-    return this.#hold?.site === site ? this.#hold : this.#former.find((each) => each.site === site);
+  /** Returns the most recent holder from a site, or undefined if there is none. */
+  lastHolderOf(site: string): LockHolder | undefined {
+    return this.#holder?.site === site ? this.#holder : this.#former.find((each) => each.site === site);
   }
 
-  /** A call has passed: from here on the node is its run's. */
-  take(by: Omit<Hold, 'lastCallAt'>): void {
-    if (this.#hold !== undefined && this.#hold.site !== by.site) {
-      const others = [this.#hold, ...this.#former].filter(({ site }) => site !== by.site);
-      this.#former = others.slice(0, sitesKept);
+  /** Gives the lock to the run of an admitted call. */
+  acquire(holder: Omit<LockHolder, 'lastCallAt'>): void {
+    if (this.#holder !== undefined && this.#holder.site !== holder.site) {
+      const others = [this.#holder, ...this.#former].filter(({ site }) => site !== holder.site);
+      this.#former = others.slice(0, maxFormerSites);
     }
-    this.#hold = { lastCallAt: this.#clock.monotonic(), ...by };
+    this.#holder = { lastCallAt: this.#clock.monotonic(), ...holder };
   }
 
-  /** @returns the state with who holds the node now */
-  writtenInto(state: NodeState): NodeState {
-    if (this.#hold === undefined) return state;
-    const store = (of: Hold): StoredHold => ({ ...of, lastCallAt: this.#lastCallOnTheWall(of) });
-    return withHold(state, store(this.#hold), this.#former.map(store));
+  /** Returns the state with the current lock holders. */
+  applyTo(state: NodeState): NodeState {
+    if (this.#holder === undefined) return state;
+    const toStored = (holder: LockHolder): StoredLockHolder => ({
+      ...holder,
+      lastCallAt: this.#lastCallWallTime(holder),
+    });
+    return withLockHolder(state, toStored(this.#holder), this.#former.map(toStored));
   }
 
-  /** @returns the same, but the very object that was given where it says so already, near enough */
-  keptIn(state: NodeState): NodeState {
-    const { hold } = state;
-    const known =
-      this.#hold !== undefined &&
-      hold?.site === this.#hold.site &&
-      hold.fence === this.#hold.fence &&
-      this.#lastCallOnTheWall(this.#hold) - hold.lastCallAt < precisionMs;
-    return known ? state : this.writtenInto(state);
+  /** Like {@link applyTo}, but returns the same object if its holder is recent enough. */
+  applyIfStale(state: NodeState): NodeState {
+    const { lockHolder } = state;
+    const upToDate =
+      this.#holder !== undefined &&
+      lockHolder?.site === this.#holder.site &&
+      lockHolder.fence === this.#holder.fence &&
+      this.#lastCallWallTime(this.#holder) - lockHolder.lastCallAt < maxPersistLagMs;
+    return upToDate ? state : this.applyTo(state);
   }
 
-  #lastCallOnTheWall({ lastCallAt }: Hold): number {
+  #lastCallWallTime({ lastCallAt }: LockHolder): number {
     return this.#clock.now() - (this.#clock.monotonic() - lastCallAt);
   }
 }

@@ -1,5 +1,5 @@
-// The certificate that a boot serves with and signs its reports by: made anew for each, by itself, so that it says
-// nothing but who holds its key (design, section 8, "First contact").
+// Creates the self-signed certificate that a boot uses to serve TLS and to sign its reports. Each boot gets a
+// new one. It proves possession of its key, not the node's identity.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { issueCertificate } from '../../trust/issue-certificate.js';
@@ -7,15 +7,15 @@ import { certificateSha256 } from '../../trust/report-envelope.js';
 
 export interface BootCertificate {
   readonly der: Buffer;
-  /** Lower case hex, of the DER. */
+  /** Lower-case hex SHA-256 of the DER. */
   readonly sha256: string;
   readonly key: KeyObject;
   readonly certificatePem: string;
   readonly keyPem: string;
 }
 
-/** Peers know it by its hash: its dates only must not be in the way of a clock that is wrong. */
 const dayMs = 86_400_000;
+/** Peers pin the certificate by its hash. The validity period is wide so that clock errors do not matter. */
 const validDays = 3_650;
 
 /** @param now Unix milliseconds */

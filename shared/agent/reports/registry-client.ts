@@ -1,5 +1,5 @@
-// Reports over gRPC. Nodes of one process share a channel, which is open while one of them reports and closes a
-// while after: alone, a node closes its channel after each report (design, section 4).
+// The gRPC client that sends reports to discovery. All nodes in a process share one channel, which opens on
+// demand and closes when it has been idle for `lingerMs`.
 
 import { type ChannelCredentials, Metadata } from '@grpc/grpc-js';
 import { Semaphore } from '../../async/semaphore.js';
@@ -19,29 +19,29 @@ import { fromDuration, toTimestamp } from '../../wire/time.js';
 import type { BootCertificate } from './boot-certificate.js';
 import type { Registry, Report } from './report.js';
 
-/** As whom a boot reports. */
-export interface Speaker {
-  /** Signs the reports; undefined without TLS. */
+/** The credentials with which a boot reports. */
+export interface ReportCredentials {
+  /** Signs the reports. Undefined without TLS. */
   readonly certificate: BootCertificate | undefined;
-  /** The bearer. */
+  /** Sent as the bearer token. */
   readonly token: Secret | undefined;
 }
 
 export interface RegistryClientOptions {
-  /** host:port of discovery's listener for nodes. */
+  /** The host:port of discovery's node listener. */
   readonly address: string;
   readonly credentials: ChannelCredentials;
-  /** How long the channel stays open for the next report: milliseconds. */
+  /** How long an idle channel stays open. With 0, it closes after each report. */
   readonly lingerMs: number;
   readonly clock: Clock;
-  /** Told of each report that did not get through. */
-  readonly failed: (error: RpcError) => void;
+  /** Called for each report that fails. */
+  readonly onFailure: (error: RpcError) => void;
 }
 
 const timeoutMs = 5_000;
 
-/** How many reports are under way at once: a fleet that starts at once does not time itself out. */
-const atOnce = 128;
+/** Limits concurrent reports, so that they do not time out when many nodes start together. */
+const maxConcurrentReports = 128;
 
 const channelOptions = {
   ...nodeChannelOptions,
@@ -51,49 +51,50 @@ const channelOptions = {
 
 export class RegistryClient {
   readonly #options: RegistryClientOptions;
-  readonly #slots = new Semaphore(atOnce);
+  readonly #semaphore = new Semaphore(maxConcurrentReports);
   #client: NodeRegistryServiceClient | undefined;
-  #users = 0;
-  #closing: Timer | undefined;
+  #inFlight = 0;
+  #idleTimer: Timer | undefined;
 
   constructor(options: RegistryClientOptions) {
     this.#options = options;
   }
 
-  /** @returns takes the reports of one boot */
-  as(speaker: Speaker): Registry {
+  /** Returns a registry that sends reports with one boot's credentials. */
+  forBoot(credentials: ReportCredentials): Registry {
     const metadata = new Metadata();
-    if (speaker.token !== undefined) metadata.set('authorization', `Bearer ${speaker.token.reveal()}`);
+    if (credentials.token !== undefined)
+      metadata.set('authorization', `Bearer ${credentials.token.reveal()}`);
     return {
       report: (report, signal) =>
-        this.#slots.use(() => this.#send(reportRequest(report, speaker), metadata, signal), signal),
+        this.#semaphore.use(() => this.#send(reportRequest(report, credentials), metadata, signal), signal),
     };
   }
 
   async #send(request: ReportRequest, metadata: Metadata, signal: AbortSignal): Promise<number> {
-    const client = this.#open();
+    const client = this.#acquireClient();
     try {
       const options = { timeoutMs, metadata, signal };
       const response = await callUnary(client.report.bind(client), request, options);
       return fromDuration(response.nextReportIn);
     } catch (error) {
-      if (error instanceof RpcError) this.#options.failed(error);
+      if (error instanceof RpcError) this.#options.onFailure(error);
       throw error;
     } finally {
-      this.#leave();
+      this.#releaseClient();
     }
   }
 
-  /** Closes the channel. A later report opens another. */
+  /** Closes the channel. The next report opens a new one. */
   close(): void {
-    this.#closing?.cancel();
+    this.#idleTimer?.cancel();
     this.#client?.close();
     this.#client = undefined;
   }
 
-  #open(): NodeRegistryServiceClient {
-    this.#users++;
-    this.#closing?.cancel();
+  #acquireClient(): NodeRegistryServiceClient {
+    this.#inFlight++;
+    this.#idleTimer?.cancel();
     this.#client ??= new NodeRegistryServiceClient(
       this.#options.address,
       this.#options.credentials,
@@ -102,17 +103,17 @@ export class RegistryClient {
     return this.#client;
   }
 
-  #leave(): void {
-    if (--this.#users > 0) return;
+  #releaseClient(): void {
+    if (--this.#inFlight > 0) return;
     const { lingerMs, clock } = this.#options;
     if (lingerMs === 0) this.close();
-    else this.#closing = clock.setTimer(lingerMs, () => this.close());
+    else this.#idleTimer = clock.setTimer(lingerMs, () => this.close());
   }
 }
 
-/** @returns the report with what it is signed with, as it is sent */
-export function reportRequest(of: Report, { certificate }: Speaker): ReportRequest {
-  const report = encode(of);
+/** Encodes a report, and signs it if there is a certificate. */
+export function reportRequest(content: Report, { certificate }: ReportCredentials): ReportRequest {
+  const report = encode(content);
   if (certificate === undefined) return { report, certificate: Buffer.of(), signature: Buffer.of() };
   return { report, certificate: certificate.der, signature: signReport(report, certificate.key) };
 }

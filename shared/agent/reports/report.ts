@@ -1,18 +1,18 @@
-// What a node reports of itself, and whom it reports to, in domain types (design, section 4).
+// Domain types for the reports that a node sends to discovery.
 
 import type { BootId, Identity, RunId } from '../../identity.js';
 import type { ActivationFailure } from '../state/node-state.js';
 
-/** The configuration that a node came up with. */
+/** The configuration that a node started with. */
 export interface Provisioned {
-  /** Undefined where no run put it there. */
+  /** Undefined if no run installed the configuration. */
   readonly runId: RunId | undefined;
-  /** Hex; empty where no run put it there. */
+  /** Hex. Empty if no run installed the configuration. */
   readonly configurationDigest: string;
 }
 
 export interface Report {
-  /** UUID; a repeat of the same event keeps it. */
+  /** A UUID. Repeats of an event keep the same ID. */
   readonly eventId: string;
   readonly type: 'STARTUP' | 'ALIVE' | 'PROVISIONED' | 'UPGRADED' | 'SHUTDOWN';
   readonly identity: Identity;
@@ -20,25 +20,25 @@ export interface Report {
   readonly version: string;
   /** Unix milliseconds. */
   readonly time: number;
-  /** Rises with each report of a boot, from 1. */
+  /** Starts at 1 and increases with each report of a boot. */
   readonly sequence: number;
-  /** Where the node serves; an empty host is the address that the report comes from. */
+  /** The node's address. If it is empty, discovery uses the source address of the report. */
   readonly host: string;
   readonly port: number;
-  /** For PROVISIONED. */
+  /** Set only for PROVISIONED. */
   readonly provisioned: Provisioned | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Set if the last configuration was rolled back. */
   readonly activationFailure?: ActivationFailure | undefined;
 }
 
-/** Takes reports. */
+/** The destination of reports. */
 export interface Registry {
   /**
-   * Makes one attempt.
+   * Sends a report once, without retries.
    *
-   * @returns milliseconds to wait before the next report
-   * @throws RpcError; the signal's reason where it is aborted
+   * @returns the milliseconds to wait before the next report
+   * @throws RpcError; the signal's reason if it is aborted
    */
   report(report: Report, signal: AbortSignal): Promise<number>;
 }

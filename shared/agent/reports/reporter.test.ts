@@ -24,7 +24,7 @@ beforeEach(() => {
   random = 0;
 });
 
-function newReporter(provisioned?: Provisioned, upgraded = false, drawn = () => random): Reporter {
+function newReporter(provisioned?: Provisioned, upgraded = false, draw = () => random): Reporter {
   let events = 0;
   return new Reporter({
     registry,
@@ -33,13 +33,13 @@ function newReporter(provisioned?: Provisioned, upgraded = false, drawn = () => 
     upgraded,
     newEventId: () => `event-${++events}`,
     clock,
-    random: drawn,
+    random: draw,
     log: silentLogger(),
   });
 }
 
-describe('a node that waits', () => {
-  test('reports STARTUP and then ALIVE at the pace it is told', async () => {
+describe('a node in provisioning mode', () => {
+  test('reports STARTUP and then ALIVE at the requested interval', async () => {
     newReporter().start();
     await clock.advance(9_999);
     expect(registry.types).toEqual(['STARTUP']);
@@ -51,25 +51,25 @@ describe('a node that waits', () => {
     expect(new Set(registry.reports.map(({ eventId }) => eventId)).size).toBe(4);
   });
 
-  test('reports UPGRADED instead of STARTUP where its release was replaced', async () => {
+  test('reports UPGRADED instead of STARTUP after an upgrade', async () => {
     newReporter(undefined, true).start();
     await clock.advance(20_000);
     expect(registry.types).toEqual(['UPGRADED', 'ALIVE', 'ALIVE']);
   });
 
-  test('is heard again where a stop that was announced does not come', async () => {
+  test('resumes reporting if an announced stop is cancelled', async () => {
     const reporter = newReporter();
     reporter.start();
     await clock.advance(0);
     reporter.announceStop();
     await clock.advance(30_000);
-    reporter.goOn();
+    reporter.resume();
     await clock.advance(10_000);
     expect(registry.types).toEqual(['STARTUP', 'SHUTDOWN', 'ALIVE', 'ALIVE']);
     expect(registry.reports.map(({ sequence }) => sequence)).toEqual([1, 2, 3, 4]);
   });
 
-  test('waits a little longer than told, but never less', async () => {
+  test('adds jitter to the interval but never shortens it', async () => {
     random = 0.999;
     newReporter().start();
     await clock.advance(10_900);
@@ -78,7 +78,7 @@ describe('a node that waits', () => {
     expect(registry.types).toEqual(['STARTUP', 'ALIVE']);
   });
 
-  test('keeps a pace within reason whatever it is told', async () => {
+  test('enforces a minimum interval', async () => {
     registry.answer = () => 0;
     newReporter().start();
     await clock.advance(1_000);
@@ -86,7 +86,7 @@ describe('a node that waits', () => {
   });
 });
 
-describe('a node that came up configured', () => {
+describe('a configured node', () => {
   const provisioned: Provisioned = { runId: newRunId(), configurationDigest: 'ab'.repeat(32) };
 
   test('repeats PROVISIONED as the same event for ten minutes', async () => {
@@ -101,7 +101,7 @@ describe('a node that came up configured', () => {
     expect(registry.last.provisioned).toEqual(provisioned);
   });
 
-  test('counts the ten minutes from when it was first heard', async () => {
+  test('counts the ten minutes from the first accepted report', async () => {
     registry.answer = () => {
       throw new RpcError(status.UNAVAILABLE, 'away');
     };
@@ -114,14 +114,14 @@ describe('a node that came up configured', () => {
   });
 });
 
-describe('while discovery is away', () => {
+describe('while discovery is unavailable', () => {
   beforeEach(() => {
     registry.answer = () => {
       throw new RpcError(status.UNAVAILABLE, 'away');
     };
   });
 
-  test('the same report is tried again, with pauses that grow to a minute, for ever', async () => {
+  test('the same report is retried indefinitely, with backoff of up to a minute', async () => {
     random = 0.5;
     newReporter().start();
     await clock.advance(550 + 1_100 + 2_200 + 4_400);
@@ -137,7 +137,7 @@ describe('while discovery is away', () => {
   });
 });
 
-test('a node that starts a little before discovery is heard soon after it is there', async () => {
+test('a node that starts just before discovery reports soon after discovery is up', async () => {
   random = 0.999;
   registry.answer = () => {
     throw new RpcError(status.UNAVAILABLE, 'away');
@@ -150,7 +150,7 @@ test('a node that starts a little before discovery is heard soon after it is the
   expect(registry.types.slice(before)).toEqual(['STARTUP']);
 });
 
-test('a node that was told its pace tries no more seldom than that', async () => {
+test('the backoff is capped at the report interval', async () => {
   random = 0.999;
   newReporter().start();
   await clock.advance(0);
@@ -163,9 +163,9 @@ test('a node that was told its pace tries no more seldom than that', async () =>
   expect(registry.reports.length - before).toBe(10);
 });
 
-test('a fleet that discovery left alone does not come back as one', async () => {
+test('the retries of a fleet are spread out after an outage', async () => {
   const fleet = 1_000;
-  const comebacks = Array.from({ length: fleet }, (_, index) => {
+  const registries = Array.from({ length: fleet }, (_, index) => {
     const failing = new FakeRegistry();
     failing.answer = () => {
       throw new RpcError(status.UNAVAILABLE, 'away');
@@ -179,18 +179,18 @@ test('a fleet that discovery left alone does not come back as one', async () => 
     return failing;
   });
   await clock.advance(600_000);
-  for (const each of comebacks) each.reports.length = 0;
-  const inTime: number[] = [];
+  for (const each of registries) each.reports.length = 0;
+  const retriesPerSecond: number[] = [];
   for (let second = 0; second < 60; second++) {
-    const before = comebacks.filter(({ reports }) => reports.length > 0).length;
+    const before = registries.filter(({ reports }) => reports.length > 0).length;
     await clock.advance(1_000);
-    inTime.push(comebacks.filter(({ reports }) => reports.length > 0).length - before);
+    retriesPerSecond.push(registries.filter(({ reports }) => reports.length > 0).length - before);
   }
-  expect(inTime.reduce((sum, count) => sum + count, 0)).toBe(fleet);
-  expect(Math.max(...inTime)).toBeLessThan(fleet / 10);
+  expect(retriesPerSecond.reduce((sum, count) => sum + count, 0)).toBe(fleet);
+  expect(Math.max(...retriesPerSecond)).toBeLessThan(fleet / 10);
 });
 
-test('a report over the rate comes back after what it was told, with full jitter', async () => {
+test('a rate-limited report is retried after the requested delay, with full jitter', async () => {
   registry.answer = () => {
     throw new RpcError(status.RESOURCE_EXHAUSTED, 'over the rate', { retryAfterMs: 2_000 });
   };
@@ -203,7 +203,7 @@ test('a report over the rate comes back after what it was told, with full jitter
   expect(registry.last.sequence).toBe(1);
 });
 
-test('a wait without reason is cut to an hour', async () => {
+test('a requested retry delay is capped at an hour', async () => {
   registry.answer = () => {
     throw new RpcError(status.RESOURCE_EXHAUSTED, 'over the rate', { retryAfterMs: 10 ** 12 });
   };
@@ -212,7 +212,7 @@ test('a wait without reason is cut to an hour', async () => {
   expect(registry.reports).toHaveLength(2);
 });
 
-test('a report that was refused is said anew, as the same event', async () => {
+test('a refused report is retried with a new sequence number and the same event ID', async () => {
   registry.answer = ({ sequence }) => {
     if (sequence < 3) throw new RpcError(status.FAILED_PRECONDITION, 'sequence too low');
     return 10_000;

@@ -1,5 +1,5 @@
-// Reports one boot of one node to discovery, at discovery's pace, for as long as there is something to say.
-// Discovery may be away for as long as it likes: a reporter never gives up.
+// Sends the reports of one boot to discovery, at the interval that discovery requests. Retries indefinitely
+// while discovery is unavailable.
 
 import { status } from '@grpc/grpc-js';
 import { type BackoffOptions, backoffMs } from '../../backoff.js';
@@ -11,14 +11,14 @@ import type { Provisioned, Registry, Report } from './report.js';
 
 export interface ReporterOptions {
   readonly registry: Registry;
-  /** What every report of this boot says. */
+  /** The fields that are the same in every report of this boot. */
   readonly facts: Pick<
     Report,
     'identity' | 'bootId' | 'version' | 'host' | 'port' | 'labels' | 'activationFailure'
   >;
-  /** Undefined where the boot is in provisioning mode. */
+  /** Undefined if the boot is in provisioning mode. */
   readonly provisioned: Provisioned | undefined;
-  /** This is the first boot since the node's release was replaced. */
+  /** True for the first boot after an upgrade. */
   readonly upgraded: boolean;
   readonly newEventId: () => string;
   readonly clock: Clock;
@@ -26,136 +26,137 @@ export interface ReporterOptions {
   readonly log: Logger;
 }
 
-/**
- * Where discovery does not answer, a node waits ever longer, up to a minute, and each for a time of its own: a fleet that
- * came back as one would keep discovery from ever coming back itself.
- */
+/** The wide jitter keeps a fleet's retries from overloading discovery as it recovers. */
 const backoff: BackoffOptions = { initialMs: 1_000, maxMs: 60_000, jitter: [0.1, 1] };
 
-/** A node that was told its pace waits no longer than that, for its lease does not either; but so long: milliseconds. */
-const leastMaxMs = 5_000;
+/**
+ * The backoff is capped at the report interval, so that a retry comes before the lease expires. This is the
+ * lower bound of that cap.
+ */
+const minBackoffCapMs = 5_000;
 
-/** How long a configured node repeats PROVISIONED after it was first heard: milliseconds (design, section 4). */
+/** How long a configured node repeats PROVISIONED after discovery first accepts it. */
 const repeatProvisionedMs = 600_000;
 
-/** A pace within reason, whatever discovery says: milliseconds. */
-const shortestPaceMs = 100;
-const longestPaceMs = 3_600_000;
+/** Bounds for the intervals and retry delays that discovery requests. */
+const minIntervalMs = 100;
+const maxIntervalMs = 3_600_000;
 
-/** A node waits up to this much longer than it was told to, so that a fleet that started at once spreads. */
-const paceJitter = 0.1;
+/** The largest fraction added to the interval, to spread out nodes that started together. */
+const intervalJitter = 0.1;
 
-/** Why something that was being said was cut off. */
-const silenced = new Error('the report was cut off');
+/** The abort reason for a report loop that is replaced or closed. */
+const abortReason = new Error('the report was aborted');
 
 type Event = Pick<Report, 'type' | 'eventId'>;
 
 export class Reporter {
   readonly #options: ReporterOptions;
-  #speaking: AbortController | undefined;
-  #spoken: Promise<void> = Promise.resolve();
+  #loopAbort: AbortController | undefined;
+  #loopDone: Promise<void> = Promise.resolve();
   #sequence = 0;
-  /** The signal of what a report that is under way says. One that was cut off may end after the next has begun. */
-  #underWay: AbortSignal | undefined;
-  /** Discovery knows of this boot, or may. */
-  #known = false;
-  /** The pace that discovery asked for last: milliseconds. */
-  #paceMs = backoff.maxMs;
+  /** The signal of the in-flight report. An aborted report may settle after its successor has started. */
+  #inFlight: AbortSignal | undefined;
+  /** True once a report of this boot has, or may have, reached discovery. */
+  #mayBeRegistered = false;
+  /** The interval that discovery last requested. */
+  #intervalMs = backoff.maxMs;
   #closing = false;
 
   constructor(options: ReporterOptions) {
     this.#options = options;
   }
 
-  /** Begins: STARTUP, or UPGRADED, and then ALIVE; or PROVISIONED for a while. */
+  /** Starts reporting: STARTUP or UPGRADED and then ALIVE in provisioning mode, otherwise PROVISIONED. */
   start(): void {
-    this.#say((signal) =>
+    this.#startLoop((signal) =>
       this.#options.provisioned === undefined
-        ? this.#reportWaiting(signal, this.#options.upgraded ? 'UPGRADED' : 'STARTUP')
+        ? this.#reportProvisioning(signal, this.#options.upgraded ? 'UPGRADED' : 'STARTUP')
         : this.#reportProvisioned(signal),
     );
   }
 
-  /** The node has a stop pending: reports SHUTDOWN and nothing more; nothing at all where nobody knows of it. */
+  /** Reports SHUTDOWN and then stops reporting. Sends nothing if no report can have reached discovery. */
   announceStop(): void {
-    if (!this.#known && this.#underWay === undefined) this.#speaking?.abort(silenced);
-    else this.#say((signal) => this.#deliver(this.#newEvent('SHUTDOWN'), signal));
+    if (!this.#mayBeRegistered && this.#inFlight === undefined) this.#loopAbort?.abort(abortReason);
+    else this.#startLoop((signal) => this.#deliver(this.#newEvent('SHUTDOWN'), signal));
   }
 
-  /** The node does not stop after all: it waits again, and says so. */
-  goOn(): void {
-    this.#say((signal) => this.#reportWaiting(signal, 'ALIVE'));
+  /** Resumes ALIVE reports after an announced stop was cancelled. */
+  resume(): void {
+    this.#startLoop((signal) => this.#reportProvisioning(signal, 'ALIVE'));
   }
 
-  /** Resolves when nothing is reported any more. A report under way has `graceMs` to get through. */
+  /** Stops reporting. An in-flight report has `graceMs` to complete. */
   async close(graceMs: number): Promise<void> {
     const { clock } = this.#options;
-    const speaking = this.#speaking;
+    const loopAbort = this.#loopAbort;
     this.#closing = true;
-    if (this.#underWay === undefined) speaking?.abort(silenced);
-    const timer = clock.setTimer(graceMs, () => speaking?.abort(silenced));
-    await this.#spoken;
+    if (this.#inFlight === undefined) loopAbort?.abort(abortReason);
+    const timer = clock.setTimer(graceMs, () => loopAbort?.abort(abortReason));
+    await this.#loopDone;
     timer.cancel();
   }
 
-  /** Cuts off what was being said and says this instead. */
-  #say(speech: (signal: AbortSignal) => Promise<unknown>): void {
-    this.#speaking?.abort(silenced);
-    this.#speaking = new AbortController();
-    const { signal } = this.#speaking;
-    this.#spoken = speech(signal).then(
+  /** Aborts the current report loop and starts another. */
+  #startLoop(loop: (signal: AbortSignal) => Promise<unknown>): void {
+    this.#loopAbort?.abort(abortReason);
+    this.#loopAbort = new AbortController();
+    const { signal } = this.#loopAbort;
+    this.#loopDone = loop(signal).then(
       () => {},
       (error) => {
-        if (!signal.aborted && !this.#closing) this.#options.log.error({ err: error }, 'reporting ended');
+        if (!signal.aborted && !this.#closing)
+          this.#options.log.error({ err: error }, 'reporting stopped after an unexpected error');
       },
     );
   }
 
-  async #reportWaiting(signal: AbortSignal, first: 'STARTUP' | 'UPGRADED' | 'ALIVE'): Promise<void> {
-    let paceMs = await this.#deliver(this.#newEvent(first), signal);
+  async #reportProvisioning(signal: AbortSignal, first: 'STARTUP' | 'UPGRADED' | 'ALIVE'): Promise<void> {
+    let intervalMs = await this.#deliver(this.#newEvent(first), signal);
     for (;;) {
-      await sleep(this.#options.clock, this.#pause(paceMs), signal);
-      paceMs = await this.#deliver(this.#newEvent('ALIVE'), signal);
+      await sleep(this.#options.clock, this.#nextDelayMs(intervalMs), signal);
+      intervalMs = await this.#deliver(this.#newEvent('ALIVE'), signal);
     }
   }
 
   async #reportProvisioned(signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
     const event = this.#newEvent('PROVISIONED');
-    let paceMs = await this.#deliver(event, signal);
+    let intervalMs = await this.#deliver(event, signal);
     const end = clock.monotonic() + repeatProvisionedMs;
     while (clock.monotonic() < end) {
-      await sleep(clock, this.#pause(paceMs), signal);
-      paceMs = await this.#deliver(event, signal);
+      await sleep(clock, this.#nextDelayMs(intervalMs), signal);
+      intervalMs = await this.#deliver(event, signal);
     }
   }
 
-  /** Tries until discovery has taken the report. @returns the pace that it asked for */
+  /** Retries until discovery accepts the report. Returns the interval that discovery requests. */
   async #deliver(event: Event, signal: AbortSignal): Promise<number> {
     const { registry, clock, random, log } = this.#options;
     let report = this.#newReport(event);
     for (let attempt = 1; ; attempt++) {
       signal.throwIfAborted();
       try {
-        this.#underWay = signal;
-        const paceMs = await registry.report(report, signal).finally(() => {
-          if (this.#underWay === signal) this.#underWay = undefined;
+        this.#inFlight = signal;
+        const intervalMs = await registry.report(report, signal).finally(() => {
+          if (this.#inFlight === signal) this.#inFlight = undefined;
         });
-        this.#known = true;
-        this.#paceMs = paceMs;
+        this.#mayBeRegistered = true;
+        this.#intervalMs = intervalMs;
         signal.throwIfAborted();
-        if (this.#closing) this.#speaking?.abort(silenced);
+        if (this.#closing) this.#loopAbort?.abort(abortReason);
         log.debug({ report: report.type, sequence: report.sequence }, 'reported');
-        return paceMs;
+        return intervalMs;
       } catch (error) {
-        const fate = fateOf(error);
-        if (fate === 'UNCERTAIN') this.#known = true;
+        const outcome = classifyFailure(error);
+        if (outcome === 'UNCERTAIN') this.#mayBeRegistered = true;
         signal.throwIfAborted();
         if (this.#closing) throw error;
         log.debug({ report: report.type, attempt, err: error }, 'report failed');
-        await sleep(clock, pauseAfter(error, attempt, this.#paceMs, random), signal);
-        // What may have arrived is repeated as it was; what was refused is said anew.
-        if (fate === 'REFUSED') report = this.#newReport(event);
+        await sleep(clock, retryDelayMs(error, attempt, this.#intervalMs, random), signal);
+        // A report that may have arrived is retried unchanged. A refused one gets a new sequence number.
+        if (outcome === 'REFUSED') report = this.#newReport(event);
       }
     }
   }
@@ -175,28 +176,28 @@ export class Reporter {
     };
   }
 
-  #pause(paceMs: number): number {
-    return withinReason(paceMs) * (1 + paceJitter * this.#options.random());
+  #nextDelayMs(intervalMs: number): number {
+    return clampInterval(intervalMs) * (1 + intervalJitter * this.#options.random());
   }
 }
 
 /**
- * Discovery's own word is obeyed: a node waits as long as it was told, and up to as long again, so that all who
- * were told the same do not come back at once.
+ * Returns the delay before a retry. A delay that discovery requests is extended by up to 100 %, so that nodes
+ * that received the same value do not retry together.
  */
-function pauseAfter(error: unknown, attempt: number, paceMs: number, random: Random): number {
-  const asked = error instanceof RpcError ? error.retryAfterMs : undefined;
-  if (asked !== undefined) return withinReason(asked) * (1 + random());
-  const maxMs = Math.min(Math.max(paceMs, leastMaxMs), backoff.maxMs);
+function retryDelayMs(error: unknown, attempt: number, intervalMs: number, random: Random): number {
+  const requestedMs = error instanceof RpcError ? error.retryAfterMs : undefined;
+  if (requestedMs !== undefined) return clampInterval(requestedMs) * (1 + random());
+  const maxMs = Math.min(Math.max(intervalMs, minBackoffCapMs), backoff.maxMs);
   return backoffMs(attempt, { ...backoff, maxMs }, random);
 }
 
-function withinReason(ms: number): number {
-  return Math.min(Math.max(ms, shortestPaceMs), longestPaceMs);
+function clampInterval(ms: number): number {
+  return Math.min(Math.max(ms, minIntervalMs), maxIntervalMs);
 }
 
-/** What became of a report that failed: it cannot have arrived, may have, or did and was refused. */
-function fateOf(error: unknown): 'LOST' | 'UNCERTAIN' | 'REFUSED' {
+/** Classifies a failed report: it did not arrive, it may have arrived, or it arrived and was refused. */
+function classifyFailure(error: unknown): 'LOST' | 'UNCERTAIN' | 'REFUSED' {
   if (!(error instanceof RpcError)) return 'UNCERTAIN';
   switch (error.code) {
     case status.UNAVAILABLE:

@@ -1,5 +1,5 @@
-// The file operations that the state store is made of, each as small as a crash can tell apart. Tests give a
-// fake that loses what was not synced.
+// The file system operations that the node store uses. They are fine-grained so that tests can simulate a
+// crash at each step.
 
 import fs from 'node:fs';
 import { isMissing } from './missing.js';
@@ -16,25 +16,25 @@ export interface FileContent {
 }
 
 export interface Files {
-  /** @returns the content, or undefined where there is no such file */
+  /** Returns the content, or undefined if the file does not exist. */
   read(path: string): Promise<Buffer | undefined>;
-  /** @returns the names in a folder, in no order; none where there is no such folder */
+  /** Returns the names in a folder, unordered. Returns an empty list if the folder does not exist. */
   list(path: string): Promise<string[]>;
-  /** @returns the permissions of a file or folder, or undefined where there is none */
+  /** Returns the permission bits of a file or folder, or undefined if it does not exist. */
   mode(path: string): Promise<number | undefined>;
-  /** Makes a folder and those above it, as far as they are missing. */
+  /** Creates a folder and any missing parents. */
   makeDirectory(path: string): Promise<void>;
-  /** Writes a file over whatever was there, with these permissions, and syncs its content, not its name. */
+  /** Creates or overwrites a file. Syncs its content, but not its directory entry. */
   write(path: string, content: string | Buffer, mode: number): Promise<void>;
-  /** Renames a file over whatever was there: all of it or none of it. */
+  /** Renames a file atomically, replacing any existing target. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file or a folder with all that is in it; nothing happens where there is none. */
+  /** Removes a file, or a folder recursively. Does nothing if the path does not exist. */
   remove(path: string): Promise<void>;
-  /** Syncs the names in a folder. */
+  /** Syncs a folder's directory entries. */
   sync(directory: string): Promise<void>;
 }
 
-/** The machine's own disk. */
+/** The real file system. */
 export const diskFiles: Files = {
   read: (path) =>
     new Promise((resolve, reject) => {
@@ -64,73 +64,74 @@ export const diskFiles: Files = {
     }),
 
   makeDirectory: async (path) => {
-    await done((callback) => fs.mkdir(path, { recursive: true, mode: 0o700 }, callback));
+    await fromCallback((callback) => fs.mkdir(path, { recursive: true, mode: 0o700 }, callback));
   },
 
   write: async (path, content, mode) => {
     const descriptor = await open(path, 'w', mode);
     try {
-      // The process's umask may have taken away what others are to have.
-      if ((mode & 0o077) !== 0) await done((callback) => fs.fchmod(descriptor, mode, callback));
-      await done((callback) => fs.writeFile(descriptor, content, callback));
-      await done((callback) => fs.fsync(descriptor, callback));
+      // The umask may have cleared group and other permissions.
+      if ((mode & 0o077) !== 0) await fromCallback((callback) => fs.fchmod(descriptor, mode, callback));
+      await fromCallback((callback) => fs.writeFile(descriptor, content, callback));
+      await fromCallback((callback) => fs.fsync(descriptor, callback));
     } finally {
-      await done((callback) => fs.close(descriptor, callback));
+      await fromCallback((callback) => fs.close(descriptor, callback));
     }
   },
 
-  rename: (from, to) => done((callback) => fs.rename(from, to, callback)),
+  rename: (from, to) => fromCallback((callback) => fs.rename(from, to, callback)),
 
-  // Most often an empty folder: one operation instead of the many of a removal in depth.
+  // The path is usually an empty folder, and rmdir needs far fewer system calls than a recursive removal.
   remove: (path) =>
-    done((callback) => fs.rmdir(path, callback)).catch(() =>
-      done((callback) => fs.rm(path, { recursive: true, force: true }, callback)),
+    fromCallback((callback) => fs.rmdir(path, callback)).catch(() =>
+      fromCallback((callback) => fs.rm(path, { recursive: true, force: true }, callback)),
     ),
 
   sync: async (directory) => {
     const descriptor = await open(directory, 'r');
     try {
-      await done((callback) => fs.fsync(descriptor, callback));
+      await fromCallback((callback) => fs.fsync(descriptor, callback));
     } finally {
-      await done((callback) => fs.close(descriptor, callback));
+      await fromCallback((callback) => fs.close(descriptor, callback));
     }
   },
 };
 
 /**
- * Syncs of folders that many nodes wait for: who comes while one is under way shares the next.
+ * Coalesces concurrent syncs of one folder: all callers that arrive during a sync share the next one.
  *
- * @param files does the operations
- * @param shared the folder whose syncs are shared
+ * @param shared the folder whose syncs are coalesced
  */
-export function sharingSyncs(files: Files, shared: string): Files {
-  let underWay: Promise<void> | undefined;
+export function coalesceSyncs(files: Files, shared: string): Files {
+  let running: Promise<void> | undefined;
   let next: Promise<void> | undefined;
   const start = () => {
     next = undefined;
-    underWay = files.sync(shared).finally(() => {
-      underWay = undefined;
+    running = files.sync(shared).finally(() => {
+      running = undefined;
     });
-    return underWay;
+    return running;
   };
   const syncShared = () => {
-    if (underWay === undefined) return start();
-    // The one under way may have begun before this caller's change.
-    next ??= underWay.then(start, start);
+    if (running === undefined) return start();
+    // The running sync may have started before this caller's change.
+    next ??= running.then(start, start);
     return next;
   };
   return { ...files, sync: (directory) => (directory === shared ? syncShared() : files.sync(directory)) };
 }
 
-// Descriptors and callbacks rather than fs/promises: a swarm writes tens of thousands of files, and file
-// handles are objects with finalizers.
+// Uses descriptors and callbacks instead of fs/promises, because a swarm writes tens of thousands of files
+// and each FileHandle has a finalizer.
 function open(path: string, flags: string, mode?: number): Promise<number> {
   return new Promise((resolve, reject) => {
     fs.open(path, flags, mode, (error, descriptor) => (error === null ? resolve(descriptor) : reject(error)));
   });
 }
 
-function done(start: (callback: (error: NodeJS.ErrnoException | null) => void) => void): Promise<void> {
+function fromCallback(
+  start: (callback: (error: NodeJS.ErrnoException | null) => void) => void,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     start((error) => (error === null || error === undefined ? resolve() : reject(error)));
   });

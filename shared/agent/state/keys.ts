@@ -1,20 +1,23 @@
-// What a node's keys are, and what was made for them: a server token for its seed, a certificate for its private
-// key. Nothing here is verified against anybody else's key.
+// Parses a node's keys, server token and certificate, so that they can be matched with each other. Does not
+// verify signatures.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { decodeJwt } from 'jose';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../trust/raw-keys.js';
 
 /**
- * @param seed what server.seed holds
- * @returns the public key, lower case hex; undefined where it is no seed
+ * @param seed the content of server.seed
+ * @returns the public key in lower-case hex, or undefined if the seed is malformed
  */
 export function publicKeyOfSeed(seed: string): string | undefined {
   if (!/^[0-9a-f]{64}$/.test(seed)) return undefined;
   return rawPublicKey(ed25519KeyFromSeed(Buffer.from(seed, 'hex'))).toString('hex');
 }
 
-/** @returns the `public_key` of a server token, lower case; empty where it has none; undefined where it is no token */
+/**
+ * Returns a server token's `public_key` claim in lower case. Returns an empty string if the claim is missing,
+ * and undefined if the token is malformed.
+ */
 export function publicKeyOfToken(token: string): string | undefined {
   try {
     const { public_key: publicKey } = decodeJwt(token.trim());
@@ -24,7 +27,7 @@ export function publicKeyOfToken(token: string): string | undefined {
   }
 }
 
-/** @returns the certificate, the first one of a PEM with several; undefined where there is none to be read */
+/** Returns the first certificate in a PEM text, or undefined if it cannot be parsed. */
 export function readCertificate(pem: string): X509Certificate | undefined {
   try {
     return new X509Certificate(pem);
@@ -33,8 +36,8 @@ export function readCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-/** False also where the key cannot be read. */
-export function fitsKey(certificate: X509Certificate, privateKeyPem: string): boolean {
+/** Returns true if the certificate belongs to the private key. Returns false if the key cannot be parsed. */
+export function matchesPrivateKey(certificate: X509Certificate, privateKeyPem: string): boolean {
   try {
     return certificate.checkPrivateKey(createPrivateKey(privateKeyPem));
   } catch {

@@ -1,30 +1,30 @@
-// Where a node's files are, under --dir/IDENTITY:
+// The layout of a node's directory:
 //
-//   server.conf, server.jwt, policies/, opa/, ssl/   the configuration that the node started with
-//   server.seed                                      the node's ed25519 key, hex seed
-//   ssl/private.pem, ssl/csr.pem                     the key of its certificate signing request, and the request
-//   state/manifest.json                              what the node remembers (node-state.ts)
-//   state/staging-N/                                 a configuration that waits for a start: its files, 0 and up,
-//                                                    in the order in which the manifest lists them
-//   state/staging-NAME                               a key before it is put in place
+//   server.conf, server.jwt, policies/, opa/, ssl/   the installed configuration
+//   server.seed                                      the node's ed25519 key, as a hex seed
+//   ssl/private.pem, ssl/csr.pem                     the key that the node generated, and its CSR
+//   state/manifest.json                              the persistent state (node-state.ts)
+//   state/staging-N/                                 a configuration that is not installed yet; its files are
+//                                                    named 0, 1, ... in manifest order
+//   state/staging-NAME                               a key before it is renamed into place
 //
-// Files of a configuration are only ever replaced by a start (node-store.ts). The keys belong to none: they are
-// there before it and outlive it. A request beside ssl/private.pem tells whose that key is: where a configuration
-// brings a private key of its own, the request is gone before that key is there.
+// Configuration files are replaced only when the node starts. The node's own keys are not part of any
+// configuration and outlive it. The presence of ssl/csr.pem marks ssl/private.pem as the node's own key, so
+// the CSR is removed before a configuration installs a different key there.
 
 import { basename, join } from 'node:path';
 
-/** What belongs to a configuration: all of it is replaced or removed with one, but for the key of a request. */
+/** The entries that are replaced or removed with a configuration, except for the node's own CSR key. */
 export const configurationEntries = ['server.conf', 'server.jwt', 'policies', 'opa', 'ssl'] as const;
 
 export const settingsFile = 'server.conf';
 export const serverTokenFile = 'server.jwt';
 export const seedFile = 'server.seed';
 
-/** Where key and certificates are, unless a configuration says otherwise. */
+/** The default folder for the key and certificates. */
 export const sslFolder = 'ssl';
 
-/** Names in the folder of key and certificates. */
+/** File names in the SSL folder. */
 export const privateKeyName = 'private.pem';
 export const certificateName = 'certificate.pem';
 export const caName = 'ca.pem';
@@ -34,7 +34,6 @@ export const csrFile = `${sslFolder}/csr.pem`;
 
 export const stagingPrefix = 'staging-';
 
-/** @returns the folder of what the node remembers */
 export function stateDirectory(nodeDirectory: string): string {
   return join(nodeDirectory, 'state');
 }
@@ -43,17 +42,17 @@ export function manifestPath(nodeDirectory: string): string {
   return join(stateDirectory(nodeDirectory), 'manifest.json');
 }
 
-/** @param staging name of the staging folder, as the manifest has it */
+/** @param staging the name of the staging folder, as recorded in the manifest */
 export function stagingDirectory(nodeDirectory: string, staging: string): string {
   return join(stateDirectory(nodeDirectory), staging);
 }
 
-/** @param index of the file in the manifest */
+/** @param index the file's position in the manifest */
 export function stagedPath(nodeDirectory: string, staging: string, index: number): string {
   return join(stagingDirectory(nodeDirectory, staging), String(index));
 }
 
-/** @param path of the key, relative to the node's folder */
+/** @param path the key's path, relative to the node's folder */
 export function stagedKeyPath(nodeDirectory: string, path: string): string {
   return join(stateDirectory(nodeDirectory), `${stagingPrefix}${basename(path)}`);
 }

@@ -1,11 +1,10 @@
-// The manifest, state/manifest.json of a node: NodeState as JSON. Renaming it into place is the commit of
-// every transition; this file only knows its text.
+// Encodes and decodes state/manifest.json, the JSON form of NodeState.
 
 import { z } from 'zod';
 import { parseIdentity, parseRunId } from '../../identity.js';
-import type { NodeState, StoredHold } from './node-state.js';
+import type { NodeState, StoredLockHolder } from './node-state.js';
 
-/** The manifest cannot be understood: another program or a broken disk wrote it. */
+/** The manifest is corrupt or has an unknown format. */
 class ManifestError extends Error {
   override readonly name = 'ManifestError';
 }
@@ -13,18 +12,18 @@ class ManifestError extends Error {
 const identity = z.string().transform((text, context) => {
   const parsed = parseIdentity(text);
   if (parsed !== undefined) return parsed;
-  context.addIssue('is no identity');
+  context.addIssue('is not a valid identity');
   return z.NEVER;
 });
 
 const runId = z.string().transform((text, context) => {
   const parsed = parseRunId(text);
   if (parsed !== undefined) return parsed;
-  context.addIssue('is no run id');
+  context.addIssue('is not a valid run ID');
   return z.NEVER;
 });
 
-/** As it is written for chmod: `0600`. */
+/** Octal, as for chmod: `0600`. */
 const mode = z
   .string()
   .regex(/^[0-7]{4}$/)
@@ -32,9 +31,9 @@ const mode = z
 
 const digest = z.string().regex(/^(?:[0-9a-f]{64})?$/);
 
-const hold = z.object({
+const lockHolder = z.object({
   site: z.string(),
-  // A decimal string: int64 is more than a JSON number can be trusted with.
+  // A decimal string, because a JSON number cannot represent every int64.
   fence: z.string().regex(/^\d{1,19}$/),
   run_id: runId,
   last_call_at: z.number(),
@@ -63,11 +62,11 @@ const schema = z.object({
       enables_provisioning: z.literal(true).optional(),
     })
     .optional(),
-  // What has a default, older programs did not write.
+  // The defaults cover manifests that older versions wrote.
   release: z.string().optional(),
   upgraded: z.boolean().default(false),
-  hold: hold.optional(),
-  former_holds: z.array(hold).default([]),
+  hold: lockHolder.optional(),
+  former_holds: z.array(lockHolder).default([]),
   activation_failure: z.object({ run_id: runId, message: z.string() }).optional(),
   runs: z.array(
     z.object({
@@ -88,7 +87,6 @@ const schema = z.object({
   ),
 });
 
-/** @returns the text of the manifest */
 export function encodeManifest(state: NodeState): string {
   const { configuration, activationFailure: failure } = state;
   const manifest: z.input<typeof schema> = {
@@ -106,8 +104,8 @@ export function encodeManifest(state: NodeState): string {
     },
     release: state.release,
     upgraded: state.upgraded,
-    hold: state.hold && encodeHold(state.hold),
-    former_holds: state.formerHolds.map(encodeHold),
+    hold: state.lockHolder && encodeLockHolder(state.lockHolder),
+    former_holds: state.formerLockHolders.map(encodeLockHolder),
     activation_failure: failure && { run_id: failure.runId, message: failure.message },
     runs: state.runs.map((run) => ({
       run_id: run.runId,
@@ -119,7 +117,7 @@ export function encodeManifest(state: NodeState): string {
   return `${JSON.stringify(manifest, null, 1)}\n`;
 }
 
-/** @throws ManifestError where the text is no manifest */
+/** @throws ManifestError if the text is not a valid manifest */
 export function decodeManifest(text: string): NodeState {
   const parsed = schema.safeParse(parseJson(text));
   if (!parsed.success) throw new ManifestError(z.prettifyError(parsed.error));
@@ -138,8 +136,8 @@ export function decodeManifest(text: string): NodeState {
     },
     release: manifest.release,
     upgraded: manifest.upgraded,
-    hold: manifest.hold && decodeHold(manifest.hold),
-    formerHolds: manifest.former_holds.map(decodeHold),
+    lockHolder: manifest.hold && decodeLockHolder(manifest.hold),
+    formerLockHolders: manifest.former_holds.map(decodeLockHolder),
     activationFailure: failure && { runId: failure.run_id, message: failure.message },
     runs: runs.map((run) => ({
       runId: run.run_id,
@@ -150,12 +148,22 @@ export function decodeManifest(text: string): NodeState {
   };
 }
 
-function encodeHold(of: StoredHold): z.input<typeof hold> {
-  return { site: of.site, fence: of.fence.toString(), run_id: of.runId, last_call_at: of.lastCallAt };
+function encodeLockHolder(holder: StoredLockHolder): z.input<typeof lockHolder> {
+  return {
+    site: holder.site,
+    fence: holder.fence.toString(),
+    run_id: holder.runId,
+    last_call_at: holder.lastCallAt,
+  };
 }
 
-function decodeHold(of: z.output<typeof hold>): StoredHold {
-  return { site: of.site, fence: BigInt(of.fence), runId: of.run_id, lastCallAt: of.last_call_at };
+function decodeLockHolder(holder: z.output<typeof lockHolder>): StoredLockHolder {
+  return {
+    site: holder.site,
+    fence: BigInt(holder.fence),
+    runId: holder.run_id,
+    lastCallAt: holder.last_call_at,
+  };
 }
 
 function formatMode(bits: number | undefined): string | undefined {

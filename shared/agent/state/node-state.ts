@@ -1,9 +1,9 @@
-// What a node remembers across boots, and the transitions of it. A value of NodeState is written as a whole
-// (manifest.ts, node-store.ts), so each transition happens entirely or not at all.
+// Defines a node's persistent state and its transitions, as pure functions. The store writes each state as a
+// whole, so every transition is atomic.
 
 import type { Identity, RunId } from '../../identity.js';
 
-/** How far a run has come on the node; a run without a record is at NONE (design, section 3). */
+/** The stage that a run has reached on the node. A run without a record is at stage NONE. */
 export type RecordedStage =
   | 'KEYED'
   | 'CONFIGURED'
@@ -17,27 +17,27 @@ export type RecordedStage =
 export interface RunRecord {
   readonly runId: RunId;
   readonly stage: RecordedStage;
-  /** Hex digest of the configuration that the run committed; empty where it committed none. */
+  /** Hex digest of the configuration that the run committed. Empty if it committed none. */
   readonly configurationDigest: string;
   /** Unix milliseconds. */
   readonly updatedAt: number;
 }
 
-/** Who holds the node, as far as it was written. */
-export interface StoredHold {
+/** The persisted form of the site lock's holder. */
+export interface StoredLockHolder {
   readonly site: string;
   readonly fence: bigint;
   readonly runId: RunId;
-  /** Unix milliseconds of its last call when this was written. */
+  /** The time of its last call when the state was written, in Unix milliseconds. */
   readonly lastCallAt: number;
 }
 
-/** A file of a configuration: path relative to the node's folder, with forward slashes. */
+/** A file of a configuration. The path is absolute, or relative to the node's folder. */
 export interface ManifestFile {
   readonly path: string;
   /** Hex SHA-256 of the content. */
   readonly sha256: string;
-  /** Permissions; undefined where an older version wrote the manifest. */
+  /** Permission bits. Undefined if an older version wrote the manifest. */
   readonly mode: number | undefined;
   /** Undefined leaves the owner or the group to the operating system. */
   readonly uid?: number | undefined;
@@ -49,14 +49,15 @@ export interface CommittedConfiguration {
   readonly digest: string;
   readonly runId: RunId;
   /**
-   * COMMITTED: waits in its staging folder, the next start installs it. INSTALLED: its files are in place.
-   * WITHDRAWN: the next start removes its files.
+   * - COMMITTED: the files are staged, and the next start installs them.
+   * - INSTALLED: the files are in place.
+   * - WITHDRAWN: the next start removes the files.
    */
   readonly status: 'COMMITTED' | 'INSTALLED' | 'WITHDRAWN';
-  /** Name of the staging folder; empty once installed. */
+  /** The name of the staging folder. Empty once the configuration is installed or withdrawn. */
   readonly staging: string;
   readonly files: readonly ManifestFile[];
-  /** Paths of configurations before it, which may be in place until the next start. */
+  /** The paths of earlier configurations, which may remain on disk until the next start. */
   readonly replaces: readonly string[];
   /** Set if the settings would keep the node in provisioning mode. */
   readonly enablesProvisioning?: true | undefined;
@@ -71,46 +72,46 @@ export interface ActivationFailure {
 
 export interface NodeState {
   readonly identity: Identity;
-  /** How many configurations were committed in the node's life; a repeat of the one that waits is not counted. */
+  /** The number of configurations ever committed. A repeat of the committed one does not count. */
   readonly configurations: number;
   readonly configuration: CommittedConfiguration | undefined;
-  /** Version that the last upgrade brought; undefined where the node has the one that it was made with. */
+  /** The version that the last upgrade installed. Undefined if the node has never been upgraded. */
   readonly release: string | undefined;
-  /** An upgrade is done, and the node has not started since. */
+  /** True between a completed upgrade and the next start. */
   readonly upgraded: boolean;
   /** Kept until the node is configured. */
-  readonly hold: StoredHold | undefined;
-  /** Of other sites, which held it before: the latest first. Kept as long. */
-  readonly formerHolds: readonly StoredHold[];
-  /** The latest runs, the last updated last. */
+  readonly lockHolder: StoredLockHolder | undefined;
+  /** The last holders from other sites, most recent first. Kept until the node is configured. */
+  readonly formerLockHolders: readonly StoredLockHolder[];
+  /** The most recent runs, in order of their last update. */
   readonly runs: readonly RunRecord[];
   /** Kept until the next configuration is committed. */
   readonly activationFailure?: ActivationFailure | undefined;
 }
 
-const runsKept = 16;
+const maxRunRecords = 16;
 
-/** @returns the state of a node that was never touched */
-export function freshState(identity: Identity): NodeState {
+/** Returns the state of a node that has no manifest yet. */
+export function initialState(identity: Identity): NodeState {
   return {
     identity,
     configurations: 0,
     configuration: undefined,
     release: undefined,
     upgraded: false,
-    hold: undefined,
-    formerHolds: [],
+    lockHolder: undefined,
+    formerLockHolders: [],
     runs: [],
   };
 }
 
-/** @returns the run's record, or undefined where the node knows nothing of it */
+/** Returns the run's record, or undefined if there is none. */
 export function findRun(state: NodeState, runId: string): RunRecord | undefined {
   return state.runs.find((run) => run.runId === runId);
 }
 
-/** A run reached a stage. Its digest stays what it was. */
-export function reached(state: NodeState, runId: RunId, stage: RecordedStage, now: number): NodeState {
+/** Sets a run's stage and keeps its digest. */
+export function withStage(state: NodeState, runId: RunId, stage: RecordedStage, now: number): NodeState {
   return withRun(state, {
     runId,
     stage,
@@ -119,13 +120,13 @@ export function reached(state: NodeState, runId: RunId, stage: RecordedStage, no
   });
 }
 
-/** @returns true where this content is committed already and waits for a start: once more is no effect */
-export function waitsAlready(state: NodeState, digest: string): boolean {
+/** Returns true if a configuration with this digest is committed and not yet installed. */
+export function isAlreadyCommitted(state: NodeState, digest: string): boolean {
   return state.configuration?.status === 'COMMITTED' && state.configuration.digest === digest;
 }
 
-/** A run committed a configuration that was staged. */
-export function committed(
+/** Records that a run committed a staged configuration. */
+export function commitConfiguration(
   state: NodeState,
   runId: RunId,
   staged: Pick<CommittedConfiguration, 'digest' | 'staging' | 'files' | 'enablesProvisioning'>,
@@ -142,8 +143,8 @@ export function committed(
   );
 }
 
-/** A run asked for the content that waits already: the configuration is that run's from now on. */
-export function adopted(state: NodeState, runId: RunId, now: number): NodeState {
+/** Reassigns the committed configuration to a run that sent the same content. */
+export function adoptConfiguration(state: NodeState, runId: RunId, now: number): NodeState {
   const { configuration } = state;
   if (configuration === undefined) return state;
   return withRun(
@@ -152,31 +153,35 @@ export function adopted(state: NodeState, runId: RunId, now: number): NodeState 
   );
 }
 
-/** The configuration is to be gone at the next start. */
-export function withdrawn(state: NodeState): NodeState {
+/** Marks the configuration for removal at the next start. */
+export function withdrawConfiguration(state: NodeState): NodeState {
   const { configuration } = state;
   if (configuration === undefined) return state;
   return { ...state, configuration: { ...configuration, status: 'WITHDRAWN', staging: '' } };
 }
 
 /**
- * Keys that these files were made for are about to be replaced: a configuration that waits for a start is
- * withdrawn, and one that the node started with is from now on without the files.
+ * Prepares for a key change that makes `paths` obsolete. Withdraws a committed configuration, or drops those
+ * paths from an installed one.
  *
- * @returns the very object that was given where nothing is to change
+ * @returns the same object if nothing changes
  */
-export function outdated(state: NodeState, paths: readonly string[]): NodeState {
+export function invalidateConfiguration(state: NodeState, paths: readonly string[]): NodeState {
   const { configuration } = state;
-  if (configuration?.status === 'COMMITTED') return withdrawn(state);
+  if (configuration?.status === 'COMMITTED') return withdrawConfiguration(state);
   if (configuration?.status !== 'INSTALLED') return state;
   const files = configuration.files.filter(({ path }) => !paths.includes(path));
   if (files.length === configuration.files.length) return state;
   return { ...state, configuration: { ...configuration, files } };
 }
 
-/** @param formerHolds of other sites */
-export function withHold(state: NodeState, hold: StoredHold, formerHolds: readonly StoredHold[]): NodeState {
-  return { ...state, hold, formerHolds };
+/** @param formerLockHolders the last holders from other sites */
+export function withLockHolder(
+  state: NodeState,
+  lockHolder: StoredLockHolder,
+  formerLockHolders: readonly StoredLockHolder[],
+): NodeState {
+  return { ...state, lockHolder, formerLockHolders };
 }
 
 function pathsOf(configuration: CommittedConfiguration | undefined): string[] {
@@ -184,8 +189,8 @@ function pathsOf(configuration: CommittedConfiguration | undefined): string[] {
   return [...new Set([...configuration.replaces, ...configuration.files.map(({ path }) => path)])];
 }
 
-/** A run's record is this from now on. */
+/** Adds or replaces a run's record, and evicts the oldest record if there are too many. */
 export function withRun(state: NodeState, record: RunRecord): NodeState {
   const others = state.runs.filter((run) => run.runId !== record.runId);
-  return { ...state, runs: [...others, record].slice(-runsKept) };
+  return { ...state, runs: [...others, record].slice(-maxRunRecords) };
 }

@@ -1,6 +1,6 @@
-// The state of one node on disk, such that a crash at any moment leaves all of the old or all of the new.
-// A configuration is written to a staging folder and synced; renaming the manifest that names it is the
-// commit. A start rolls a committed one forward, into place, and discards what no manifest names.
+// Crash-safe storage for one node's state. A configuration is written to a staging folder and synced, and
+// then committed by renaming the manifest that refers to it. The next start installs the committed
+// configuration and discards all other staged files.
 
 import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
@@ -21,39 +21,38 @@ import {
 import { decodeManifest, encodeManifest } from './manifest.js';
 import {
   type CommittedConfiguration,
-  freshState,
+  initialState,
+  invalidateConfiguration,
   type ManifestFile,
   type NodeState,
-  outdated,
 } from './node-state.js';
-import { started } from './start.js';
+import { completeStart } from './start.js';
 
-/** A configuration in its staging folder, not committed. */
+/** A configuration that is staged but not committed. */
 export type Staged = Pick<CommittedConfiguration, 'staging' | 'files'>;
 
-/** The keys that a node made itself, as they are on its disk. */
+/** The keys that the node generated. A field is undefined if its file does not exist. */
 export interface OwnKeys {
-  /** What server.seed holds; undefined where there is none. */
+  /** The content of server.seed. */
   readonly seed: string | undefined;
-  /** PEM of the private key of the certificate signing request; undefined where there is none. */
+  /** The private key of the certificate signing request, in PEM. */
   readonly csrKeyPem: string | undefined;
-  /** The request itself, PEM. */
+  /** The certificate signing request, in PEM. */
   readonly csrPem?: string | undefined;
 }
 
-/** How a node has come up. */
-export interface Start {
+export interface StartResult {
   readonly provisioning: boolean;
-  /** This is the first start since its release was replaced. */
+  /** True for the first start after an upgrade. */
   readonly upgraded: boolean;
 }
 
 export interface NodeStoreOptions {
   readonly identity: Identity;
-  /** The node's own folder; made when first written to. */
+  /** The node's folder. It is created on the first write. */
   readonly directory: string;
   readonly files: Files;
-  /** Bounds how many nodes use the disk at once. */
+  /** Limits how many nodes use the disk concurrently. */
   readonly disk: Semaphore;
 }
 
@@ -63,26 +62,26 @@ export class NodeStore {
   readonly #directory: string;
   readonly #files: Files;
   readonly #disk: Semaphore;
-  readonly #turn = new Semaphore(1);
+  readonly #mutex = new Semaphore(1);
   #state: NodeState;
-  #made = false;
-  #stagings = 0;
+  #directoryExists = false;
+  #stagingCount = 0;
   #closed = false;
 
   constructor(options: NodeStoreOptions) {
     this.#directory = options.directory;
     this.#files = options.files;
     this.#disk = options.disk;
-    this.#state = freshState(options.identity);
+    this.#state = initialState(options.identity);
   }
 
-  /** What was last committed. */
+  /** The last committed state. */
   get state(): NodeState {
     return this.#state;
   }
 
   /**
-   * Reads the manifest. A node that has none keeps its fresh state.
+   * Reads the manifest. A node that has none keeps its initial state.
    *
    * @throws ManifestError if the manifest is invalid; file system errors
    */
@@ -91,7 +90,7 @@ export class NodeStore {
       const manifest = await this.#files.read(manifestPath(this.#directory));
       if (manifest === undefined) return;
       this.#state = decodeManifest(manifest.toString());
-      this.#made = true;
+      this.#directoryExists = true;
     });
   }
 
@@ -103,20 +102,20 @@ export class NodeStore {
    * @param now returns Unix milliseconds
    * @throws ManifestError if the manifest is invalid; file system errors; errors from `activate`
    */
-  async open(activate: () => Promise<boolean>, now: () => number): Promise<Start> {
+  async open(activate: () => Promise<boolean>, now: () => number): Promise<StartResult> {
     await this.load();
     const { upgraded } = this.#state;
     const provisioning = await activate();
-    await this.save((state) => started(state, provisioning, now()));
+    await this.save((state) => completeStart(state, provisioning, now()));
     await this.#exclusively(() => this.#discardAllStaged());
     return { provisioning, upgraded };
   }
 
   /**
-   * Commits a transition. It is durable when this resolves.
+   * Commits a transition. It is durable when the promise resolves.
    *
-   * @param change gives the state that follows; the same object where nothing changes
-   * @param beforeCommit called at the last moment; what it throws leaves everything as it was
+   * @param change returns the next state, or the same object to skip the write
+   * @param beforeCommit called immediately before the commit; if it throws, nothing changes
    */
   save(change: (state: NodeState) => NodeState, beforeCommit?: () => void): Promise<void> {
     return this.#exclusively(async () => {
@@ -126,17 +125,16 @@ export class NodeStore {
   }
 
   /**
-   * Commits a transition that brings files. They are staged first, and wait in a folder of their own for the next
-   * start to put them in place. Otherwise as {@link save}.
+   * Stages files for the next start to install, then commits a transition like {@link save}.
    *
-   * @param change gives the state that follows, which names what was staged
+   * @param change returns the next state, which must refer to the staged files
    */
   async saveWithFiles(
     contents: readonly FileContent[],
     change: (state: NodeState, staged: Staged) => NodeState,
     beforeCommit?: () => void,
   ): Promise<void> {
-    const staging = `${stagingPrefix}${++this.#stagings}`;
+    const staging = `${stagingPrefix}${++this.#stagingCount}`;
     const replaced = this.#state.configuration?.staging;
     try {
       const files = await this.#stage(staging, contents);
@@ -147,34 +145,32 @@ export class NodeStore {
   }
 
   /**
-   * Puts new keys in place of the node's own. What was made for the ones before is withdrawn and removed first,
-   * durably; where that fails, the keys stay as they were.
+   * Replaces the node's own keys. First, and durably, withdraws a committed configuration and removes the
+   * files that depend on the old keys. If that fails, the keys stay unchanged.
    *
-   * @param keys the files
-   * @param madeForOldOnes paths of the files to be gone before
-   * @param change gives the state that follows once the keys are in place
-   * @param beforeCommit called before anything is changed; what it throws leaves everything as it was
+   * @param obsoletePaths the files that depend on the old keys
+   * @param change returns the state to commit after the keys are written
+   * @param beforeCommit called before the first change; if it throws, nothing changes
    */
   async replaceKeys(
     keys: readonly FileContent[],
-    madeForOldOnes: readonly string[],
+    obsoletePaths: readonly string[],
     change: (state: NodeState) => NodeState,
     beforeCommit: () => void,
   ): Promise<void> {
     const replaced = this.#state.configuration?.staging;
     await this.#exclusively(async () => {
-      const next = outdated(this.#state, madeForOldOnes);
+      const next = invalidateConfiguration(this.#state, obsoletePaths);
       if (next !== this.#state) await this.#write(next, beforeCommit);
       else beforeCommit();
       await this.#makeDirectory();
-      await removeKeys(this.#files, this.#directory, madeForOldOnes);
+      await removeKeys(this.#files, this.#directory, obsoletePaths);
       await writeKeys(this.#files, this.#directory, keys);
       await this.#write(change(this.#state));
     });
     if (replaced) await this.discardUnlessCommitted(replaced);
   }
 
-  /** @returns the node's own keys; undefined where it has made none */
   readOwnKeys(): Promise<OwnKeys> {
     return this.#exclusively(async () => {
       const [seed, csr, csrKey] = await Promise.all(
@@ -185,24 +181,25 @@ export class NodeStore {
   }
 
   /**
-   * Removes a configuration that was staged. What cannot be removed now is removed at the next start.
+   * Removes a staging folder unless the manifest refers to it. Ignores errors, because the next start removes
+   * leftovers.
    *
-   * @param staging name of its folder
+   * @param staging the name of the folder
    */
   async discardUnlessCommitted(staging: string): Promise<void> {
     if (staging === this.#state.configuration?.staging) return;
     await this.#files.remove(stagingDirectory(this.#directory, staging)).catch(() => {});
   }
 
-  /** Resolves when nothing is being written any more; what is asked for later fails. */
+  /** Waits for pending writes. Later operations fail. */
   async close(): Promise<void> {
     this.#closed = true;
-    await this.#turn.use(async () => {});
+    await this.#mutex.use(async () => {});
   }
 
   #exclusively<T>(work: () => Promise<T>): Promise<T> {
     if (this.#closed) return Promise.reject(new Error('the store is closed'));
-    return this.#turn.use(() => this.#disk.use(work));
+    return this.#mutex.use(() => this.#disk.use(work));
   }
 
   async #stage(staging: string, contents: readonly FileContent[]): Promise<ManifestFile[]> {
@@ -215,7 +212,8 @@ export class NodeStore {
       const results = await Promise.allSettled(
         contents.map(({ content, mode }, index) => {
           const path = stagedPath(this.#directory, staging, index);
-          // The agent must be able to read a staged file, and nobody may run one with its privileges.
+          // The agent must be able to read a staged file. Setuid and setgid bits are dropped, so that no user
+          // can run the file with the agent's privileges.
           return writers.use(() => this.#files.write(path, content, (mode & 0o777) | 0o400));
         }),
       );
@@ -241,7 +239,6 @@ export class NodeStore {
     await this.#files.sync(stateDirectory(this.#directory));
   }
 
-  /** Removes what was staged and not committed, replaced, or put in place. */
   async #discardAllStaged(): Promise<void> {
     const state = stateDirectory(this.#directory);
     for (const name of await this.#files.list(state)) {
@@ -249,12 +246,12 @@ export class NodeStore {
     }
   }
 
-  /** The node's folder and its name in the folder above are durable before anything depends on them. */
+  /** Creates the node's folder and syncs its directory entry before anything depends on it. */
   async #makeDirectory(): Promise<void> {
-    if (this.#made) return;
+    if (this.#directoryExists) return;
     await this.#files.makeDirectory(stateDirectory(this.#directory));
     await this.#files.sync(this.#directory);
     await this.#files.sync(dirname(this.#directory));
-    this.#made = true;
+    this.#directoryExists = true;
   }
 }

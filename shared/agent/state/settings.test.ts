@@ -10,7 +10,7 @@ test('settings read back as they were written', () => {
   expect([...parseSettings(formatSettings(settings))]).toEqual([...settings]);
 });
 
-test('comments and lines that are no setting are passed over', () => {
+test('skips comments and malformed lines', () => {
   expect([...parseSettings('# c = 1\n\n  a=1  \nnothing\n= 2\n')]).toEqual([['a', '1']]);
 });
 

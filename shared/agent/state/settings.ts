@@ -1,19 +1,18 @@
-// server.conf: one `key = value` line per setting, in the order given. What may stand in a setting is checked
-// where it comes in (agent/arguments.ts).
+// Formats and parses server.conf, which has one `key = value` line per setting.
 
 export type Settings = ReadonlyMap<string, string>;
 
 const provisionKey = 'plugin.choria.server.provision';
-const truths = new Set(['1', 'true', 'yes', 'y', 'on', 't']);
+const trueValues = new Set(['1', 'true', 'yes', 'y', 'on', 't']);
 
-/** @returns the text of server.conf */
+/** Returns the text of server.conf. The settings must be validated, because nothing is escaped. */
 export function formatSettings(settings: Settings): string {
   let text = '';
   for (const [key, value] of settings) text += value === '' ? `${key} =\n` : `${key} = ${value}\n`;
   return text;
 }
 
-/** Reads server.conf. Empty lines, comments and lines without `=` are passed over; the last of a key wins. */
+/** Parses server.conf. Skips blank lines, comments and lines without `=`. The last value of a key wins. */
 export function parseSettings(text: string): Settings {
   const settings = new Map<string, string>();
   for (const raw of text.split('\n')) {
@@ -39,5 +38,5 @@ export interface ProvisioningDefaults {
 export function enablesProvisioning(settings: Settings, defaults: ProvisioningDefaults): boolean {
   const value = settings.get(provisionKey);
   if (value === undefined) return defaults.provisioningByDefault && !defaults.hasHelperFiles;
-  return truths.has(value.toLowerCase());
+  return trueValues.has(value.toLowerCase());
 }

@@ -1,19 +1,19 @@
-// What a start makes of the state that it found, once the files are in their places.
+// The state transition at the start of a boot, after the configuration files have been installed.
 
 import { findRun, type NodeState, withRun } from './node-state.js';
 
 /**
- * A configuration that waited is installed, and its run confirmed where the node came up with it out of provisioning
- * mode; one that was withdrawn is gone; an upgrade that was cut off has failed.
+ * Marks a committed configuration as installed, and confirms its run if the node left provisioning mode.
+ * Forgets a withdrawn configuration. Marks an interrupted upgrade as failed.
  *
  * @param now Unix milliseconds
- * @returns the very object that was given where nothing is to change
+ * @returns the same object if nothing changes
  */
-export function started(state: NodeState, provisioning: boolean, now: number): NodeState {
-  return withoutUpgrade(settled(state, provisioning, now), now);
+export function completeStart(state: NodeState, provisioning: boolean, now: number): NodeState {
+  return finalizeUpgrade(finalizeConfiguration(state, provisioning, now), now);
 }
 
-function settled(state: NodeState, provisioning: boolean, now: number): NodeState {
+function finalizeConfiguration(state: NodeState, provisioning: boolean, now: number): NodeState {
   const { configuration } = state;
   switch (configuration?.status) {
     case undefined:
@@ -23,26 +23,28 @@ function settled(state: NodeState, provisioning: boolean, now: number): NodeStat
     case 'COMMITTED': {
       const installed = { ...configuration, status: 'INSTALLED', staging: '', replaces: [] } as const;
       const next: NodeState = { ...state, configuration: installed };
-      return provisioning ? next : confirmed({ ...next, hold: undefined, formerHolds: [] }, now);
+      return provisioning ? next : confirmRun({ ...next, lockHolder: undefined, formerLockHolders: [] }, now);
     }
     case 'INSTALLED': {
-      // Told to restart or to stop since it came up first, its run has come up with it once more.
+      // A later Restart or Shutdown from the same run changed its stage, so confirm the run again.
       const stage = findRun(state, configuration.runId)?.stage;
-      return provisioning || stage === undefined || stage === 'CONFIRMED' ? state : confirmed(state, now);
+      return provisioning || stage === undefined || stage === 'CONFIRMED' ? state : confirmRun(state, now);
     }
   }
 }
 
-function confirmed(state: NodeState, now: number): NodeState {
+function confirmRun(state: NodeState, now: number): NodeState {
   const { configuration } = state;
   if (configuration === undefined) return state;
   const { runId, digest } = configuration;
   return withRun(state, { runId, stage: 'CONFIRMED', configurationDigest: digest, updatedAt: now });
 }
 
-/** A release that was not replaced when the node went down is the one before. */
-function withoutUpgrade(state: NodeState, now: number): NodeState {
-  const cutOff = state.runs.find(({ stage }) => stage === 'UPGRADING');
+/** Clears the `upgraded` flag, and fails a run whose upgrade was interrupted. */
+function finalizeUpgrade(state: NodeState, now: number): NodeState {
+  const interrupted = state.runs.find(({ stage }) => stage === 'UPGRADING');
   const next = state.upgraded ? { ...state, upgraded: false } : state;
-  return cutOff === undefined ? next : withRun(next, { ...cutOff, stage: 'FAILED', updatedAt: now });
+  return interrupted === undefined
+    ? next
+    : withRun(next, { ...interrupted, stage: 'FAILED', updatedAt: now });
 }

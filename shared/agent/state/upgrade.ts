@@ -1,30 +1,29 @@
-// What an upgrade makes of a node's state: accepted, then done or failed. One that a crash cuts off between is failed
-// by the next start (start.ts).
+// The state transitions of an upgrade: begin, then complete or fail.
 
 import type { RunId } from '../../identity.js';
-import { type NodeState, outdated, reached } from './node-state.js';
+import { invalidateConfiguration, type NodeState, withStage } from './node-state.js';
 
-/** An upgrade begins. A configuration that waits for a start goes with the release that it was made for. */
-export function upgrading(state: NodeState, runId: RunId, now: number): NodeState {
-  return reached(outdated(state, []), runId, 'UPGRADING', now);
+/** Begins an upgrade. Withdraws a committed configuration, because it was created for the old release. */
+export function beginUpgrade(state: NodeState, runId: RunId, now: number): NodeState {
+  return withStage(invalidateConfiguration(state, []), runId, 'UPGRADING', now);
 }
 
-/** The release was replaced; the next start is with it. */
-export function upgraded(
+/** Records the release that the next start will run. */
+export function completeUpgrade(
   state: NodeState,
   runId: RunId,
   release: string | undefined,
   now: number,
 ): NodeState {
-  return { ...reached(state, runId, 'UPGRADED', now), release, upgraded: true };
+  return { ...withStage(state, runId, 'UPGRADED', now), release, upgraded: true };
 }
 
-/** The release could not be replaced. @param before the one that the node had */
-export function upgradeFailed(
+/** Records a failed upgrade and restores the previous version. */
+export function failUpgrade(
   state: NodeState,
   runId: RunId,
-  before: string | undefined,
+  previousVersion: string | undefined,
   now: number,
 ): NodeState {
-  return { ...reached(state, runId, 'FAILED', now), release: before, upgraded: false };
+  return { ...withStage(state, runId, 'FAILED', now), release: previousVersion, upgraded: false };
 }

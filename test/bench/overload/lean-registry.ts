@@ -10,7 +10,7 @@ import {
 import { connect as connectPlain } from 'node:net';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { Metadata, status } from '@grpc/grpc-js';
-import { reportRequest, type Speaker } from '../../../shared/agent/reports/registry-client.js';
+import { type ReportCredentials, reportRequest } from '../../../shared/agent/reports/registry-client.js';
 import type { Registry, Report } from '../../../shared/agent/reports/report.js';
 import type { Clock } from '../../../shared/clock.js';
 import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.js';
@@ -43,11 +43,11 @@ export class LeanRegistry {
   }
 
   /** @returns takes the reports of one boot */
-  as(speaker: Speaker): Registry {
+  as(speaker: ReportCredentials): Registry {
     return { report: (report, signal) => this.#report(report, speaker, signal) };
   }
 
-  #report(report: Report, speaker: Speaker, signal: AbortSignal): Promise<number> {
+  #report(report: Report, speaker: ReportCredentials, signal: AbortSignal): Promise<number> {
     return new Promise((resolve, reject) => {
       let connected = false;
       const session = connectHttp2(`http://${this.#host}:${this.#port}`, {

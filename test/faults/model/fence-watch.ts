@@ -63,13 +63,16 @@ function isSame(
 
 /** A key is put in place after the last look at who holds the node: another run may have taken it just then. */
 function findProblem(before: NodeState, after: NodeState, { runId, stage }: RunRecord): string | undefined {
-  if (after.hold === undefined) return `${stage}, and nobody holds the node`;
-  if (after.hold.runId !== runId && (stage !== 'KEYED' || before.hold?.runId === after.hold.runId)) {
-    return `${stage}, and ${after.hold.runId} holds the node`;
+  if (after.lockHolder === undefined) return `${stage}, and nobody holds the node`;
+  if (
+    after.lockHolder.runId !== runId &&
+    (stage !== 'KEYED' || before.lockHolder?.runId === after.lockHolder.runId)
+  ) {
+    return `${stage}, and ${after.lockHolder.runId} holds the node`;
   }
-  if (before.hold === undefined || before.hold.site !== after.hold.site) return undefined;
-  if (before.hold.runId === after.hold.runId) return undefined;
-  return after.hold.fence > before.hold.fence
+  if (before.lockHolder === undefined || before.lockHolder.site !== after.lockHolder.site) return undefined;
+  if (before.lockHolder.runId === after.lockHolder.runId) return undefined;
+  return after.lockHolder.fence > before.lockHolder.fence
     ? undefined
-    : `${stage} with fence ${after.hold.fence}, after ${before.hold.fence} of ${before.hold.runId}`;
+    : `${stage} with fence ${after.lockHolder.fence}, after ${before.lockHolder.fence} of ${before.lockHolder.runId}`;
 }

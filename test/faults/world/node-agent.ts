@@ -14,8 +14,8 @@ import {
 import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/run/node.js';
 import type { NodeRpc } from '../../../services/provisioner/run/node-client.js';
 import {
+  fromAgentInfo,
   fromInventory,
-  fromPresence,
   fromRunRecord,
   toConfiguration,
   toSubject,
@@ -44,7 +44,7 @@ export function agentOver(carry: Carry): NodeAgent {
   return {
     identify: (limits) =>
       carry('Identify', undefined, limits, async (agent) => {
-        const sent = IdentifyResponse.encode(fromPresence(agent.identify())).finish();
+        const sent = IdentifyResponse.encode(fromAgentInfo(agent.identify())).finish();
         return toNodeDescription(IdentifyResponse.decode(sent));
       }),
     getJwt: (caller, limits) =>

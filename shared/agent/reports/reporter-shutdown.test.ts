@@ -43,7 +43,7 @@ describe('a node with a stop pending', () => {
     expect(registry.last.sequence).toBe(2);
   });
 
-  test('says nothing where discovery cannot know of it', async () => {
+  test('sends nothing if no report can have reached discovery', async () => {
     registry.answer = () => {
       throw new RpcError(status.UNAVAILABLE, 'away', { neverConnected: true });
     };
@@ -54,7 +54,7 @@ describe('a node with a stop pending', () => {
     expect(registry.types).toEqual(['STARTUP']);
   });
 
-  test('reports it where an earlier report may have arrived, though its reply did not', async () => {
+  test('reports SHUTDOWN if an earlier report may have arrived', async () => {
     registry.answer = () => {
       throw new RpcError(status.DEADLINE_EXCEEDED, 'no reply');
     };
@@ -79,8 +79,8 @@ describe('a node with a stop pending', () => {
 });
 
 describe('closing', () => {
-  test('lets a report under way get through', async () => {
-    let arrive: (paceMs: number) => void = () => {};
+  test('waits for an in-flight report', async () => {
+    let arrive: (intervalMs: number) => void = () => {};
     registry.answer = () =>
       new Promise((resolve) => {
         arrive = resolve;
@@ -98,31 +98,31 @@ describe('closing', () => {
     expect(clock.pendingTimers).toBe(0);
   });
 
-  test('lets one through that cut off another', async () => {
+  test('waits for a report that replaced an aborted one', async () => {
     registry.answer = (_report, signal) =>
       new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
     reporter.start();
     await clock.advance(0);
-    let arrive: (paceMs: number) => void = () => {};
-    let cutOff = false;
+    let arrive: (intervalMs: number) => void = () => {};
+    let aborted = false;
     registry.answer = (_report, signal) =>
       new Promise((resolve) => {
         arrive = resolve;
         signal.addEventListener('abort', () => {
-          cutOff = true;
+          aborted = true;
         });
       });
     reporter.announceStop();
     await clock.advance(100);
     const closing = reporter.close(1_000);
     await clock.advance(500);
-    expect(cutOff).toBe(false);
+    expect(aborted).toBe(false);
     arrive(10_000);
     await closing;
     expect(registry.types).toEqual(['STARTUP', 'SHUTDOWN']);
   });
 
-  test('cuts it off when its time is over', async () => {
+  test('aborts an in-flight report after the grace period', async () => {
     registry.answer = (_report, signal) =>
       new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
     reporter.start();
@@ -132,7 +132,7 @@ describe('closing', () => {
     await closing;
   });
 
-  test('does not wait for another try', async () => {
+  test('does not wait for a retry', async () => {
     registry.answer = () => {
       throw new RpcError(status.UNAVAILABLE, 'away');
     };
@@ -142,7 +142,7 @@ describe('closing', () => {
     expect(clock.pendingTimers).toBe(0);
   });
 
-  test('makes no other try after one under way that fails', async () => {
+  test('does not retry an in-flight report that fails', async () => {
     let fail: () => void = () => {};
     registry.answer = () =>
       new Promise((_resolve, reject) => {
