@@ -8,10 +8,11 @@
 FROM node:24-bookworm-slim AS dependencies
 WORKDIR /slipway
 COPY package.json package-lock.json ./
-RUN npm ci --omit=dev --no-audit --no-fund && npm cache clean --force
+# --ignore-scripts skips the "prepare" script, which needs the sources. No dependency needs its install script.
+RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund && npm cache clean --force
 
 FROM dependencies AS build
-RUN npm ci --no-audit --no-fund
+RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json tsconfig.build.json ./
 COPY shared shared
 COPY services services

@@ -1,6 +1,6 @@
 // Proves everything, one part after the other, also after one has failed, and ends with a line
 // "N passed, N failed". What each part does is a script in package.json. What takes long, or needs a container
-// engine, is left out unless it is asked for: --faults, --fleets, --containers.
+// engine, is left out unless it is asked for: --faults, --fleets, --package, --containers.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -26,6 +26,7 @@ const parts: readonly Part[] = [
 const onRequest: ReadonlyMap<string, Part> = new Map([
   ['--faults', { script: 'test:faults', kind: 'suite' }],
   ['--fleets', { script: 'test:fleets', kind: 'suite' }],
+  ['--package', { script: 'test:package', kind: 'suite' }],
   ['--containers', { script: 'test:containers', kind: 'suite' }],
 ]);
 

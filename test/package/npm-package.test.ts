@@ -1,0 +1,87 @@
+// Installs the npm package outside the checkout, as users do. It tests HEAD, so commit your changes first.
+
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { projectRoot } from '../../cli/launch/project.js';
+
+const workspace = mkdtempSync(join(tmpdir(), 'slipway-package-'));
+const clone = join(workspace, 'clone');
+const untrackedFiles = ['provisioner.yaml', 'site.seed', 'docs/node.jwt', 'examples/helpers/secrets.yaml'];
+
+/** The environment of a user's shell: without the variables and PATH entries that `npm run` adds. */
+const env = {
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(([name]) => !/^(npm_|INIT_CWD$|NODE_ENV$)/.test(name)),
+  ),
+  PATH: process.env.PATH?.split(':')
+    .filter((entry) => !entry.includes('node_modules'))
+    .join(':'),
+  npm_config_prefer_offline: 'true',
+};
+
+async function run(cwd: string, program: string, ...args: string[]): Promise<string> {
+  return (await promisify(execFile)(program, args, { cwd, env })).stdout;
+}
+
+let tarball: string;
+let packedFiles: string[];
+
+beforeAll(async () => {
+  await run(workspace, 'git', 'clone', '--quiet', projectRoot(), clone);
+  for (const name of untrackedFiles) writeFileSync(join(clone, name), 'secret');
+  // The clone has no node_modules yet.
+  const [packed] = JSON.parse(await run(clone, 'npm', 'pack', '--json', '--pack-destination', workspace));
+  tarball = join(workspace, packed.filename);
+  packedFiles = packed.files.map(({ path }: { path: string }) => path);
+});
+
+afterAll(() => rmSync(workspace, { recursive: true, force: true }));
+
+test('the tarball contains no tests, untracked files or native code', () => {
+  expect(packedFiles).toContain('dist/cli/main.js');
+  expect(packedFiles.filter((path) => /^(dist\/)?test\/|\.test\.|\.node$/.test(path))).toEqual([]);
+  expect(packedFiles.filter((path) => untrackedFiles.includes(path))).toEqual([]);
+});
+
+test('npm pack gives the same files when the dependencies are already installed', async () => {
+  const [packed] = JSON.parse(await run(clone, 'npm', 'pack', '--json', '--dry-run'));
+  expect(packed.files.map(({ path }: { path: string }) => path)).toEqual(packedFiles);
+});
+
+test('npm ci --omit=dev succeeds in a checkout and keeps the build', async () => {
+  await run(clone, 'npm', 'ci', '--omit=dev');
+  expect(existsSync(join(clone, 'node_modules/typescript'))).toBe(false);
+  expect(await run(clone, process.execPath, 'dist/cli/main.js', '--version')).toMatch(/^\d+\.\d+\.\d+/);
+});
+
+describe.each([
+  { source: 'the tarball', spec: () => tarball },
+  { source: 'a git URL', spec: () => `git+${pathToFileURL(clone)}` },
+])('installing from $source', ({ spec }) => {
+  test('gives a project the command, the contracts and the generated code', async () => {
+    const project = mkdtempSync(join(workspace, 'project-'));
+    writeFileSync(join(project, 'package.json'), '{}');
+    await run(project, 'npm', 'install', spec());
+
+    const demo = await run(project, join(project, 'node_modules/.bin/slipway'), 'demo');
+    expect(demo).toContain('25 of 25 nodes confirmed');
+    const imports = `
+      require.resolve('slipway/proto/slipway/node/v1/node.proto');
+      require.resolve('slipway/dist/shared/gen/slipway/provisioner/v1/events.d.ts');
+      import('slipway/dist/shared/gen/slipway/provisioner/v1/events.js').then((events) => console.log(Object.keys(events)));`;
+    expect(await run(project, process.execPath, '--eval', imports)).toContain(
+      'ProvisioningEventServiceClient',
+    );
+  });
+
+  test('gives a global command with --global', async () => {
+    const prefix = mkdtempSync(join(workspace, 'prefix-'));
+    await run(workspace, 'npm', 'install', '--global', '--prefix', prefix, spec());
+    expect(await run(workspace, join(prefix, 'bin/slipway'), 'demo')).toContain('25 of 25 nodes confirmed');
+  });
+});
