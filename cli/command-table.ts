@@ -86,6 +86,16 @@ export const commandTable: readonly CommandGroup[] = [
   {
     heading: 'Prepare:',
     commands: [
+      entry(
+        'demo',
+        'provisions simulated nodes on this machine',
+        async () => (await import('./demo/command.js')).fillDemo,
+      ),
+      entry(
+        'init <DIR>',
+        'creates the credentials and configuration of a new site',
+        async () => (await import('./init/command.js')).fillInit,
+      ),
       entry('helper', 'tries the helper', async () => (await import('./helper/commands.js')).fillHelper),
       entry(
         'config',

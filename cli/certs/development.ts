@@ -52,6 +52,12 @@ const members = [
 
 type Member = (typeof members)[number];
 
+/** Returns the paths of all certificates and keys that {@link makeDevelopmentCertificates} writes. */
+export function certificateFiles(directory: string): string[] {
+  const names = ['ca', ...members.map(({ name }) => name)];
+  return names.flatMap((name) => Object.values(pathsOf(directory, name)));
+}
+
 /** @throws CommandError with a line for each thing that is in the way; nothing has been written then */
 export async function makeDevelopmentCertificates(
   options: DevelopmentOptions,

@@ -18,7 +18,8 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-export const usage = `usage: npm run demo -- [--nodes N] [--helper COMMAND] [--keep] [--insecure]
+export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep] [--insecure]
+       npm run demo -- [the same flags]
 
 Starts discovery, the provisioner and a swarm of nodes on loopback, and follows the nodes until each came up
 with its configuration. Exits with 0 when all did, with 1 when any did not. Connections are encrypted, and each node

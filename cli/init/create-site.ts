@@ -1,0 +1,125 @@
+// Creates the credentials and configuration files of a site.
+
+import { randomBytes, X509Certificate } from 'node:crypto';
+import { existsSync, lstatSync } from 'node:fs';
+import { chmod, readFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { Secret } from '../../shared/secret.js';
+import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
+import { rawPublicKey } from '../../shared/trust/raw-keys.js';
+import { certificateSha256 } from '../../shared/trust/report-envelope.js';
+import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
+import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
+import type { Host } from '../certs/hosts.js';
+import { CommandError } from '../command-error.js';
+import { writeWhole } from '../files/write.js';
+import { newKeyPair } from '../keys/key-pair.js';
+import { siteNetwork, sitePaths } from './layout.js';
+import { agentYaml, discoveryYaml, helperScript, provisionerYaml, userData } from './templates.js';
+
+export interface SiteOptions {
+  readonly directory: string;
+  readonly host: Host;
+  /** Replaces existing files, except the CA, the signing key and the provisioning secret. */
+  readonly force: boolean;
+  readonly now: Date;
+}
+
+/** Lifetime of the certificates and the provisioning token. */
+export const validityDays = 365;
+
+/**
+ * Writes a site. An existing CA, signing key and secret are reused, because deployed nodes depend on them.
+ *
+ * @throws CommandError before anything is written, if a file is in the way or an existing key is unusable
+ */
+export async function createSite({ directory, host, force, now }: SiteOptions): Promise<void> {
+  const path = (name: keyof typeof sitePaths) => join(directory, sitePaths[name]);
+  refuseConflicts(directory, force);
+  const seed = (await readIfExists(path('signingKey'))) ?? newKeyPair().seed.reveal();
+  const signingKey = parseSiteKey(seed, path('signingKey'));
+  const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
+  const secret = newestSecret(secrets, path('secret'));
+
+  const { authority } = await makeDevelopmentCertificates({
+    directory: path('certificates'),
+    days: validityDays,
+    hosts: [host.name],
+    force,
+    now,
+  });
+  const nowSeconds = Math.floor(now.getTime() / 1000);
+  const token = await mintProvisioningToken(
+    {
+      secret,
+      caSha256: certificateSha256(new X509Certificate(authority.certificatePem).raw),
+      expiresAt: nowSeconds + validityDays * 86_400,
+    },
+    signingKey,
+    nowSeconds,
+  );
+
+  const network = siteNetwork(host);
+  const newKeys = [
+    { path: path('signingKey'), text: seed, isPrivate: true },
+    { path: path('secret'), text: secrets, isPrivate: true },
+  ].filter((file) => !existsSync(file.path));
+  const files = [
+    ...newKeys,
+    { path: path('publicKey'), text: rawPublicKey(signingKey.key).toString('hex'), isPrivate: false },
+    { path: path('token'), text: token, isPrivate: true },
+    { path: path('userData'), text: userData(network, token), isPrivate: true },
+    { path: path('discovery'), text: discoveryYaml(network), isPrivate: false },
+    { path: path('provisioner'), text: provisionerYaml(network, resolve(directory)), isPrivate: false },
+    { path: path('agent'), text: agentYaml(network), isPrivate: false },
+    { path: path('helper'), text: helperScript, isPrivate: false },
+  ];
+  for (const file of files) await writeWhole(file, force);
+  await chmod(path('helper'), 0o755);
+}
+
+function refuseConflicts(directory: string, force: boolean): void {
+  const { certificates, ...others } = sitePaths;
+  const existing = [
+    ...Object.values(others).map((name) => join(directory, name)),
+    ...certificateFiles(join(directory, certificates)),
+  ].filter((path) => lstatSync(path, { throwIfNoEntry: false }) !== undefined);
+  const folder = existing.find((path) => lstatSync(path).isDirectory());
+  if (folder !== undefined) {
+    throw new CommandError(`cannot write ${folder}: it is a directory. Move it away. Nothing was changed.`);
+  }
+  if (force || existing.length === 0) return;
+  const subject =
+    existing.length === 1
+      ? 'already exists'
+      : `and ${existing.length - 1} more of the site's files already exist`;
+  throw new CommandError(
+    `${existing[0]} ${subject}. Nothing was changed. Choose another directory, or pass --force to replace ` +
+      'everything except the CA, the signing key and the provisioning secret.',
+  );
+}
+
+async function readIfExists(path: string): Promise<string | undefined> {
+  return existsSync(path) ? readFile(path, 'utf8') : undefined;
+}
+
+function parseSiteKey(text: string, path: string): SigningKey {
+  let cause: unknown;
+  try {
+    const signingKey = parseSigningKey(text);
+    if (signingKey.key.asymmetricKeyType === 'ed25519') return signingKey;
+  } catch (error) {
+    cause = error;
+  }
+  throw new CommandError(`${path} is not an ed25519 key. Restore it, or delete it to create a new one.`, {
+    cause,
+  });
+}
+
+/** During a rotation the file has one secret per line, newest first. */
+function newestSecret(text: string, path: string): Secret {
+  const [first = ''] = text.trim().split('\n');
+  if (first === '')
+    throw new CommandError(`${path} is empty. Restore it, or delete it to create a new secret.`);
+  return new Secret(first.trim());
+}

@@ -1,0 +1,129 @@
+// Contents of the configuration files, starter helper and cloud-init user data that `slipway init` writes.
+
+import { join } from 'node:path';
+import { formatHostPort } from '../../shared/net/addresses.js';
+import { quoteWord } from '../launch/quote.js';
+import { ports, type SiteNetwork, sitePaths } from './layout.js';
+
+/** Returns discovery.yaml. */
+export function discoveryYaml(network: SiteNetwork): string {
+  return `# Discovery tracks the nodes that are waiting to be provisioned.
+# Relative paths are resolved from this file's directory.
+
+listen_nodes: ${address(network.listenHost, ports.reports)}
+listen: ${address(network.listenHost, ports.discovery)}
+${commonSettings('discovery', network)}`;
+}
+
+/**
+ * Returns provisioner.yaml.
+ *
+ * @param directory the absolute path of the site
+ */
+export function provisionerYaml(network: SiteNetwork, directory: string): string {
+  return `# The provisioner runs the helper for each new node and applies the result.
+# Relative paths are resolved from this file's directory.
+
+listen: ${address(network.listenHost, ports.provisioner)}
+${commonSettings('provisioner', network)}
+discovery: ${address(network.localHost, ports.discovery)}
+data_dir: data
+
+# This is a command line, so the path is absolute. Update it if you move the directory.
+helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
+
+features:
+  # Give each node its own key and a signed server token.
+  ed25519: true
+  # Let the helper deliver files.
+  files: true
+jwt_signing_key: ${sitePaths.signingKey}
+token_file: ${sitePaths.secret}
+`;
+}
+
+/** Returns agent.yaml for an unprivileged agent on the site's own machine. */
+export function agentYaml(network: SiteNetwork): string {
+  const listen = network.isLoopback ? `listen: ${address(network.listenHost, ports.agent)}\n` : '';
+  return `# An agent for trying the site on this machine. It needs no root and writes only below this directory.
+# The configuration for other machines is in ${sitePaths.userData}.
+
+discovery: ${yamlValue(network.reportAddress)}
+${listen}jwt_file: ${sitePaths.token}
+config_dir: node
+state_dir: agent-state
+`;
+}
+
+/** Returns cloud-init user data that configures and starts the agent. It contains the token. */
+export function userData(network: SiteNetwork, token: string): string {
+  return `#cloud-config
+# User data for nodes. Keep it private: it contains the provisioning token.
+#
+# The image must contain the slipway-agent package. Build it with "npm run package" in a Slipway checkout, and
+# install it when you build the image: apt-get install ./slipway-agent_*.deb
+
+write_files:
+  - path: /etc/slipway/provisioning.jwt
+    permissions: "0600"
+    content: ${token}
+  - path: /etc/slipway/agent.yaml
+    permissions: "0644"
+    content: |
+      discovery: ${yamlValue(network.reportAddress)}
+      jwt_file: /etc/slipway/provisioning.jwt
+      # To let the helper configure a service, allow its directory and add hooks. For example:
+      # allowed_paths: [/etc/nginx/conf.d]
+      # hooks:
+      #   activate: nginx -t && systemctl restart nginx
+      #   check: curl -fsS http://localhost/
+      #   rollback: systemctl restart nginx
+
+runcmd:
+  - [systemctl, enable, --now, --no-block, slipway-agent.service]
+`;
+}
+
+/** The starter helper. */
+export const helperScript = String.raw`#!/bin/sh
+# The provisioner runs this helper for each node. It reads one line of JSON (identity, inventory and token claims)
+# from standard input and prints a JSON reply. Any language works; see docs/helper.md in the Slipway package.
+set -eu
+
+# The identity is the first field and never contains a quote. Use a JSON parser to read other fields.
+read -r input || true
+identity=${'$'}{input#*'"identity":"'}
+identity=${'$'}{identity%%'"'*}
+
+# A relative path is resolved from the agent's config_dir. An absolute path must be within its allowed_paths.
+printf '{
+  "files": [
+    { "path": "hello.txt", "mode": "0644", "content": "%s was provisioned by Slipway.\\n" }
+  ]
+}\n' "$identity"
+`;
+
+function commonSettings(service: 'discovery' | 'provisioner', network: SiteNetwork): string {
+  return `monitor_host: ${yamlValue(network.listenHost)}
+
+tls:
+  cert: ${sitePaths.certificates}/${service}.pem
+  key: ${sitePaths.certificates}/${service}-key.pem
+  ca: ${sitePaths.certificates}/ca.pem
+jwt_verify_cert: ${sitePaths.publicKey}
+
+# Networks from which nodes are accepted. An empty list accepts every address except loopback.
+node_networks: ${yamlValue(network.nodeNetworks)}
+# A short interval makes retries quick. Use the default, 1m, for a large fleet.
+interval: 10s
+`;
+}
+
+function address(host: string, port: number): string {
+  return yamlValue(formatHostPort(host, port));
+}
+
+/** JSON is valid YAML, and it quotes IPv6 addresses and unusual paths safely. */
+function yamlValue(value: string | readonly string[]): string {
+  return JSON.stringify(value);
+}
