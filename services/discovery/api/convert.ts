@@ -30,6 +30,7 @@ export function wireNode(node: Node): WireNode {
     firstSeen: toTimestamp(node.firstSeen),
     lastSeen: toTimestamp(node.lastSeen),
     source: NodeSource[node.source],
+    activationFailure: node.activationFailure,
   };
 }
 

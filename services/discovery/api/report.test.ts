@@ -132,3 +132,17 @@ it('a sound report in which any byte is changed is refused or taken, and nothing
     { numRuns: 2000 },
   );
 });
+
+describe('an activation failure', () => {
+  it('may contain line breaks and control characters', () => {
+    const activationFailure = { runId: boot, message: 'failed\n\u001b[31m'.padEnd(2_048) };
+    expect(parse({ activationFailure })).toMatchObject({ ok: true, report: { activationFailure } });
+  });
+
+  it('needs a run ID and a message of at most 2,048 bytes', () => {
+    expect(wrong({ activationFailure: { runId: '', message: 'é'.repeat(1_025) } })).toEqual([
+      'activation_failure.run_id',
+      'activation_failure.message',
+    ]);
+  });
+});

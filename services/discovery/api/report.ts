@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { maxActivationMessageBytes } from '../../../shared/activation-failure.js';
 import {
   NodeReport,
   type ReportRequest,
@@ -101,6 +102,13 @@ const labelsSchema = z
   .refine((labels) => Object.keys(labels).length <= mostLabels, `expected at most ${mostLabels} labels`)
   .transform((labels) => (Object.keys(labels).length === 0 ? noLabels : labels));
 
+const activationFailureSchema = z.object({
+  runId: parsedBy(z.string(), 'a UUID', parseRunId),
+  message: z.string().refine((message) => Buffer.byteLength(message) <= maxActivationMessageBytes, {
+    error: `expected at most ${maxActivationMessageBytes} bytes`,
+  }),
+});
+
 const reportSchema = z.object({
   type: parsedBy(z.number(), 'a REPORT_TYPE other than UNSPECIFIED', (type) => wireTypes.get(type)),
   eventId: uuid,
@@ -128,6 +136,7 @@ const reportSchema = z.object({
       error: `expected ${digestBytes} bytes, or none`,
     })
     .transform((digest) => Buffer.from(digest).toString('hex')),
+  activationFailure: activationFailureSchema.optional(),
 });
 
 /** A report that names no run is in order. */
@@ -140,9 +149,13 @@ function shown(key: string): string {
 
 function violationOf(issue: z.core.$ZodIssue): Violation {
   const [field = 'report', ...inner] = issue.path.map(String);
-  const snake = field.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  // Label keys are the node's own text; all other path elements are field names.
   return {
-    field: [snake, ...inner.map(shown)].join('.'),
+    field: [snakeCase(field), ...inner.map(field === 'labels' ? shown : snakeCase)].join('.'),
     description: issue.message,
   };
+}
+
+function snakeCase(name: string): string {
+  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

@@ -1,6 +1,7 @@
 // Who speaks for an identity at present, and what was last heard of that boot. What may change it is the
 // registry's matter.
 
+import type { ActivationFailure } from '../../../shared/activation-failure.js';
 import type { BootId, Identity } from '../../../shared/identity.js';
 import type { Announcement, Reply } from '../nodes/announcement.js';
 import { type Boot, isSameBoot } from '../nodes/boot.js';
@@ -25,6 +26,8 @@ export interface Lease extends Expiring {
   component: string;
   version: string;
   labels: Labels;
+  /** From the last accepted report. */
+  activationFailure: ActivationFailure | undefined;
   /** Of the last report that was accepted; 0 where none was. */
   sequence: bigint;
   digest: string;
@@ -57,6 +60,7 @@ export function newLease(from: Announcement, phase: Phase, now: number): Lease {
     component: from.component,
     version: from.version,
     labels: from.labels,
+    activationFailure: from.activationFailure,
     sequence: from.sequence,
     digest: from.digest,
     reply: from.reply,
@@ -85,7 +89,7 @@ export function handOver(lease: Lease, to: Announcement, phase: Phase, now: numb
 
 /** Takes over what its holder says of itself now. */
 export function refresh(lease: Lease, from: Announcement, now: number): void {
-  const { version, component, labels } = unchanged(lease, from);
+  const { version, component, labels, activationFailure } = unchanged(lease, from);
   lease.lastSeen = now;
   lease.version = version;
   if (from.source === 'PROBED') return;
@@ -93,17 +97,23 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.origin = from.origin;
   lease.component = component;
   lease.labels = labels;
+  lease.activationFailure = activationFailure;
   lease.sequence = from.sequence;
   lease.digest = from.digest;
   lease.reply = from.reply;
 }
 
 /** What a lease has already where it is the same: many events share it, and each report brings texts of its own. */
-function unchanged(lease: Lease, from: Announcement): Pick<Lease, 'version' | 'component' | 'labels'> {
+function unchanged(
+  lease: Lease,
+  from: Announcement,
+): Pick<Lease, 'version' | 'component' | 'labels' | 'activationFailure'> {
+  const isSameFailure = lease.activationFailure?.runId === from.activationFailure?.runId;
   return {
     version: lease.version === from.version ? lease.version : from.version,
     component: lease.component === from.component ? lease.component : from.component,
     labels: sameLabels(lease.labels, from.labels) ? lease.labels : from.labels,
+    activationFailure: isSameFailure ? lease.activationFailure : from.activationFailure,
   };
 }
 
@@ -125,6 +135,7 @@ export function nodeOf(lease: Lease): Node {
     firstSeen: lease.firstSeen,
     lastSeen: lease.lastSeen,
     source: lease.source,
+    activationFailure: lease.activationFailure,
   };
 }
 

@@ -1,5 +1,6 @@
 // One boot speaks for one identity: through a report that was checked, or through its answer to a probe.
 
+import type { ActivationFailure } from '../../../shared/activation-failure.js';
 import type { Identity } from '../../../shared/identity.js';
 import type { Boot } from './boot.js';
 import type { Configured, Labels, NodeSource } from './node.js';
@@ -34,6 +35,7 @@ interface Statement extends Boot, Configured {
   readonly sequence: bigint;
   /** Hash of the bytes that were sent: tells a repeat from another report with the same sequence. */
   readonly digest: string;
+  readonly activationFailure?: ActivationFailure | undefined;
 }
 
 /** A report whose form was checked. Its address is not known yet. */

@@ -1,5 +1,6 @@
 // A node as discovery tells others of it: a picture of one moment, which does not change afterwards.
 
+import type { ActivationFailure } from '../../../shared/activation-failure.js';
 import type { Identity, RunId } from '../../../shared/identity.js';
 import type { Boot } from './boot.js';
 
@@ -23,6 +24,8 @@ export interface Node extends Boot {
   /** When this boot was last heard of: Unix milliseconds, by discovery's clock. */
   readonly lastSeen: number;
   readonly source: NodeSource;
+  /** Set while the node reports that it rolled back its last configuration. */
+  readonly activationFailure?: ActivationFailure | undefined;
 }
 
 /** What a node says that it came up with. */
