@@ -53,6 +53,12 @@ export function detailsOf({ details }: Event, view: View): string {
     }
     case 'confirmationMissed':
       return `it did not say within ${wireSpan(details.value.timeout)} that it came up`;
+    case 'activationFailed': {
+      const { message, failuresInARow, nextAttemptAt } = details.value;
+      const row = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
+      const next = nextAttemptAt === undefined ? '' : `; next attempt at ${clock(nextAttemptAt, view)}`;
+      return `rolled back${row}${colon(message)}${next}`;
+    }
     case 'provisionLoop': {
       const { times, within, until } = details.value;
       const rest = until === undefined ? '' : `; left alone until ${clock(until, view)}`;

@@ -114,6 +114,14 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     { $case: 'breakerClosed', value: { after: seconds(90) } },
     'the helper works again, after 1 min 30 s',
   ],
+  [
+    'ACTIVATION_FAILED',
+    {
+      $case: 'activationFailed',
+      value: { message: 'hooks.check failed\nno nginx', failuresInARow: 2, nextAttemptAt: fromNoon(60) },
+    },
+    'rolled back, 2 failures in a row: hooks.check failed | no nginx; next attempt at 12:01:00',
+  ],
 ];
 
 describe('the line of an event', () => {

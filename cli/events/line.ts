@@ -55,6 +55,7 @@ function toneOf({ type, details }: Event): Tone | undefined {
       return 'good';
     case EventType.HOST_DROPPED:
     case EventType.CONFIRMATION_MISSED:
+    case EventType.ACTIVATION_FAILED:
     case EventType.PROVISION_LOOP:
     case EventType.NODE_CONFLICT:
     case EventType.BREAKER_OPENED:

@@ -18,12 +18,14 @@ import { type Column, table } from '../text/table.js';
 import type { View } from '../text/view.js';
 import { messageInWords, outcomeName, tonedEnd } from '../words/outcomes.js';
 import { tonedState } from '../words/states.js';
+import { describeActivationFailure } from './activation-failure.js';
 import { whereIn } from './rows.js';
 import { causeInWords } from './waits.js';
 
 export function hostDetails(response: GetHostResponse, view: View): string[] {
   const { host, waits, runs, provisionerStartedAt } = response;
   const shown = host ?? Host.create();
+  const failure = describeActivationFailure(runs, view);
   return [
     paint({ text: printable(shown.identity), tone: 'title' }, view),
     ...facts(
@@ -47,6 +49,10 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
         ['failed', shown.failuresInARow === 0 ? '' : `${count(shown.failuresInARow, 'run')} in a row`],
         ['last run', outcomeName({ outcome: shown.lastOutcome, reason: shown.lastReason })],
         ['', inOneLine(shown.lastMessage)],
+        [
+          'activation',
+          failure === undefined ? '' : [{ text: failure.summary, tone: 'bad' }, ...failure.output],
+        ],
         ['restarted', runs.some(({ earlier }) => earlier) ? restartLine(provisionerStartedAt, view) : ''],
       ],
       view,
@@ -92,6 +98,6 @@ function runTable(runs: readonly Run[], view: View): string[] {
 }
 
 function confirmationWord({ confirmation, unsettled }: Run): string {
-  const word = nameOf(Confirmation, confirmation).toLowerCase();
+  const word = nameOf(Confirmation, confirmation).toLowerCase().replaceAll('_', ' ');
   return unsettled && word !== '' ? `${word}, unsettled` : word;
 }

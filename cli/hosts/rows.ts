@@ -1,7 +1,7 @@
 // Hosts as a table: where each stands, since when, for how long, and how its last run ended.
 
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import type { Host } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { Confirmation, type Host } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/printable.js';
 import { distance } from '../text/moments.js';
 import { nameOf } from '../text/name.js';
@@ -45,7 +45,8 @@ export function hostRow(host: Host, view: View): Toned[] {
 }
 
 /** The reason alone where there is one, which tells more than that it failed. */
-function tonedLast({ lastOutcome, lastReason }: Host): Toned {
+function tonedLast({ lastOutcome, lastReason, lastConfirmation }: Host): Toned {
+  if (lastConfirmation === Confirmation.ACTIVATION_FAILED) return { text: 'ACTIVATION_FAILED', tone: 'bad' };
   const toned = tonedOutcome({ outcome: lastOutcome, reason: lastReason });
   return lastReason === '' ? toned : retext(toned, printable(lastReason));
 }

@@ -116,6 +116,8 @@ function confirmationWords(run: Run, view: View): string {
       return `it came up with that configuration${when}`;
     case Confirmation.MISSED:
       return `it did not say in time that it came up; given up${when}`;
+    case Confirmation.ACTIVATION_FAILED:
+      return `activation failed and was rolled back${when}`;
     case Confirmation.PENDING: {
       const doubt = unsettled ? 'its word on the restart is missing; ' : '';
       const end = confirmationAt === undefined ? '' : ` (until ${clock(confirmationAt, view)})`;

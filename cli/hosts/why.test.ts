@@ -3,6 +3,7 @@ import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v
 import {
   Confirmation,
   GetHostResponse,
+  Host,
   WaitCause,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../shared/wire/time.js';
@@ -10,6 +11,7 @@ import { fromNoon, plainView } from '../../test/fakes/views.js';
 import { namesOf } from '../text/name.js';
 import { reasonMeanings } from '../words/reasons.js';
 import { hostDetails } from './details.js';
+import { hostRow } from './rows.js';
 import { whyLines } from './why.js';
 
 type Given = NonNullable<Parameters<typeof GetHostResponse.create>[0]>;
@@ -257,4 +259,44 @@ last run     PROVISIONED
 
 STARTED   TOOK  OUTCOME             LAST STEP  RUN  MESSAGE
 11:55:55   2 s  FAILED UNREACHABLE  IDENTIFY   r-1  connect ECONNREFUSED 10.0.0.7:7430`);
+});
+
+describe('an activation failure', () => {
+  const nginxError = 'nginx: [emerg] unknown directive "lisen" in /etc/nginx/a.conf:2';
+  const rolledBack = {
+    startedAt: fromNoon(-20),
+    outcome: Outcome.PROVISIONED,
+    confirmation: Confirmation.ACTIVATION_FAILED,
+    confirmationAt: fromNoon(-8),
+    activationMessage: `hooks.activate exited with code 1\n${nginxError}\r\n\u001b[31mtest\tfailed\n`,
+  };
+
+  test('is shown with every line of the output, escaped', () => {
+    expect(why({ host: { state: HostState.BACKING_OFF }, runs: [rolledBack] }, 80)).toContain(`
+Activation failed and was rolled back 8 s ago, at 11:59:52:
+  hooks.activate exited with code 1
+  ${nginxError}
+  \\u{1b}[31mtest failed
+`);
+  });
+
+  test('keeps the error line if the output is longer than the screen', () => {
+    const activationMessage = `${'noise\n'.repeat(30)}${nginxError}${'\nnoise'.repeat(30)}`;
+    expect(why({ runs: [{ ...rolledBack, activationMessage }] }, 80)).toContain(nginxError);
+  });
+
+  test('stays visible during the next run, until a run is confirmed', () => {
+    const running = why({ host: { state: HostState.RUNNING }, runs: [{}, rolledBack] });
+    expect(running).toContain('Activation of an earlier run failed and was rolled back');
+    expect(running).toContain(nginxError);
+    expect(why({ runs: [{ confirmation: Confirmation.CONFIRMED }, rolledBack] })).not.toContain(nginxError);
+  });
+
+  test('is shown by slipway host and slipway hosts', () => {
+    const host = { lastOutcome: Outcome.PROVISIONED, lastConfirmation: Confirmation.ACTIVATION_FAILED };
+    const text = hostDetails(GetHostResponse.create({ host, runs: [rolledBack] }), plainView).join('\n');
+    expect(text).toContain(nginxError);
+    expect(text).toMatch(/PROVISIONED +activation failed/);
+    expect(hostRow(Host.create(host), plainView)).toContainEqual({ text: 'ACTIVATION_FAILED', tone: 'bad' });
+  });
 });

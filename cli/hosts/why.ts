@@ -5,6 +5,7 @@ import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   type GetHostResponse,
   Host,
+  type Run,
   type Wait,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/printable.js';
@@ -15,6 +16,7 @@ import { paint, type Tone } from '../text/paint.js';
 import { firstAndLast } from '../text/said.js';
 import type { View } from '../text/view.js';
 import { stateInWords } from '../words/states.js';
+import { describeActivationFailure } from './activation-failure.js';
 import { whereIn } from './rows.js';
 import { runsInWords } from './runs-in-words.js';
 import { causeInWords } from './waits.js';
@@ -23,8 +25,13 @@ import { causeInWords } from './waits.js';
 const screenLines = 23;
 
 export function whyLines(response: GetHostResponse, view: View): string[] {
-  const { host = Host.create(), waits } = response;
-  const standing = [...stateLines(host, waits, view), ...waitLines(host, waits, view), ''];
+  const { host = Host.create(), waits, runs } = response;
+  const standing = [
+    ...stateLines(host, waits, view),
+    ...activationLines(runs, view),
+    ...waitLines(host, waits, view),
+    '',
+  ];
   const room = view.columns === undefined ? Number.POSITIVE_INFINITY : screenLines - standing.length;
   return [...standing, ...runsInWords(response, room, view)];
 }
@@ -44,6 +51,18 @@ function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
   return [
     ...indented(first, 0, view.columns).map((text) => paint({ text, tone: 'title' }, view)),
     ...indented([...row, ...sighted].join(' '), 0, view.columns).filter((line) => line !== ''),
+  ];
+}
+
+function activationLines(runs: readonly Run[], view: View): string[] {
+  const failure = describeActivationFailure(runs, view);
+  if (failure === undefined) return [];
+  const { summary, output } = failure;
+  const heading = indented(`${summary}${output.length === 0 ? '.' : ':'}`, 0, view.columns);
+  return [
+    '',
+    ...heading.map((text) => paint({ text, tone: 'bad' }, view)),
+    ...output.flatMap((line) => indented(line, 2, view.columns)),
   ];
 }
 

@@ -7,6 +7,11 @@ export function inOneLine(text: string): string {
   return linesOf(text).map(printable).join(' | ');
 }
 
+/** Returns the non-empty lines, escaped for terminals, with tabs replaced by spaces. */
+export function printableLines(text: string): string[] {
+  return linesOf(text.replaceAll('\t', ' ')).map(printable);
+}
+
 /** Its first line, which says what failed, and its last, which mostly says why. */
 export function firstAndLast(text: string): string {
   const lines = linesOf(text);

@@ -142,6 +142,17 @@ groups:
             discovery; else look at its console.
           manual: docs/operations.md#why-a-node-is-stuck
 
+      - alert: SlipwayActivationFails
+        expr: increase(slipway_provisioner_activation_failures_total[30m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Nodes of site {{ $labels.site }} could not activate their configuration and rolled it back"
+          description: >-
+            "slipway events --type activation-failed" lists the nodes, and "slipway why ID" shows the output of the
+            hook that failed.
+          manual: docs/operations.md#activation-failures
+
       - alert: SlipwayHelperFails
         expr: sum by (site, reason) (increase(slipway_provisioner_helper_errors_total[10m])) >= 3
         labels:

@@ -6,7 +6,15 @@ import { Fleet, type FleetOptions } from './fleet/fleet.js';
 import type { Dial } from './run/node.js';
 import { createIncumbentCheck } from './run/probe.js';
 
-type Shared = 'startRun' | 'breaker' | 'freshness' | 'arrived' | 'forgetting' | 'clock' | 'random';
+type Shared =
+  | 'startRun'
+  | 'breaker'
+  | 'freshness'
+  | 'arrived'
+  | 'rolledBack'
+  | 'forgetting'
+  | 'clock'
+  | 'random';
 
 export interface FleetParts extends Pick<FleetOptions, Shared> {
   readonly dial: Dial;

@@ -57,6 +57,7 @@ describe("the provisioner's metrics", () => {
       'helper_errors_total',
       'confirmed_total',
       'confirmations_missed_total',
+      'activation_failures_total',
       'discovery_connected',
       'events_subscribers',
       'events_log_sequence',
@@ -112,6 +113,7 @@ describe("the provisioner's metrics", () => {
     meters.publish({ type: 'HOST_DROPPED', count: 7, examples: [] });
     meters.publish(event('NODE_CONFIRMED'));
     meters.publish(event('CONFIRMATION_MISSED'));
+    meters.publish(event('ACTIVATION_FAILED'));
     meters.publish(event('RUN_FINISHED', { outcome: 'FAILED', reason: 'UNREACHABLE', durationMs: 2_000 }));
     const counted: [string, number][] = [
       ['sightings_total{type="INVALID"', 1],
@@ -121,6 +123,7 @@ describe("the provisioner's metrics", () => {
       ['dropped_total', 7],
       ['confirmed_total', 1],
       ['confirmations_missed_total', 1],
+      ['activation_failures_total', 1],
       ['runs_total{outcome="FAILED",reason="UNREACHABLE"', 1],
       ['run_duration_seconds_sum', 2],
     ];

@@ -89,6 +89,10 @@ export function createMeters(metrics: Metrics): Meters {
     name: 'confirmations_missed_total',
     help: 'Runs whose node did not say so in time.',
   });
+  const activationFailures = metrics.counter({
+    name: 'activation_failures_total',
+    help: 'Runs whose configuration the node could not activate, and rolled back.',
+  });
 
   return {
     sighted: (type) => sightings.inc({ type }),
@@ -114,6 +118,9 @@ export function createMeters(metrics: Metrics): Meters {
           return;
         case 'CONFIRMATION_MISSED':
           missed.inc();
+          return;
+        case 'ACTIVATION_FAILED':
+          activationFailures.inc();
           return;
         default:
       }

@@ -129,9 +129,15 @@ export class Provisioner {
       breaker,
       startRun,
       arrived: (arrival) => this.#cameUp(arrival, true),
+      rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
       forgetting: (host, cause) => this.overview.forgetting(host, cause),
     });
     this.#fleet = fleet;
+    events.add({
+      publish: (event) => {
+        if (event.type === 'NODE_CONFIRMED') fleet.confirmed(event.identity);
+      },
+    });
     this.control = createControl(config, trust, {
       fleet,
       trials: this.#helper,

@@ -42,6 +42,7 @@ export class FleetBench {
       startRun: this.runs.start,
       isStillThere: (incumbent) => Promise.resolve(this.stillThere.includes(incumbent)),
       arrived: () => {},
+      rolledBack: () => false,
       sink,
       ...over,
     });

@@ -61,6 +61,13 @@ export function sampleEvents(
       afterMs: 1_500,
     },
     CONFIRMATION_MISSED: { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: 120_000 },
+    ACTIVATION_FAILED: {
+      type: 'ACTIVATION_FAILED',
+      ...run,
+      message: 'hooks.activate exited with code 1\nnginx: [emerg] unknown directive',
+      failuresInRow: 1,
+      backoffMs: 60_000,
+    },
     PROVISION_LOOP: { type: 'PROVISION_LOOP', ...host, times: 3, withinMs: 3_600_000, backoffMs: 120_000 },
     NODE_CONFLICT: {
       type: 'NODE_CONFLICT',

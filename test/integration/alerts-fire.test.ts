@@ -35,6 +35,7 @@ const well: Readonly<Record<string, Values>> = {
   [ours('runs_total', 'outcome="UPGRADE_FAILED",reason="UPGRADE_LOOP"')]: '0x300',
   [ours('helper_errors_total', 'reason="HELPER_EXIT"')]: '0x300',
   [ours('confirmations_missed_total')]: '0x300',
+  [ours('activation_failures_total')]: '0x300',
   [ours('events_lost_total')]: '0x300',
   [ours('credential_expiry_seconds', 'name="tls"')]: '5000000-60x300',
   [ours('credential_expiry_seconds', 'name="signing_token"')]: '1e12x300',
@@ -120,6 +121,11 @@ const cases: readonly Case[] = [
     what: 'a node did not come up',
     but: { [ours('confirmations_missed_total')]: '0x280 1x20' },
     fires: ['ConfirmationsMissed'],
+  },
+  {
+    what: 'a node rolled back its configuration',
+    but: { [ours('activation_failures_total')]: '0x280 1x20' },
+    fires: ['ActivationFails'],
   },
   {
     what: 'the helper fails once a minute',

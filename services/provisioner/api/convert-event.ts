@@ -85,6 +85,11 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
     }
     case 'CONFIRMATION_MISSED':
       return { $case: 'confirmationMissed', value: { timeout: toDuration(event.timeoutMs) } };
+    case 'ACTIVATION_FAILED': {
+      const { message, failuresInRow: failuresInARow, backoffMs } = event;
+      const nextAttemptAt = backoffMs === undefined ? undefined : toTimestamp(at + backoffMs);
+      return { $case: 'activationFailed', value: { message: cut(message), failuresInARow, nextAttemptAt } };
+    }
     case 'PROVISION_LOOP': {
       const { times, withinMs, backoffMs } = event;
       const value = { times, within: toDuration(withinMs), until: toTimestamp(at + backoffMs) };

@@ -38,6 +38,7 @@ export function toHost(host: HostAccount): Host {
     lastOutcome: toOutcome(lastRun?.outcome),
     lastReason: lastRun?.reason ?? '',
     lastMessage: lastRun?.message ?? '',
+    lastConfirmation: lastRun?.confirmation && Confirmation[lastRun.confirmation],
   };
 }
 
@@ -58,6 +59,7 @@ export function toRun(run: RunAccount): Run {
     confirmation: Confirmation[confirmed?.state ?? 'UNSPECIFIED'],
     confirmationAt: moment(confirmed?.at),
     earlier: run.earlier === true,
+    activationMessage: run.activationMessage,
   };
 }
 

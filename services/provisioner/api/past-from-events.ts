@@ -60,6 +60,11 @@ function go(run: Writable<RunRecord>, event: Event): void {
       run.confirmation = details.$case === 'nodeConfirmed' ? 'CONFIRMED' : 'MISSED';
       run.confirmationAt = momentOf(event);
       return;
+    case 'activationFailed':
+      run.confirmation = 'ACTIVATION_FAILED';
+      run.confirmationAt = momentOf(event);
+      run.activationMessage = details.value.message;
+      return;
     default:
   }
 }

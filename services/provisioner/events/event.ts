@@ -133,6 +133,17 @@ export type ProvisioningEvent =
       readonly timeoutMs: number;
     }
   | {
+      readonly type: 'ACTIVATION_FAILED';
+      readonly identity: Identity;
+      readonly runId: RunId;
+      /** The node's summary line and hook output; untrusted. */
+      readonly message: string;
+      /** Consecutive activation failures, including this one. */
+      readonly failuresInRow: number;
+      /** Undefined if a newer run has already been started or requested. */
+      readonly backoffMs: number | undefined;
+    }
+  | {
       readonly type: 'PROVISION_LOOP';
       readonly identity: Identity;
       readonly times: number;

@@ -27,6 +27,7 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   RUN_FINISHED: 'info',
   NODE_CONFIRMED: 'info',
   CONFIRMATION_MISSED: 'warn',
+  ACTIVATION_FAILED: 'warn',
   PROVISION_LOOP: 'warn',
   NODE_CONFLICT: 'warn',
   PAUSED: 'info',
@@ -55,6 +56,8 @@ function textOf(event: ProvisioningEvent): string {
       return 'node came up with its configuration';
     case 'CONFIRMATION_MISSED':
       return 'node did not say that it came up with its configuration';
+    case 'ACTIVATION_FAILED':
+      return 'activation failed: the node rolled back its configuration';
     case 'PROVISION_LOOP':
       return 'node keeps coming back unprovisioned';
     case 'NODE_CONFLICT':

@@ -42,7 +42,7 @@ export class Aftermath {
     host.provisioned = outcome.kind === 'PROVISIONED' && !bootedSince;
 
     const outdated = !bootedSince && host.node.certificateSha256 !== '';
-    const past = { outdated, ...this.#count(host, ranBoot, outcome) };
+    const past = { outdated, ...this.#count(host, ranBoot, result) };
     const isReleased = host.wish?.kind === 'RELEASE';
     const next: Next = isReleased
       ? { state: 'RELEASED' }
@@ -63,9 +63,16 @@ export class Aftermath {
     if (outcome.kind === 'UPGRADED' && mayAdmit()) entry.admit(host.node, host.lastSightedAt);
   }
 
-  #count({ identity }: Host, boot: BootId, outcome: Outcome): Pick<Past, 'failuresInRow' | 'comebacks'> {
+  #count(
+    { identity }: Host,
+    boot: BootId,
+    { runId, outcome }: RunResult,
+  ): Pick<Past, 'failuresInRow' | 'comebacks'> {
     const { counters, upgradedBoots } = this.#options;
-    if (outcome.kind === 'PROVISIONED') counters.provisioned(identity, boot);
+    // The node can report a rollback before its run ends. Its next boot is then not a comeback.
+    if (outcome.kind === 'PROVISIONED' && !counters.wasRolledBack(identity, runId)) {
+      counters.provisioned(identity, boot);
+    }
     if (outcome.kind === 'UPGRADED') {
       counters.upgraded(identity, outcome.from);
       upgradedBoots.add(identity, boot);

@@ -43,6 +43,15 @@ export interface CutOffRun {
   readonly boot?: BootId | undefined;
 }
 
+/** A node's activation failures since its last confirmation. */
+interface Rollbacks {
+  readonly count: number;
+  /** The run that was rolled back last. */
+  readonly runId: RunId;
+  /** The end of the backoff in monotonic milliseconds; undefined if there is none. */
+  readonly retryAt: number | undefined;
+}
+
 interface Entry {
   /** Monotonic milliseconds. */
   touchedAt: number;
@@ -56,6 +65,8 @@ interface Entry {
   cutOffRun: CutOffRun | undefined;
   /** In a row, oldest first. */
   upgrades: readonly Upgrade[];
+  /** Separate from failuresInRow, which each of these runs resets by ending as PROVISIONED. */
+  rollbacks: Rollbacks | undefined;
 }
 
 /** What most nodes have of each list: one for all of them. */
@@ -83,21 +94,60 @@ export class Counters {
     this.#entries.compressIdle();
   }
 
+  /** Returns the number of consecutive runs that failed or whose activation failed. */
   failuresInRow(identity: Identity): number {
-    return this.#live(identity)?.failuresInRow ?? 0;
+    const entry = this.#live(identity);
+    return (entry?.failuresInRow ?? 0) + (entry?.rollbacks?.count ?? 0);
   }
 
   /** @returns how many failures in a row it has now */
   failed(identity: Identity): number {
     const entry = this.#touch(identity);
     entry.failuresInRow += 1;
-    return entry.failuresInRow;
+    return this.failuresInRow(identity);
   }
 
   /** Ends a row of failures. */
   succeeded(identity: Identity): void {
     const entry = this.#live(identity);
     if (entry !== undefined) entry.failuresInRow = 0;
+  }
+
+  /** Returns the number of activation failures since the node's last confirmation. */
+  activationFailures(identity: Identity): number {
+    return this.#live(identity)?.rollbacks?.count ?? 0;
+  }
+
+  /** Counts an activation failure. The node's return to provisioning mode is then not a comeback. */
+  activationFailed(identity: Identity, runId: RunId, backoffMs: number | undefined): void {
+    const entry = this.#touch(identity);
+    const retryAt = backoffMs === undefined ? undefined : this.#clock.monotonic() + backoffMs;
+    entry.rollbacks = { count: (entry.rollbacks?.count ?? 0) + 1, runId, retryAt };
+    entry.provisionedBoot = undefined;
+    entry.cutOffRun = undefined;
+  }
+
+  wasRolledBack(identity: Identity, runId: RunId): boolean {
+    return this.#live(identity)?.rollbacks?.runId === runId;
+  }
+
+  /** Returns the remaining backoff after an activation failure in milliseconds, or undefined if none remains. */
+  activationBackoffLeftMs(identity: Identity): number | undefined {
+    const retryAt = this.#live(identity)?.rollbacks?.retryAt;
+    const now = this.#clock.monotonic();
+    return retryAt !== undefined && retryAt > now ? retryAt - now : undefined;
+  }
+
+  /** Ends the backoff after an activation failure, but keeps the count. */
+  endActivationBackoff(identity: Identity): void {
+    const entry = this.#live(identity);
+    if (entry?.rollbacks !== undefined) entry.rollbacks = { ...entry.rollbacks, retryAt: undefined };
+  }
+
+  /** Resets the count of activation failures. */
+  confirmed(identity: Identity): void {
+    const entry = this.#live(identity);
+    if (entry !== undefined) entry.rollbacks = undefined;
   }
 
   /** Remembers which boot was provisioned, so that the node's next one in provisioning mode counts. */
@@ -216,5 +266,6 @@ function newEntry(): Entry {
     arrivedBoot: undefined,
     cutOffRun: undefined,
     upgrades: none,
+    rollbacks: undefined,
   };
 }

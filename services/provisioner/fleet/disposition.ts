@@ -118,6 +118,11 @@ export function loopBackoffMs(comebacks: number, policy: DispositionPolicy, rand
   return backoff(comebacks - loopThreshold + 1, policy, random);
 }
 
+/** Returns the backoff in milliseconds after the nth consecutive activation failure: about 2ⁿ⁻¹ intervals. */
+export function activationBackoffMs(n: number, policy: DispositionPolicy, random: Random): number {
+  return backoffMs(n, { initialMs: policy.intervalMs, maxMs: policy.backoffMaxMs }, random);
+}
+
 function backoff(n: number, policy: DispositionPolicy, random: Random): number {
   return backoffMs(n, { initialMs: 2 * policy.intervalMs, maxMs: policy.backoffMaxMs }, random);
 }

@@ -39,16 +39,16 @@ export class Entry {
   admit(node: SightedNode, sightedAt: number = this.#options.clock.monotonic()): void {
     const { hosts } = this.#options;
     const host = newHost(node, sightedAt);
-    const loopMs = this.#loopMs(host);
-    if (loopMs === undefined) hosts.admit(host);
-    else hosts.admitBackingOff(host, loopMs, () => this.#backedOff(host));
+    const delayMs = this.#delayMs(host);
+    if (delayMs === undefined) hosts.admit(host);
+    else hosts.admitBackingOff(host, delayMs, () => this.#backedOff(host));
   }
 
   /** Ends a hold because the node booted anew. */
   endHold(host: Host): void {
-    const loopMs = this.#loopMs(host);
-    if (loopMs === undefined) this.#options.hosts.requeue(host, 'NEW_BOOT');
-    else this.backOff(host, loopMs);
+    const delayMs = this.#delayMs(host);
+    if (delayMs === undefined) this.#options.hosts.requeue(host, 'NEW_BOOT');
+    else this.backOff(host, delayMs);
   }
 
   /** Has a host wait before it is queued again. */
@@ -67,6 +67,11 @@ export class Entry {
     if (freshness.isStale(host.lastSightedAt)) hosts.release(host, 'NOT_SIGHTED');
     else hosts.requeue(host, 'RETRIED');
     queued();
+  }
+
+  /** Returns how long the host must back off before it is queued, or undefined if it can be queued now. */
+  #delayMs(host: Host): number | undefined {
+    return this.#options.counters.activationBackoffLeftMs(host.identity) ?? this.#loopMs(host);
   }
 
   /** Milliseconds for which a looping host is to back off; undefined where it does not loop. */

@@ -2,10 +2,11 @@
 // the table of admission, the records, the workers and the table of outcomes together.
 
 import type { Clock } from '../../../shared/clock.js';
-import type { BootId } from '../../../shared/identity.js';
+import type { BootId, Identity } from '../../../shared/identity.js';
 import type { Random } from '../../../shared/random.js';
 import type { EventSink, ReleaseCause } from '../events/event.js';
 import type { StartRun } from '../run/run.js';
+import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
 import { type Action, admission, type HostState, meaningOf } from './admission.js';
 import { Aftermath } from './aftermath.js';
 import type { Breaker } from './breaker.js';
@@ -21,7 +22,7 @@ import { UpgradedBoots } from './upgraded-boots.js';
 import { Wishes } from './wishes.js';
 import { Workers } from './workers.js';
 
-export interface FleetOptions {
+export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBack'> {
   /** Runs that go on at once. */
   readonly workers: number;
   /** Hosts that the queue holds. */
@@ -66,6 +67,7 @@ export class Fleet {
   readonly #counters: Counters;
   readonly #upgradedBoots: UpgradedBoots;
   readonly #arrived: (arrival: Arrival) => void;
+  readonly #activationFailures: ActivationFailuresOptions;
   #paused = false;
   #stopping = false;
 
@@ -90,6 +92,7 @@ export class Fleet {
     this.#hosts = hosts;
     this.#entry = entry;
     this.#counters = counters;
+    this.#activationFailures = { ...parts, entry };
     this.#upgradedBoots = upgradedBoots;
     this.#incumbents = new Incumbents(options.isStillThere);
     this.#arrived = (arrival) => {
@@ -123,6 +126,11 @@ export class Fleet {
     this.#workers.fill();
   }
 
+  /** Resets the node's count of activation failures, because one of its runs was confirmed. */
+  confirmed(identity: Identity): void {
+    this.#counters.confirmed(identity);
+  }
+
   /** Admits nobody, starts nothing, and interrupts the runs before their point of no return. */
   pause(): void {
     this.#paused = true;
@@ -154,6 +162,9 @@ export class Fleet {
     const host = this.#hosts.get(identity);
     if (host === undefined) {
       const action = admission.UNKNOWN[meaningOf(event.type, isReplaced ? 'REPLACED' : 'NEW')];
+      if ('activationFailure' in event && action === 'ADMIT') {
+        handleActivationFailure(this.#activationFailures, event, undefined);
+      }
       if (action === 'ADMIT' && !this.#paused && !this.#stopping) this.#entry.admit(event.node);
       if (event.type === 'PROVISIONED') this.#arrived(event);
       return;
@@ -164,6 +175,9 @@ export class Fleet {
     if (meaning !== 'NOTHING' && claimsName(host, event) && host.node.bootId !== gone) {
       this.#askIncumbent(host, event);
     } else {
+      if ('activationFailure' in event && meaning !== 'NOTHING') {
+        handleActivationFailure(this.#activationFailures, event, host);
+      }
       this.#act(admission[host.standing.kind][meaning], host, event);
       if (event.type === 'PROVISIONED') this.#arrived(event);
     }

@@ -1,5 +1,6 @@
 // What a discovery service tells the fleet, in domain types. sightings/ converts it from the wire.
 
+import type { ActivationFailure } from '../../../shared/activation-failure.js';
 import type { BootId, Identity, RunId } from '../../../shared/identity.js';
 
 /** How discovery knows of a node (design, section 4). */
@@ -24,6 +25,8 @@ export interface SightedNode {
 export interface Sighting {
   readonly type: 'STARTUP' | 'SIGHTED' | 'UPGRADED';
   readonly node: SightedNode;
+  /** Repeated in every sighting until the node commits another configuration. */
+  readonly activationFailure?: ActivationFailure;
 }
 
 /** The node is gone. */

@@ -89,6 +89,7 @@ export class Wishes {
     const { hosts } = this.#options;
     const host = hosts.get(identity);
     if (host === undefined) return undefined;
+    this.#options.counters.endActivationBackoff(identity);
     const previous = host.standing.kind;
     if (host.standing.kind !== 'RUNNING') {
       hosts.release(host, 'OPERATOR');
@@ -118,6 +119,7 @@ export class Wishes {
   #note(host: Host, { force, met, placed = false }: ProvisionWish): void {
     const { clock, counters } = this.#options;
     const before: Wish | undefined = host.wish;
+    counters.endActivationBackoff(host.identity);
     if (met !== undefined) {
       noteMet(host, met, clock.monotonic());
       counters.expected(host.identity);

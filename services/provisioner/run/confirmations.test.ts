@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/identity.js';
 import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/fakes/recording-sink.js';
@@ -246,7 +246,7 @@ describe('a node of a run of an earlier life', () => {
       events: sink,
       timeoutMs: () => timeoutMs,
       askNode: () => new Promise(() => {}),
-      pastRuns: { find: () => past },
+      pastRuns: { isUnsettled: () => false, find: () => past },
     });
     const runId = newRunId();
     const says = { identity, runId, configurationDigest: digest };
@@ -274,4 +274,48 @@ describe('a node of a run of an earlier life', () => {
     const { sink, runId } = cameUp(undefined);
     expect(sink.events).toEqual([{ ...confirmed, runId, onItsOwnWord: true, afterMs: undefined }]);
   });
+});
+
+describe('a rollback', () => {
+  it.each(['before', 'after'])('is accepted once %s the run ends, and ends the wait', async (order) => {
+    const { confirmations, sink, runId, clock } = bench();
+    if (order === 'after') confirmations.runEnded(runId, provisioned);
+    expect([1, 2].map(() => confirmations.rolledBack(identity, runId))).toEqual([true, false]);
+    if (order === 'before') confirmations.runEnded(runId, provisioned);
+    await clock.advance(2 * timeoutMs);
+    expect([confirmations.pending, sink.events]).toEqual([0, []]);
+  });
+
+  it('is accepted after the confirmation was missed', async () => {
+    const { confirmations, runId, clock } = bench();
+    confirmations.runEnded(runId, provisioned);
+    await clock.advance(timeoutMs);
+    expect(confirmations.rolledBack(identity, runId)).toBe(true);
+  });
+
+  it("is rejected for another node's run, an unknown run and a confirmed run", () => {
+    const { confirmations, runId } = bench();
+    expect(confirmations.rolledBack(other, runId)).toBe(false);
+    expect(confirmations.rolledBack(identity, newRunId())).toBe(false);
+    expect(confirmations.pending).toBe(1);
+    confirmations.cameUp({ identity, runId, configurationDigest: digest });
+    expect(confirmations.rolledBack(identity, runId)).toBe(false);
+  });
+
+  it.each([true, false])(
+    'reads the event log once for a repeated report (unsettled there: %s)',
+    (unsettled) => {
+      const isUnsettled = vi.fn(() => unsettled);
+      const confirmations = new Confirmations({
+        clock: new FakeClock(),
+        events: new RecordingSink(),
+        timeoutMs: () => timeoutMs,
+        askNode: async () => false,
+        pastRuns: { find: () => undefined, isUnsettled },
+      });
+      const runId = newRunId();
+      expect([1, 2].map(() => confirmations.rolledBack(identity, runId))).toEqual([unsettled, false]);
+      expect(isUnsettled).toHaveBeenCalledOnce();
+    },
+  );
 });

@@ -53,7 +53,10 @@ export interface ConfirmationsOptions {
   /** How long after the end of its run a confirmation may take, milliseconds; see {@link confirmTimeoutMs}. */
   readonly timeoutMs: () => number;
   /** Runs that this process did not make. */
-  readonly pastRuns?: { find(identity: Identity, runId: RunId): PastRun | undefined };
+  readonly pastRuns?: {
+    find(identity: Identity, runId: RunId): PastRun | undefined;
+    isUnsettled(identity: Identity, runId: RunId): boolean;
+  };
 }
 
 /** The time that nodes have to come up where nothing else is set: milliseconds. */
@@ -75,15 +78,18 @@ interface Pending extends PendingConfirmation {
 export class Confirmations {
   readonly #options: ConfirmationsOptions;
   readonly #pending = new Map<RunId, Pending>();
-  /** Confirmed runs, so that none is confirmed twice. */
-  readonly #confirmed: Remembered<RunId, true>;
+  /** Runs that were confirmed or rolled back, so that each result is emitted once. */
+  readonly #settled: Remembered<RunId, true>;
   /** Runs whose time is over: a node that is only late is still known for what it is. */
   readonly #missed: Remembered<RunId, Pending>;
+  /** The rolled-back run that was last looked up for each node, so that repeated reports skip the event log. */
+  readonly #lookedUp: Remembered<Identity, RunId>;
 
   constructor(options: ConfirmationsOptions) {
     this.#options = options;
-    this.#confirmed = new Remembered(options.clock);
+    this.#settled = new Remembered(options.clock);
     this.#missed = new Remembered(options.clock);
+    this.#lookedUp = new Remembered(options.clock);
   }
 
   /** Confirmations that are waited for, those of runs under way included. Looks at all of them. */
@@ -137,7 +143,7 @@ export class Confirmations {
    *   this process, or by another
    */
   cameUp({ identity, runId, configurationDigest }: CameUp, believed = true): void {
-    if (this.#confirmed.get(runId) !== undefined) return;
+    if (this.#settled.get(runId) !== undefined) return;
     const expected = this.#pending.get(runId) ?? this.#missed.get(runId);
     if (expected === undefined) {
       if (believed) this.#cameUpAfterAll({ identity, runId, configurationDigest });
@@ -149,10 +155,29 @@ export class Confirmations {
     if (fits) this.#confirm(expected);
   }
 
+  /**
+   * Records that a node rolled back a run, and stops waiting for that run's confirmation.
+   *
+   * @returns true only for the first report about an unconfirmed run that this provisioner made for this
+   *   node, according to its memory or its event log
+   */
+  rolledBack(identity: Identity, runId: RunId): boolean {
+    if (this.#settled.get(runId) !== undefined) return false;
+    const expected = this.#pending.get(runId) ?? this.#missed.get(runId);
+    const isOwnRun =
+      expected === undefined ? this.#isUnsettledInLog(identity, runId) : expected.node.identity === identity;
+    if (!isOwnRun) return false;
+    this.#drop(runId);
+    this.#missed.delete(runId);
+    this.#settled.set(runId, true);
+    return true;
+  }
+
   /** Forgets the runs that were confirmed, or given up, over an hour ago. */
   tidy(): void {
-    this.#confirmed.tidy();
+    this.#settled.tidy();
     this.#missed.tidy();
+    this.#lookedUp.tidy();
   }
 
   /** Stops waiting. */
@@ -161,12 +186,18 @@ export class Confirmations {
     this.#pending.clear();
   }
 
+  #isUnsettledInLog(identity: Identity, runId: RunId): boolean {
+    if (this.#lookedUp.get(identity) === runId) return false;
+    this.#lookedUp.set(identity, runId);
+    return this.#options.pastRuns?.isUnsettled(identity, runId) ?? false;
+  }
+
   /** A run that this process did not make: by another one, or in an earlier life. */
   #cameUpAfterAll(node: CameUp): void {
     const { clock, pastRuns } = this.#options;
     const past = pastRuns?.find(node.identity, node.runId);
     if (past === undefined) this.#publishConfirmed(node, true);
-    else if (past.confirmed) this.#confirmed.set(node.runId, true);
+    else if (past.confirmed) this.#settled.set(node.runId, true);
     else if (past.configurationDigest === node.configurationDigest.toLowerCase())
       this.#publishConfirmed(node, false, Math.max(0, clock.now() - past.endedAt));
   }
@@ -179,7 +210,7 @@ export class Confirmations {
   }
 
   #publishConfirmed(node: CameUp, onItsOwnWord: boolean, afterMs?: number): void {
-    this.#confirmed.set(node.runId, true);
+    this.#settled.set(node.runId, true);
     this.#options.events.publish({ type: 'NODE_CONFIRMED', ...node, onItsOwnWord, afterMs });
   }
 

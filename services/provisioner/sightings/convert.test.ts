@@ -86,3 +86,21 @@ describe('an event of discovery', () => {
     });
   }
 });
+
+describe('an activation failure', () => {
+  const runId = '0192f0c0-0000-7000-8000-000000000001';
+  const convert = (
+    activationFailure: { runId: string; message: string },
+    type: NodeEventType = NodeEventType.SIGHTED,
+  ) => toNodeEvent(wireEvent({ type, node: wireNode({ activationFailure }) }), 'd:1');
+
+  it.each(['STARTUP', 'SIGHTED', 'UPGRADED'] as const)('is part of %s, limited to 2,048 bytes', (type) => {
+    expect(convert({ runId, message: 'é'.repeat(2_000) }, NodeEventType[type])).toMatchObject({
+      activationFailure: { runId, message: 'é'.repeat(1_024) },
+    });
+  });
+
+  it('is dropped if its run ID is invalid', () => {
+    expect(convert({ runId: 'x', message: '' })).not.toHaveProperty('activationFailure');
+  });
+});

@@ -1,6 +1,7 @@
 // What discovery sends, as the fleet understands it. The one place of the provisioner where generated types
 // of discovery end.
 
+import { maxActivationMessageBytes } from '../../../shared/activation-failure.js';
 import {
   NodeEventType,
   type NodeEvent as WireEvent,
@@ -8,7 +9,8 @@ import {
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/identity.js';
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
-import type { NodeEvent, SightedNode } from '../fleet/node-event.js';
+import { clip } from '../../../shared/text.js';
+import type { NodeEvent, SightedNode, Sighting } from '../fleet/node-event.js';
 
 /** An event that cannot be understood. The message says what is wrong with it. */
 export class InvalidEventError extends Error {
@@ -23,11 +25,11 @@ export function toNodeEvent(event: WireEvent, discovery: string): NodeEvent {
   const node = toNode(event, discovery);
   switch (event.type) {
     case NodeEventType.STARTUP:
-      return { type: 'STARTUP', node };
+      return { type: 'STARTUP', node, ...activationFailureOf(event) };
     case NodeEventType.SIGHTED:
-      return { type: 'SIGHTED', node };
+      return { type: 'SIGHTED', node, ...activationFailureOf(event) };
     case NodeEventType.UPGRADED:
-      return { type: 'UPGRADED', node };
+      return { type: 'UPGRADED', node, ...activationFailureOf(event) };
     case NodeEventType.SHUTDOWN:
       return { type: 'SHUTDOWN', node };
     case NodeEventType.EXPIRED:
@@ -49,6 +51,14 @@ export function toNodeEvent(event: WireEvent, discovery: string): NodeEvent {
     default:
       throw new InvalidEventError(`its type ${event.type} is not known`);
   }
+}
+
+/** Drops a failure that has no valid run ID, so that the node can still be provisioned. */
+function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFailure'> {
+  const failure = node?.activationFailure;
+  const runId = failure && parseRunId(failure.runId);
+  if (failure === undefined || runId === undefined) return {};
+  return { activationFailure: { runId, message: clip(failure.message, maxActivationMessageBytes) } };
 }
 
 function toNode({ node, epoch }: WireEvent, discovery: string): SightedNode {

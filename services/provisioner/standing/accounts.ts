@@ -7,7 +7,7 @@ import type { StepName } from '../events/event.js';
 import type { HostState } from '../fleet/admission.js';
 import type { HostQuery, HostView, Roster } from '../fleet/roster.js';
 import type { History } from './history.js';
-import { mostRuns, type Past, type RunRecord } from './past.js';
+import { type ConfirmationResult, mostRuns, type Past, type RunRecord } from './past.js';
 import { withRecalled } from './recalled.js';
 import type { Circumstances, Standing, Wait } from './waits/wait.js';
 import { waitsOf } from './waits/waits.js';
@@ -37,7 +37,7 @@ export interface HostAccount {
 
 /** What became of a run's confirmation, and when, or when it is given up. */
 export interface ConfirmationAccount {
-  readonly state: 'PENDING' | 'CONFIRMED' | 'MISSED';
+  readonly state: 'PENDING' | ConfirmationResult;
   readonly at: number | undefined;
 }
 

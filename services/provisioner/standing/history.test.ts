@@ -206,3 +206,15 @@ describe('the memory of the past', () => {
     expect(bytes / count).toBeLessThan(2_500);
   });
 });
+
+it('keeps the full message of the newest activation failure and shortens older ones', () => {
+  const { history, start, run } = bench();
+  const message = 'x'.repeat(2_048);
+  for (const _round of [1, 2]) history.publish(event('ACTIVATION_FAILED', { runId: run(), message }));
+  start();
+  expect(history.of(name)?.runs.map((each) => [each.confirmation, each.activationMessage?.length])).toEqual([
+    [undefined, undefined],
+    ['ACTIVATION_FAILED', 2_048],
+    ['ACTIVATION_FAILED', 200],
+  ]);
+});

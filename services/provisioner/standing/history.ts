@@ -116,10 +116,16 @@ export class History implements EventSink {
         this.#finish(event);
         return;
       case 'NODE_CONFIRMED':
-        this.#settle(event.identity, event.runId, 'CONFIRMED');
+        this.#settle(event.identity, event.runId, { confirmation: 'CONFIRMED' });
         return;
       case 'CONFIRMATION_MISSED':
-        this.#settle(event.identity, event.runId, 'MISSED');
+        this.#settle(event.identity, event.runId, { confirmation: 'MISSED' });
+        return;
+      case 'ACTIVATION_FAILED':
+        this.#settle(event.identity, event.runId, {
+          confirmation: 'ACTIVATION_FAILED',
+          activationMessage: event.message,
+        });
         return;
       case 'PROVISION_LOOP':
         this.#touch(event.identity).loop = { times: event.times, withinMs: event.withinMs };
@@ -147,8 +153,17 @@ export class History implements EventSink {
     entry.left = undefined;
     entry.loop = undefined;
     const before = runsOf(entry).slice(0, this.#limits.runs - 1);
+    // The newest activation failure keeps its full hook output, which explains the retries that follow.
+    const newestRollback = before.find((run) => run.activationMessage !== undefined);
     entry.earlier = packRuns(
-      before.map((run) => ({ ...run, message: clipped(run.message, longestMessage.earlier) })),
+      before.map((run) => ({
+        ...run,
+        message: clipped(run.message, longestMessage.earlier),
+        ...(run.activationMessage !== undefined &&
+          run !== newestRollback && {
+            activationMessage: clipped(run.activationMessage, longestMessage.earlier),
+          }),
+      })),
     );
     entry.last = {
       runId: flat(runId),
@@ -171,10 +186,14 @@ export class History implements EventSink {
     run.unsettled = event.unsettled;
   }
 
-  #settle(identity: Identity, runId: RunId, confirmation: 'CONFIRMED' | 'MISSED'): void {
+  #settle(
+    identity: Identity,
+    runId: RunId,
+    result: Pick<RunRecord, 'confirmation' | 'activationMessage'>,
+  ): void {
     const entry = this.#entries.get(identity);
     if (entry === undefined) return;
-    const settled = { confirmation, confirmationAt: this.#clock.now() };
+    const settled = { ...result, confirmationAt: this.#clock.now() };
     if (entry.last?.runId === runId) {
       entry.last = { ...entry.last, ...settled };
     } else {

@@ -25,6 +25,7 @@ function rowOf(run: RunRecord) {
     run.unsettled ? 1 : 0,
     run.confirmation,
     run.confirmationAt,
+    ...(run.activationMessage === undefined ? [] : [run.activationMessage]),
   ] as const;
 }
 
@@ -63,6 +64,7 @@ export function unpackRuns(packed: PackedRuns): RunRecord[] {
       unsettled: unsettled === 1,
       confirmation: rest[0] ?? undefined,
       confirmationAt: rest[1] ?? undefined,
+      ...(rest[2] !== undefined && { activationMessage: rest[2] }),
     }),
   );
 }

@@ -7,6 +7,9 @@ import type { OutcomeKind } from '../run/outcome.js';
 /** Of one node, as many as are remembered and told. */
 export const mostRuns = 8;
 
+/** How the wait for a run's confirmation ended. */
+export type ConfirmationResult = 'CONFIRMED' | 'MISSED' | 'ACTIVATION_FAILED';
+
 /** A run, as it is remembered. */
 export interface RunRecord {
   readonly runId: RunId;
@@ -24,8 +27,10 @@ export interface RunRecord {
   readonly lastStep: StepName | undefined;
   readonly unsettled: boolean;
   /** What became of its confirmation; undefined where it is still waited for, or there is none. */
-  readonly confirmation: 'CONFIRMED' | 'MISSED' | undefined;
+  readonly confirmation: ConfirmationResult | undefined;
   readonly confirmationAt: number | undefined;
+  /** The node's summary line and hook output, if the confirmation is ACTIVATION_FAILED. */
+  readonly activationMessage?: string;
   /** Set where it was before this process started. Without an outcome it was broken off by the end of its process. */
   readonly earlier?: true;
 }

@@ -160,6 +160,7 @@ export class WorldProvisioner {
       startRun,
       isStillThere: createIncumbentCheck({ ...settings, dial }),
       arrived: (arrival) => this.#cameUp(arrival, true),
+      rolledBack: (identity, runId) => this.#confirmations.rolledBack(identity, runId),
       forgetting: (host, cause) => this.overview.forgetting(host, cause),
       sink: events,
     });

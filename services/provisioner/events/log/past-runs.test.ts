@@ -43,3 +43,21 @@ describe('a run of an earlier life', () => {
     expect(new PastRuns(failing).find(identity, runId)).toBeUndefined();
   });
 });
+
+describe('isUnsettled', () => {
+  const { RUN_STARTED: started, RUN_FINISHED: finished, ...others } = sampleEvents(identity, runId);
+
+  it.each<[string, ProvisioningEvent[], boolean]>([
+    ['a finished run', [started, finished], true],
+    ['a run that a crash interrupted', [started], true],
+    ['a missed confirmation', [started, finished, others.CONFIRMATION_MISSED], true],
+    ['an unknown run', [event('RUN_STARTED')], false],
+    ['a run that sent no configuration', [started, { ...finished, configurationDigest: '' }], false],
+    ['a confirmed run', [started, finished, others.NODE_CONFIRMED], false],
+    ['a rollback after the run', [started, finished, others.ACTIVATION_FAILED], false],
+    ['a rollback during the run', [started, others.ACTIVATION_FAILED, finished], false],
+  ])('judges %s', (_title, events, expected) => {
+    const headers = events.map((one, at) => ({ at, header: headerOf(one) })).reverse();
+    expect(new PastRuns({ newest: () => headers }).isUnsettled(identity, runId)).toBe(expected);
+  });
+});

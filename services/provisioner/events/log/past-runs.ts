@@ -18,12 +18,26 @@ export class PastRuns {
 
   /** @returns undefined where the log does not know how it ended, or cannot be read */
   find(identity: Identity, runId: RunId): PastRun | undefined {
-    try {
-      return this.#find(identity, runId);
-    } catch (error) {
-      if (error instanceof StoreError || error instanceof RecordError) return undefined;
-      throw error;
+    return unlessUnreadable(() => this.#find(identity, runId));
+  }
+
+  /**
+   * Returns true if the log has this run for this node, the run may have delivered a configuration, and
+   * neither a confirmation nor an activation failure is recorded for it.
+   */
+  isUnsettled(identity: Identity, runId: RunId): boolean {
+    return unlessUnreadable(() => this.#isUnsettled(identity, runId)) ?? false;
+  }
+
+  #isUnsettled(identity: Identity, runId: RunId): boolean {
+    for (const { header } of this.#log.newest(identity, mostLookedAt)) {
+      if (header.runId !== runId) continue;
+      if (header.type === 'NODE_CONFIRMED' || header.type === 'ACTIVATION_FAILED') return false;
+      if (header.type === 'RUN_FINISHED' && !header.configurationDigest) return false;
+      // A result can precede RUN_FINISHED, so only the run's first event proves that there is none.
+      if (header.type === 'RUN_STARTED') return true;
     }
+    return false;
   }
 
   #find(identity: Identity, runId: RunId): PastRun | undefined {
@@ -38,5 +52,14 @@ export class PastRuns {
       if (header.type === 'RUN_STARTED') break;
     }
     return ended;
+  }
+}
+
+function unlessUnreadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof StoreError || error instanceof RecordError) return undefined;
+    throw error;
   }
 }

@@ -12,8 +12,14 @@ export interface LastWords {
 
 /** @returns nothing said where there was no run that has ended */
 export function lastWords(run: RunRecord | undefined): LastWords {
+  if (run?.confirmation === 'ACTIVATION_FAILED') return activationFailed;
   return run?.outcome === undefined ? { said: '' } : byOutcome[run.outcome](run);
 }
+
+const activationFailed: LastWords = {
+  said: 'The activation of its last configuration failed, and the node rolled it back',
+  help: "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
+};
 
 const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => LastWords>> = {
   PROVISIONED: ({ confirmation }) => {
@@ -25,6 +31,8 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => LastWords>> = 
           said: 'It was configured and has not said in time that it came up',
           help: 'Look at the node’s log; where it is up, see that its agent reaches discovery',
         };
+      case 'ACTIVATION_FAILED':
+        return activationFailed;
       case undefined:
         return { said: 'It is provisioned' };
     }

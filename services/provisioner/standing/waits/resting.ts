@@ -158,5 +158,8 @@ function hearing(
 const roomForMore = 'Raise queue_limit or workers where that is too late';
 
 function lastEnded({ past }: Subject): RunRecord | undefined {
-  return past.runs.find(({ outcome }) => outcome !== undefined);
+  // A run that was interrupted by a crash has no outcome, but its node can still report a rollback.
+  return past.runs.find(
+    ({ outcome, confirmation }) => outcome !== undefined || confirmation === 'ACTIVATION_FAILED',
+  );
 }

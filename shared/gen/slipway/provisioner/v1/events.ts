@@ -94,6 +94,8 @@ export const EventType = {
   BREAKER_OPENED: 16,
   /** BREAKER_CLOSED - The helper works again. */
   BREAKER_CLOSED: 17,
+  /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
+  ACTIVATION_FAILED: 18,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -118,6 +120,7 @@ export namespace EventType {
   export type LEADER_LOST = typeof EventType.LEADER_LOST;
   export type BREAKER_OPENED = typeof EventType.BREAKER_OPENED;
   export type BREAKER_CLOSED = typeof EventType.BREAKER_CLOSED;
+  export type ACTIVATION_FAILED = typeof EventType.ACTIVATION_FAILED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -396,6 +399,9 @@ export interface Event {
     | //
     /** For BREAKER_CLOSED. */
     { $case: "breakerClosed"; value: BreakerClosed }
+    | //
+    /** For ACTIVATION_FAILED. */
+    { $case: "activationFailed"; value: ActivationFailed }
     | undefined;
 }
 
@@ -512,6 +518,22 @@ export interface NodeConfirmed {
 export interface ConfirmationMissed {
   /** Time that was waited, from the end of the run. */
   timeout: Duration | undefined;
+}
+
+/**
+ * A node could not activate the configuration of a run, rolled it back and returned to provisioning mode.
+ * Emitted once per run. It does not change the run's outcome, and may precede its RUN_FINISHED.
+ */
+export interface ActivationFailed {
+  /**
+   * The node's description of the failure, followed by the end of the hook's output. At most 2,048 bytes.
+   * It may contain line breaks and control characters.
+   */
+  message: string;
+  /** Consecutive activation failures of the node, including this one. */
+  failuresInARow: number;
+  /** The end of the node's backoff. Not set if a newer run has already been started or requested. */
+  nextAttemptAt: Date | undefined;
 }
 
 /** A node that was provisioned keeps coming back unprovisioned. It backs off as after failures. */
@@ -1580,6 +1602,9 @@ export const Event: MessageFns<Event> = {
       case "breakerClosed":
         BreakerClosed.encode(message.details.value, writer.uint32(258).fork()).join();
         break;
+      case "activationFailed":
+        ActivationFailed.encode(message.details.value, writer.uint32(266).fork()).join();
+        break;
     }
     return writer;
   },
@@ -1800,6 +1825,14 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "breakerClosed", value: BreakerClosed.decode(reader, reader.uint32()) };
             continue;
           }
+          case 33: {
+            if (tag !== 266) {
+              break;
+            }
+
+            message.details = { $case: "activationFailed", value: ActivationFailed.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1928,6 +1961,12 @@ export const Event: MessageFns<Event> = {
       case "breakerClosed": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "breakerClosed", value: BreakerClosed.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "activationFailed": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "activationFailed", value: ActivationFailed.fromPartial(object.details.value) };
         }
         break;
       }
@@ -2740,6 +2779,85 @@ export const ConfirmationMissed: MessageFns<ConfirmationMissed> = {
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
       ? Duration.fromPartial(object.timeout)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseActivationFailed(): ActivationFailed {
+  return { message: "", failuresInARow: 0, nextAttemptAt: undefined };
+}
+
+export const ActivationFailed: MessageFns<ActivationFailed> = {
+  encode(message: ActivationFailed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.message !== "") {
+      writer.uint32(10).string(message.message);
+    }
+    if (message.failuresInARow !== 0) {
+      writer.uint32(16).int32(message.failuresInARow);
+    }
+    if (message.nextAttemptAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.nextAttemptAt), writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ActivationFailed {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseActivationFailed();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.message = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.failuresInARow = reader.int32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nextAttemptAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ActivationFailed>): ActivationFailed {
+    return ActivationFailed.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ActivationFailed>): ActivationFailed {
+    const message = createBaseActivationFailed();
+    message.message = object.message ?? "";
+    message.failuresInARow = object.failuresInARow ?? 0;
+    message.nextAttemptAt = object.nextAttemptAt ?? undefined;
     return message;
   },
 };

@@ -91,6 +91,8 @@ export const Confirmation = {
   CONFIRMED: 2,
   /** MISSED - It did not in time. */
   MISSED: 3,
+  /** ACTIVATION_FAILED - The node could not activate the configuration, and rolled it back. */
+  ACTIVATION_FAILED: 4,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -101,6 +103,7 @@ export namespace Confirmation {
   export type PENDING = typeof Confirmation.PENDING;
   export type CONFIRMED = typeof Confirmation.CONFIRMED;
   export type MISSED = typeof Confirmation.MISSED;
+  export type ACTIVATION_FAILED = typeof Confirmation.ACTIVATION_FAILED;
   export type UNRECOGNIZED = typeof Confirmation.UNRECOGNIZED;
 }
 
@@ -391,7 +394,7 @@ export interface Host {
   runId: string;
   /** The step that the run is at; not set where none works on it. */
   step: Step;
-  /** Runs that failed in a row. */
+  /** Consecutive runs that failed or whose activation failed. */
   failuresInARow: number;
   /** Outcome of its last run; not set where there was none. */
   lastOutcome: Outcome;
@@ -399,6 +402,8 @@ export interface Host {
   lastReason: string;
   /** Message of its last run; may be empty. */
   lastMessage: string;
+  /** How the confirmation of its last run ended. Not set if it is pending, or if the run needs none. */
+  lastConfirmation?: Confirmation | undefined;
 }
 
 /** Asks for one host. */
@@ -476,6 +481,11 @@ export interface Run {
    * of the provisioner that made it.
    */
   earlier: boolean;
+  /**
+   * For CONFIRMATION_ACTIVATION_FAILED: the node's description of the failure, followed by the end of the
+   * hook's output. It may contain line breaks and control characters, and may be shortened in older runs.
+   */
+  activationMessage?: string | undefined;
 }
 
 /** Pauses the provisioner. */
@@ -2351,6 +2361,7 @@ function createBaseHost(): Host {
     lastOutcome: 0,
     lastReason: "",
     lastMessage: "",
+    lastConfirmation: undefined,
   };
 }
 
@@ -2409,6 +2420,9 @@ export const Host: MessageFns<Host> = {
     }
     if (message.lastMessage !== "") {
       writer.uint32(146).string(message.lastMessage);
+    }
+    if (message.lastConfirmation !== undefined) {
+      writer.uint32(152).int32(message.lastConfirmation);
     }
     return writer;
   },
@@ -2570,6 +2584,14 @@ export const Host: MessageFns<Host> = {
             message.lastMessage = reader.string();
             continue;
           }
+          case 19: {
+            if (tag !== 152) {
+              break;
+            }
+
+            message.lastConfirmation = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2605,6 +2627,7 @@ export const Host: MessageFns<Host> = {
     message.lastOutcome = object.lastOutcome ?? 0;
     message.lastReason = object.lastReason ?? "";
     message.lastMessage = object.lastMessage ?? "";
+    message.lastConfirmation = object.lastConfirmation ?? undefined;
     return message;
   },
 };
@@ -2849,6 +2872,7 @@ function createBaseRun(): Run {
     confirmation: 0,
     confirmationAt: undefined,
     earlier: false,
+    activationMessage: undefined,
   };
 }
 
@@ -2895,6 +2919,9 @@ export const Run: MessageFns<Run> = {
     }
     if (message.earlier !== false) {
       writer.uint32(104).bool(message.earlier);
+    }
+    if (message.activationMessage !== undefined) {
+      writer.uint32(114).string(message.activationMessage);
     }
     return writer;
   },
@@ -3016,6 +3043,14 @@ export const Run: MessageFns<Run> = {
             message.earlier = reader.bool();
             continue;
           }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.activationMessage = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3048,6 +3083,7 @@ export const Run: MessageFns<Run> = {
     message.confirmation = object.confirmation ?? 0;
     message.confirmationAt = object.confirmationAt ?? undefined;
     message.earlier = object.earlier ?? false;
+    message.activationMessage = object.activationMessage ?? undefined;
     return message;
   },
 };

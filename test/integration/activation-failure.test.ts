@@ -1,0 +1,90 @@
+// Reports activation failures to a real provisioner with a real event log, across restarts.
+
+import { expect, it } from 'vitest';
+import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
+import { eventMessage, synced, wireNode } from '../fakes/fake-discovery.js';
+import { contractClient } from './provisioner-client.js';
+import { arrival, metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+
+const message = 'hooks.activate exited with code 1\nnginx: [emerg] unknown directive';
+const rolledBack = { confirmation: 'CONFIRMATION_ACTIVATION_FAILED', activation_message: message };
+
+/** Starts a provisioner and lets it provision one node. */
+async function setUp() {
+  const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
+  const node = nodes.add('n1.example.net');
+  const app = await site.start([discovery.address]);
+  await discovery.watched(1);
+  const logged = (prefix: string) => site.line(({ msg }) => msg.startsWith(prefix));
+  discovery.send(sighting(nodes, node));
+  await logged('run finished');
+  /** Reboots the node and returns the STARTUP event that reports the rollback of its last run. */
+  const rollBack = () => {
+    node.bootNumber += 1;
+    const { identity, bootId, runId } = node;
+    const activationFailure = { runId, message };
+    return eventMessage({
+      type: NodeEventType.STARTUP,
+      node: wireNode({ identity, bootId, address: nodes.addressOf(node), activationFailure }),
+    });
+  };
+  return { site, discovery, nodes, node, app, logged, rollBack };
+}
+
+it('shows the failure, retries on request and resets the count after a confirmation', async () => {
+  const { site, discovery, nodes, node, app, logged, rollBack } = await setUp();
+  const { identity, runId } = node;
+  const call = contractClient(app);
+  discovery.send(rollBack());
+  expect(await logged('activation failed')).toMatchObject({
+    level: 'warn',
+    identity,
+    run_id: runId,
+    message,
+  });
+  expect(await metric(app, 'activation_failures_total')).toBe(1);
+  const host = {
+    state: 'HOST_STATE_BACKING_OFF',
+    failures_in_a_row: 1,
+    last_confirmation: rolledBack.confirmation,
+  };
+  expect(await call('ListHosts', {})).toMatchObject({ hosts: [host] });
+  expect(await call('GetHost', { identity })).toMatchObject({
+    host,
+    waits: [{ cause: 'WAIT_CAUSE_BACKOFF', message: expect.stringContaining('rolled it back') }],
+    runs: [{ outcome: 'OUTCOME_PROVISIONED', ...rolledBack }],
+  });
+
+  site.lines.length = 0;
+  await call('ProvisionHost', { identity });
+  await logged('run finished');
+  node.bootNumber += 1;
+  discovery.send(arrival(nodes, node));
+  await logged('node came up');
+  expect(await call('GetHost', { identity })).toMatchObject({
+    host: { failures_in_a_row: 0 },
+    runs: [{ confirmation: 'CONFIRMATION_CONFIRMED' }, rolledBack],
+  });
+});
+
+it('learns of a failure from the snapshot after a restart, and does not emit it again after another', async () => {
+  const { site, discovery, node, app, logged, rollBack } = await setUp();
+  await app.stop();
+  const startup = rollBack();
+  discovery.greet = () => [startup, synced()];
+
+  const second = await site.start([discovery.address]);
+  await logged('activation failed');
+  expect(await contractClient(second)('GetHost', { identity: node.identity })).toMatchObject({
+    host: { state: 'HOST_STATE_BACKING_OFF' },
+  });
+  await second.stop();
+
+  site.lines.length = 0;
+  const third = await site.start([discovery.address]);
+  await logged('run finished');
+  expect(await metric(third, 'activation_failures_total')).toBe(0);
+  expect(await contractClient(third)('GetHost', { identity: node.identity })).toMatchObject({
+    runs: [{ earlier: false }, { earlier: true, ...rolledBack }],
+  });
+});
