@@ -195,13 +195,13 @@ test('the last node that was shut down ends the process', async () => {
   expect(await node.identify().catch((error) => error)).toMatchObject({ code: status.UNAVAILABLE });
 });
 
-test('a configuration of nearly 16 MiB is taken, a larger message is not', async () => {
+test('a configuration of nearly 20 MiB is taken, a larger message is not', async () => {
   const app = await startMockNode();
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   const run = newRun();
   const policies = (bytes: number) => ({ action_policies: { 'a.policy': 'x'.repeat(bytes) } });
-  await node.as(run, 'Configure', { ...configureRequest(), ...policies((16 << 20) - 1000) });
-  const error = await node.refusal(run, 'Configure', { ...configureRequest(), ...policies(16 << 20) });
+  await node.as(run, 'Configure', { ...configureRequest(), ...policies((20 << 20) - 1000) });
+  const error = await node.refusal(run, 'Configure', { ...configureRequest(), ...policies(20 << 20) });
   expect(error.code).toBe(status.RESOURCE_EXHAUSTED);
 });
 
