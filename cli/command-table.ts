@@ -124,6 +124,7 @@ export const commandTable: readonly CommandGroup[] = [
     commands: [
       entry('discovery', 'runs discovery', async () => serviceCommand('discovery')),
       entry('provisioner', 'runs the provisioner', async () => serviceCommand('provisioner')),
+      entry('agent', 'runs the agent that provisions this machine', async () => serviceCommand('agent')),
       entry('mock-node', 'plays one node, or thousands', async () => serviceCommand('mock-node')),
     ],
   },

@@ -23,6 +23,6 @@ export interface Terminal {
 }
 
 /** Services that the command runs. */
-export const serviceNames = ['discovery', 'provisioner', 'mock-node'] as const;
+export const serviceNames = ['discovery', 'provisioner', 'agent', 'mock-node'] as const;
 
 export type ServiceName = (typeof serviceNames)[number];

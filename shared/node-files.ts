@@ -56,7 +56,7 @@ export function checkNodeFiles(files: readonly NodeFile[]): FileViolation[] {
  * @param paths normalised paths
  * @returns a description of the first conflict, or undefined if there is none
  */
-function findPathConflict(paths: readonly string[]): string | undefined {
+export function findPathConflict(paths: readonly string[]): string | undefined {
   const seen = new Set<string>();
   for (const path of paths) {
     if (seen.has(path)) return `${path} would be written twice`;

@@ -8,7 +8,7 @@ import type { ConfigSource } from '../../shared/config/load.js';
 import { type Logger, loggerTo } from '../../shared/logger.js';
 
 /** Those that have a configuration; the mock node has flags. */
-export const checkedServices = ['discovery', 'provisioner'] as const;
+export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
 
 export type CheckedService = (typeof checkedServices)[number];
 
@@ -39,6 +39,8 @@ export async function checkService(
       (await openFiles(config, { ...surroundings, readText })).close();
       return;
     }
+    case 'agent':
+      return await (await import('../../services/agent/check.js')).checkAgent(source, warn);
     case 'provisioner': {
       const { loadProvisionerConfig } = await import('../../services/provisioner/config.js');
       const { config, warnings } = loadProvisionerConfig(source);

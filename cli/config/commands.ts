@@ -14,7 +14,7 @@ export function fillConfig(config: Command, terminal: Terminal): void {
   config
     .command('check')
     .description('Loads the configuration of a service as the service does, with the files that it names.')
-    .addArgument(new Argument('<SERVICE>', 'discovery or provisioner').choices([...checkedServices]))
+    .addArgument(new Argument('<SERVICE>', 'discovery, provisioner or agent').choices([...checkedServices]))
     .argument('[FILE]', 'the configuration; else SLIPWAY_CONFIG, else /etc/slipway/SERVICE.yaml')
     .option('--json', 'prints JSON, for programs')
     .addHelpText(

@@ -1,4 +1,4 @@
-// slipway discovery, provisioner and mock-node: run the services. Their flags are theirs.
+// Defines the commands that run a service. Each service parses its own flags.
 
 import type { Command } from 'commander';
 import type { ServiceName, Terminal } from '../terminal.js';

@@ -15,6 +15,8 @@ export async function runService(
       return (await import('../../services/discovery/program.js')).runDiscovery(process);
     case 'provisioner':
       return (await import('../../services/provisioner/program.js')).runProvisioner(process);
+    case 'agent':
+      return (await import('../../services/agent/program.js')).runAgent(process);
     case 'mock-node':
       return (await import('../../services/mock-node/program.js')).runMockNode(process);
   }

@@ -17,12 +17,7 @@ export function commonFields(defaults: { readonly listen: string; readonly monit
   return {
     /** The name of this installation: a label on every metric, log line and event. */
     site: text('a name of at most 64 printable ASCII characters', sitePattern).default('default'),
-    /** What is logged: this level and those above it. */
-    loglevel: enumOf(['debug', 'info', 'warn', 'error']).default('info'),
-    /** `stdout`, or the file that log lines are appended to. */
-    logfile: resolving('a path, or stdout', (folder, value) =>
-      value === 'stdout' ? value : resolve(folder, value),
-    ).default('stdout'),
+    ...logFields(),
     /** Where the service's own API listens. */
     listen: listenAddress().default(defaults.listen),
     /** Where /livez, /readyz and /metrics are served. */
@@ -33,6 +28,18 @@ export function commonFields(defaults: { readonly listen: string; readonly monit
     tls: tlsSettings(),
     /** How long a stop may take, in milliseconds, before what is left is cut off. */
     shutdown_grace: duration().prefault('20s'),
+  };
+}
+
+/** The settings of the log. */
+export function logFields() {
+  return {
+    /** What is logged: this level and those above it. */
+    loglevel: enumOf(['debug', 'info', 'warn', 'error']).default('info'),
+    /** `stdout`, or the file that log lines are appended to. */
+    logfile: resolving('a path, or stdout', (folder, value) =>
+      value === 'stdout' ? value : resolve(folder, value),
+    ).default('stdout'),
   };
 }
 

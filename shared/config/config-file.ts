@@ -4,6 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type Document, isNode, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
+import { decodeText } from '../text-file.js';
 import { ConfigError, type Problem } from './config-error.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
@@ -31,7 +32,7 @@ export function readConfigFile({ path, namedBy }: FileChoice): ConfigFile {
   const absolute = resolve(path);
   let text: string;
   try {
-    text = readFileSync(absolute, 'utf8');
+    text = decodeText(readFileSync(absolute));
   } catch (error) {
     if (namedBy === undefined && hasCode(error, 'ENOENT')) return missing(absolute);
     const named = namedBy === undefined ? '' : ` (named by ${namedBy})`;

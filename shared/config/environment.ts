@@ -92,6 +92,7 @@ function fromText(text: string, schema: z.core.$ZodType): unknown {
     const parts = trimmed.split(',').map((part) => part.trim());
     return parts.filter((part) => part !== '').map((part) => fromText(part, core.element));
   }
+  if (core instanceof z.ZodRecord) return toRecord(trimmed);
   if (core instanceof z.ZodBoolean) return toBoolean(trimmed);
   if (core instanceof z.ZodNumber) return toNumber(trimmed);
   if (core instanceof z.ZodLiteral) return toLiteral(trimmed, core.values);
@@ -102,6 +103,17 @@ function fromText(text: string, schema: z.core.$ZodType): unknown {
 
 function changed(value: unknown): boolean {
   return typeof value !== 'string';
+}
+
+/** Parses `rack=a1,role=web`. */
+function toRecord(text: string): unknown {
+  const pairs = text.split(',').map((pair) =>
+    /^([^=]*)=(.*)$/s
+      .exec(pair)
+      ?.slice(1)
+      .map((part) => part.trim()),
+  );
+  return pairs.every((pair) => pair !== undefined) ? Object.fromEntries(pairs) : text;
 }
 
 function toBoolean(text: string): unknown {

@@ -34,7 +34,8 @@ function hasNone({ cert, key, ca }: Written): boolean {
   return cert === undefined && key === undefined && ca === undefined;
 }
 
-function patterns(role: Role) {
+/** A list of patterns for the certificate names that grant a role. */
+export function rolePatterns(role: Role) {
   const pattern = text(
     'a pattern such as URI:slipway:role:viewer or DNS:.*\\\\.ops\\\\.example\\\\.net',
   ).superRefine((value, context) => {
@@ -75,11 +76,11 @@ export function tlsSettings() {
       roles: z
         .object({
           /** May watch and list. */
-          viewer: patterns('viewer'),
+          viewer: rolePatterns('viewer'),
           /** May also steer: pause, provision, release, discover. */
-          operator: patterns('operator'),
+          operator: rolePatterns('operator'),
           /** May watch nodes and ask for cycles: the provisioner itself. */
-          provisioner: patterns('provisioner'),
+          provisioner: rolePatterns('provisioner'),
         })
         .prefault({}),
     })

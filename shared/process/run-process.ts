@@ -14,8 +14,10 @@ import { StartError } from './start-error.js';
 export interface App {
   /** Where it listens, by what it serves there. */
   readonly addresses: Readonly<Record<string, string>>;
-  /** For an app that may come to an end by itself: resolves then, and the process exits with 0. */
+  /** For an app that may come to an end by itself: resolves then, and the process exits. */
   readonly done?: Promise<void>;
+  /** Read after the app has stopped. Default 0. */
+  readonly exitCode?: number;
   /** Ends within the app's own grace period. */
   stop(): Promise<void>;
 }
@@ -41,8 +43,9 @@ export async function runProcess(options: ProcessOptions, process: NodeJS.Proces
     process.exit(1);
   };
   process.on('uncaughtException', crash);
+  let exitCode = 0;
   try {
-    await runUntilStopped(options, process);
+    exitCode = await runUntilStopped(options, process);
   } catch (error) {
     const mendable = mendableReason(error);
     if (mendable === undefined) return crash(error, 'run');
@@ -50,22 +53,23 @@ export async function runProcess(options: ProcessOptions, process: NodeJS.Proces
     process.stderr.write(`cannot start: ${mendable}\n`);
     process.exit(error instanceof ConfigError ? 2 : 1);
   }
-  process.exit(0);
+  process.exit(exitCode);
 }
 
-async function runUntilStopped({ log, start }: ProcessOptions, process: NodeJS.Process): Promise<void> {
+async function runUntilStopped({ log, start }: ProcessOptions, process: NodeJS.Process): Promise<number> {
   const stopAsked = firstSignal(log, process);
   const hung = stopAsked.then(() => sleep(systemClock, startGraceMs));
   const app = await Promise.race([start(), hung]);
   if (app === undefined) {
     log.warn(`told to stop while starting, and not started ${startGraceMs} ms later: exiting`);
-    return;
+    return 0;
   }
   log.info({ addresses: app.addresses }, 'started');
   const why = await Promise.race([stopAsked, endOf(app)]);
   log.info({ why }, 'stopping');
   await app.stop();
   log.info('stopped');
+  return app.exitCode ?? 0;
 }
 
 /**

@@ -16,13 +16,14 @@ import { productVersion } from './version.js';
 
 /** Of a service's configuration, what holds for its whole process. */
 interface ProcessConfig {
-  readonly tls: { readonly groups: readonly string[] };
+  readonly logfile: string;
+  readonly tls?: { readonly groups: readonly string[] };
 }
 
 /** A service that runs. */
 export interface ServiceApp extends App {
   /** How many records of nodes it keeps in memory for a time: when they get fewer, memory is given back. O(1). */
-  remembered(): number;
+  remembered?(): number;
 }
 
 export interface Service<Config> {
@@ -63,10 +64,10 @@ export async function runService<Config extends ProcessConfig>(
       const log = loggerOrExit(service.logging(config), process);
       log.info({ version: productVersion(), node: process.version }, 'starting');
       for (const warning of warnings) log.warn(warning);
-      useGroups(config.tls.groups);
+      useGroups(config.tls?.groups ?? []);
       if (service.nofile !== undefined) warnOfFewFiles(service.nofile(config), log);
       let app: ServiceApp | undefined;
-      giveBackAtRest(systemClock, log, () => app?.remembered() ?? 0);
+      giveBackAtRest(systemClock, log, () => app?.remembered?.() ?? 0);
       const start = async () => {
         app = await tellingVariables(process.env, () => service.start(config, log));
         return app;

@@ -46,7 +46,12 @@ export type RegistryAnchor =
   /** PEM, from a file on the node. */
   | { readonly kind: 'CA'; readonly caPem: string }
   /** Hex SHA-256 of a certificate (DER), from its token: discovery presents that certificate. */
-  | { readonly kind: 'HASH'; readonly caSha256: string };
+  | {
+      readonly kind: 'HASH';
+      readonly caSha256: string;
+      /** Receives the certificate (PEM) that matches the hash, before the first report is sent. */
+      readonly onLearned?: (caPem: string) => void;
+    };
 
 /**
  * For nodes that report: no client certificate; discovery's must lead to the anchor, and to no other, and have the
@@ -69,6 +74,7 @@ export function registryCredentials(anchor: RegistryAnchor, clock: Clock = syste
     if (caPem === undefined && anchor.kind === 'HASH') {
       const { remoteAddress: host, remotePort: port } = socket;
       caPem = await learnAuthority(socket, anchor.caSha256.toLowerCase(), clock);
+      anchor.onLearned?.(caPem);
       // That connection was for looking: another one is verified from its first byte.
       socket = await dial(host, port, connecting.guard);
     }

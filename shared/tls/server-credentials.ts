@@ -40,6 +40,25 @@ export function fixedServerCredentials(
   return new TlsCredentials(false, { cert: certificatePem, key: keyPem, ca: noAuthorities }, handshakeMs);
 }
 
+/**
+ * Credentials for an agent that authenticates its callers. As with {@link mutualServerCredentials}, a missing
+ * or invalid client certificate does not fail the handshake.
+ *
+ * @param caPem the CAs that client certificates are verified against
+ */
+export function verifyingServerCredentials(
+  certificatePem: string,
+  keyPem: string,
+  caPem: string,
+): ServerCredentials {
+  return new TlsCredentials(true, {
+    cert: certificatePem,
+    key: keyPem,
+    ca: caPem,
+    allowPartialTrustChain: true,
+  });
+}
+
 class TlsCredentials extends ServerCredentials {
   constructor(requestCert: boolean, context: SecureContextOptions, handshakeTimeout = defaultHandshakeMs) {
     super({ requestCert, rejectUnauthorized: false, handshakeTimeout }, complete(context));

@@ -7,9 +7,9 @@ import { projectRoot } from '../../cli/launch/project.js';
 import { quoteWord } from '../../cli/launch/quote.js';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
+import { temporaryDirectory } from '../fakes/temporary-directory.js';
 import { untilConfirmed } from './confirmed.js';
 import { LogLines } from './log-lines.js';
-import { scratchFolder } from './scratch-folder.js';
 import { prepareStack } from './workspace.js';
 
 const nodes = 60;
@@ -20,7 +20,7 @@ const mended =
   '#!/bin/sh\ncat >/dev/null\necho \'{"configuration": {"plugin.choria.server.provision": "false"}}\'\n';
 
 test('a helper that fails for every node stops all runs, and when it is mended all nodes are configured', async () => {
-  const helper = join(scratchFolder(), 'helper.sh');
+  const helper = join(temporaryDirectory(), 'helper.sh');
   replace(helper, broken);
   const stack = await prepareStack({
     nodes,

@@ -12,8 +12,8 @@ import { sleep, systemClock } from '../../shared/clock.js';
 import { untilConfigured } from '../e2e/confirmed.js';
 import { credentialsOf } from '../e2e/credentials-on-disk.js';
 import { mixedStamps } from '../e2e/nodes-on-disk.js';
-import { scratchFolder } from '../e2e/scratch-folder.js';
 import { prepareStack, testHelper } from '../e2e/workspace.js';
+import { temporaryDirectory } from '../fakes/temporary-directory.js';
 import { pairsOf } from './personas/clones.js';
 import { missingOf, wrongOf } from './personas/expectations.js';
 import { FootprintWatch, services } from './personas/footprint-watch.js';
@@ -45,7 +45,7 @@ test(`${nodes} nodes of all kinds under faults and kills for ${minutes} minutes:
   timeout: stormMs + calmMs + 2 * patienceMs,
 }, async () => {
   process.stdout.write(`${nodes} nodes, ${minutes} minutes, PERSONAS_SEED=${seed}\n`);
-  const faults = join(scratchFolder(), 'faults');
+  const faults = join(temporaryDirectory(), 'faults');
   writeFileSync(faults, '');
   const stack = await prepareStack({
     nodes,

@@ -15,8 +15,8 @@ import { connectDiscovery, listNodes, NodeWatch } from '../e2e/node-watch.js';
 import { mixedStamps, nodesOnDisk, notWhole } from '../e2e/nodes-on-disk.js';
 import { RotatingIssuer } from '../e2e/rotating-issuer.js';
 import { makeCertificates, RotatingTrust, replaceFile, tlsPathsIn } from '../e2e/rotating-trust.js';
-import { scratchFolder } from '../e2e/scratch-folder.js';
 import { prepareStack, testHelper } from '../e2e/workspace.js';
+import { temporaryDirectory } from '../fakes/temporary-directory.js';
 
 /** Those that were there before anything changed, those of the middle, and those that know only what is new. */
 const swarms = { node: 200, middle: 180, late: 120 };
@@ -128,7 +128,7 @@ function failedRuns(stack: Stack): string[] {
 test('rotating the signing key, the token and the TLS certificates while 500 nodes are being provisioned loses none', {
   timeout: patienceMs + 60_000,
 }, async () => {
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
   const stack = await prepareStack({
     nodes: swarms.node,

@@ -7,11 +7,11 @@ import { expect, test } from 'vitest';
 import { projectRoot } from '../../../cli/launch/project.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import { untilConfirmed } from '../confirmed.js';
 import { loggedOf, secretsOf } from '../logged.js';
 import { filesOfNodes, type NodeFiles } from '../node-files.js';
 import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { scratchFolder } from '../scratch-folder.js';
 import { exampleHelper, prepareStack, testHelper } from '../workspace.js';
 import { needsOpenssl, openssl } from './openssl.js';
 
@@ -64,7 +64,7 @@ function linesOf(keys: readonly string[]): string[] {
 
 test('a fleet with the x509 example: each node has a certificate for the key that it made', async (context) => {
   needsOpenssl(context);
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const env = { X509_CA_DIR: join(folder, 'ca') };
   const stack = await provision({}, exampleHelper('x509.sh', env));
 
@@ -101,7 +101,7 @@ test('a fleet with the x509 example: each node has a certificate for the key tha
 
 test('a fleet with keys from the helper: each node has the very key, and nobody has printed a line of it', async (context) => {
   needsOpenssl(context);
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const given = join(folder, 'given');
   mkdirSync(given);
   const command = [testHelper('own-key.sh'), quoteWord(given), quoteWord(signingCommand)].join(' ');

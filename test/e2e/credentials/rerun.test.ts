@@ -6,12 +6,12 @@ import { expect, test } from 'vitest';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import { openCompactToken, publicKeyOf } from '../compact-tokens.js';
 import { untilCommitted, untilConfigured, untilConfirmed } from '../confirmed.js';
 import { credentialsOf, type NodeCredentials, withoutCredentials } from '../credentials-on-disk.js';
 import { filesOfNodes, type NodeFiles } from '../node-files.js';
 import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { scratchFolder } from '../scratch-folder.js';
 import { prepareStack, testHelper } from '../workspace.js';
 import { reprovision } from './reprovision.js';
 
@@ -103,7 +103,7 @@ test('nodes that are provisioned anew, and killed on the way, get new keys and t
 });
 
 test('nodes that start with a token and are still to be provisioned get another key, and lose that token first', async () => {
-  const enough = join(scratchFolder(), 'enough');
+  const enough = join(temporaryDirectory(), 'enough');
   // Each boot is sighted once.
   const stack = await prepare(`${testHelper('not-yet.sh')} ${quoteWord(enough)}`, '10m');
   await stack.startAll();

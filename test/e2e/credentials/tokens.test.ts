@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import {
   type CompactToken,
   ed25519PublicKey,
@@ -20,7 +21,6 @@ import { untilConfirmed } from '../confirmed.js';
 import { loggedOf, secretsOf } from '../logged.js';
 import { filesOfNodes, type NodeFiles } from '../node-files.js';
 import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { scratchFolder } from '../scratch-folder.js';
 import { exampleHelper, prepareStack } from '../workspace.js';
 import { needsOpenssl, needsProgram, openssl } from './openssl.js';
 
@@ -143,7 +143,7 @@ function expectSettings(site: Site, node: NodeFiles): void {
 
 /** @returns what openssl says of the signature of a token, given that public key, hex */
 function opensslVerifies({ signed, signature }: CompactToken, publicKey: string): string {
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const file = (name: string, content: string | Buffer) => {
     const path = join(folder, name);
     writeFileSync(path, content);
@@ -176,7 +176,7 @@ const fleets = [
 for (const { signed, siteIn, language, helper, program } of fleets) {
   test(`tokens signed ${signed}, helper in ${language}: each node has a key and a token of its own`, async (context) => {
     needsProgram(context, program);
-    const folder = scratchFolder();
+    const folder = temporaryDirectory();
     const site = siteIn(folder);
     const stack = await provision(site, folder, helper);
 

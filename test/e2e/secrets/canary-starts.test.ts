@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { makeTrust } from '../../../cli/launch/trust.js';
 import { slipway } from '../../fakes/fake-terminal.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import { listenAnywhere } from '../listen.js';
 import { RotatingIssuer } from '../rotating-issuer.js';
 import { tlsPathsIn } from '../rotating-trust.js';
-import { scratchFolder } from '../scratch-folder.js';
 import { CanarySecrets, pemAround } from './canary-secrets.js';
 import { type FailedStart, startInVain } from './canary-starts.js';
 import { findMarks } from './marks.js';
@@ -18,7 +18,7 @@ import { findMarks } from './marks.js';
 const debug = { loglevel: 'debug' };
 
 test('no secret is told by a service that cannot start because of it', async () => {
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
   const trust = await makeTrust(join(folder, 'trust'));
   const secrets = new CanarySecrets(trust, issuer);
@@ -122,7 +122,7 @@ test('no secret is told by a service that cannot start because of it', async () 
 });
 
 test('no secret is told by a command, unless it was asked for', async () => {
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
   const trust = await makeTrust(join(folder, 'trust'));
   const secrets = new CanarySecrets(trust, issuer);

@@ -18,6 +18,7 @@ import { callUnary } from '../../../shared/grpc/call.js';
 import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
 import { makeCertificate } from '../../fakes/certificates.js';
 import { FakeNodes } from '../../fakes/fake-nodes.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import { startAnotherSwarm } from '../another-swarm.js';
 import { LogLines } from '../log-lines.js';
 import { filesOfNodes } from '../node-files.js';
@@ -25,7 +26,6 @@ import { connectDiscovery, listNodes, NodeWatch } from '../node-watch.js';
 import { processesWith } from '../processes.js';
 import { RotatingIssuer } from '../rotating-issuer.js';
 import { RotatingTrust, tlsPathsIn } from '../rotating-trust.js';
-import { scratchFolder } from '../scratch-folder.js';
 import { prepareStack, testHelper } from '../workspace.js';
 import { configureInVain, reportInVain } from './canary-callers.js';
 import { CanarySecrets, pemAround } from './canary-secrets.js';
@@ -92,7 +92,7 @@ async function breakFiles(
 test('no secret of a site whose nodes are provisioned, or are not, is told anywhere', {
   timeout: patienceMs + 60_000,
 }, async () => {
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
   const fakes = await FakeNodes.start(await makeCertificate({ name: 'fakes' }));
   onTestFinished(() => fakes.stop());

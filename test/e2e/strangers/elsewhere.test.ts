@@ -10,9 +10,9 @@ import { freePorts } from '../../../cli/launch/ports.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import { launch } from '../../../cli/launch/service-process.js';
 import type { Stack } from '../../../cli/launch/stack.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import { untilConfigured, untilConfirmed } from '../confirmed.js';
 import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { scratchFolder } from '../scratch-folder.js';
 import { prepareStack, testHelper } from '../workspace.js';
 import { introduction, obedient, startAgent } from './agents.js';
 import { untilLine } from './log.js';
@@ -68,7 +68,7 @@ test('nor by being quicker than the nodes where discovery was restarted', async 
 
 /** @returns a stack whose helper does nothing until it is told to go */
 async function prepare(discovery: Readonly<Record<string, unknown>> = {}) {
-  const file = join(scratchFolder(), 'go');
+  const file = join(temporaryDirectory(), 'go');
   const stack = await prepareStack({
     nodes: names.length,
     tls: 'required',

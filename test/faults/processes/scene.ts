@@ -9,9 +9,9 @@ import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
 import { identityOf } from '../../../services/mock-node/swarm/names.js';
-import { scratchFolder } from '../../e2e/scratch-folder.js';
 import { linesOf } from '../../e2e/strangers/log.js';
 import { prepareStack } from '../../e2e/workspace.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import type { FaultStep } from '../table.js';
 import { Gate } from './gate.js';
 import { isConfirmation, isEnd, type NodeStory, storyOf } from './story.js';
@@ -71,7 +71,7 @@ export class Scene {
 
   /** Prepares everything, and starts discovery and the provisioner. */
   static async open(options: SceneOptions): Promise<Scene> {
-    const folder = scratchFolder();
+    const folder = temporaryDirectory();
     const isPki = options.steps.includes('GENERATE_CSR');
     const stack = await prepareStack({
       nodes: options.steps.length,

@@ -14,8 +14,8 @@ import { needsOpenssl } from '../../e2e/credentials/openssl.js';
 import { withoutCredentials } from '../../e2e/credentials-on-disk.js';
 import { filesOfNodes, type NodeFiles } from '../../e2e/node-files.js';
 import { mixedStamps, nodesOnDisk, notWhole } from '../../e2e/nodes-on-disk.js';
-import { scratchFolder } from '../../e2e/scratch-folder.js';
 import { prepareStack, testHelper } from '../../e2e/workspace.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import { DiskWatch } from './disk-watch.js';
 import { countRuns } from './run-counts.js';
 
@@ -124,7 +124,7 @@ test('two provisioners with a CA each: no node ever has a key of one and a certi
   needsOpenssl(context);
   /** An RSA key takes a while, and is made for each of them. */
   const nodes = 16;
-  const folder = scratchFolder();
+  const folder = temporaryDirectory();
   const caOf = (helper: Helper) => join(folder, helper);
   const signedBy = (helper: Helper) =>
     `env ${quoteWord(`X509_CA_DIR=${caOf(helper)}`)} ${testHelper('stamped-x509.sh')} ${helper}`;

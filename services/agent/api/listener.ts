@@ -1,0 +1,125 @@
+// Serves the node contract. Every call except Identify requires the provisioner's client certificate.
+
+import { type ServerCredentials, status } from '@grpc/grpc-js';
+import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
+import {
+  createNodeAgentApi,
+  type Dispatcher,
+  maxRequestBytes,
+  servedRpcs,
+} from '../../../shared/agent/api/service.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.js';
+import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
+import type { Clock } from '../../../shared/clock.js';
+import { errorCode, messageOf } from '../../../shared/errors.js';
+import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
+import type { AccessTable } from '../../../shared/grpc/access.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { type RunningServer, startServer } from '../../../shared/grpc/server.js';
+import type { Logger } from '../../../shared/logger.js';
+import { certificateAuthenticator } from '../../../shared/tls/certificate-authenticator.js';
+import {
+  fixedServerCredentials,
+  verifyingServerCredentials,
+} from '../../../shared/tls/server-credentials.js';
+
+/** The boot that serves calls. */
+export interface ServedBoot {
+  readonly agent: ServedAgent;
+  readonly certificate: BootCertificate;
+}
+
+export interface ListenerOptions {
+  readonly listen: string;
+  /** Returns undefined between boots and during activation. */
+  readonly currentBoot: () => ServedBoot | undefined;
+  /** Returns undefined while the CA is unknown. Until then only Identify can be called. */
+  readonly caPem: () => string | undefined;
+  readonly provisionerNames: readonly string[];
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const access: AccessTable = Object.fromEntries(
+  servedRpcs.map((rpc) => [rpc, rpc === 'Identify' ? 'OPEN' : ['provisioner']]),
+);
+
+/** A node has few legitimate callers, and each makes one call at a time. */
+const maxAnonymousConnections = 16;
+const maxCallsPerConnection = 4;
+
+/** How long calls may continue on the connections of an earlier boot. */
+const drainMs = 1_000;
+
+/** @throws ListenError */
+export async function startListener(options: ListenerOptions): Promise<RunningServer> {
+  const { listen, currentBoot, caPem, provisionerNames, clock, log } = options;
+  let cached:
+    | { certificate: BootCertificate; ca: string | undefined; credentials: ServerCredentials }
+    | undefined;
+
+  const credentialsFor = (): ServerCredentials | undefined => {
+    const certificate = currentBoot()?.certificate;
+    if (certificate === undefined) return undefined;
+    const ca = caPem();
+    if (cached?.certificate !== certificate || cached.ca !== ca) {
+      if (cached !== undefined) server.release(cached.credentials, drainMs);
+      const { certificatePem, keyPem } = certificate;
+      const credentials =
+        ca === undefined
+          ? fixedServerCredentials(certificatePem, keyPem)
+          : verifyingServerCredentials(certificatePem, keyPem, ca);
+      cached = { certificate, ca, credentials };
+    }
+    return cached.credentials;
+  };
+
+  const server = await startServer({
+    listen,
+    services: [
+      {
+        definition: NodeAgentServiceService,
+        implementation: createNodeAgentApi(createDispatcher(currentBoot), log),
+        access,
+      },
+    ],
+    credentialsFor,
+    authenticator: certificateAuthenticator(
+      { provisioner: provisionerNames, operator: [], viewer: [] },
+      clock,
+    ),
+    reflection: false,
+    mostStrangers: maxAnonymousConnections,
+    options: {
+      'grpc.max_receive_message_length': maxRequestBytes,
+      'grpc.max_concurrent_streams': maxCallsPerConnection,
+    },
+    clock,
+    log,
+  });
+  return server;
+}
+
+const storageErrorCodes = new Set(['ENOSPC', 'EDQUOT', 'EFBIG', 'EROFS', 'EACCES', 'EPERM', 'EIO']);
+
+function createDispatcher(currentBoot: ListenerOptions['currentBoot']): Dispatcher {
+  return {
+    dispatch: async (_rpc, context, handle) => {
+      const boot = currentBoot();
+      if (boot === undefined) throw nodeDownError();
+      try {
+        return await handle(boot.agent);
+      } catch (error) {
+        if (storageErrorCodes.has(errorCode(error) ?? '')) {
+          const message = `the agent cannot write to its disk: ${messageOf(error)}`;
+          context.log.error(message);
+          throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'STORAGE_FAILED', cause: error });
+        }
+        const failure = toRpcError(error);
+        if (failure instanceof RpcError)
+          context.log.warn({ reason: failure.reason }, `call failed: ${failure.message}`);
+        throw failure;
+      }
+    },
+  };
+}

@@ -1,0 +1,183 @@
+// Wires the agent together, starts it, and stops it in order.
+
+import { randomBytes, randomUUID } from 'node:crypto';
+import { newCsr } from '../../shared/agent/core/own-keys.js';
+import type { BootCertificate } from '../../shared/agent/reports/boot-certificate.js';
+import { RegistryClient } from '../../shared/agent/reports/registry-client.js';
+import { ReportFailureLog } from '../../shared/agent/reports/report-failure-log.js';
+import { type Clock, systemClock } from '../../shared/clock.js';
+import { errorCode } from '../../shared/errors.js';
+import type { RunningServer } from '../../shared/grpc/server.js';
+import type { Logger } from '../../shared/logger.js';
+import { ListenError } from '../../shared/net/listen-error.js';
+import type { App } from '../../shared/process/run-process.js';
+import { productVersion } from '../../shared/process/version.js';
+import { systemRandom } from '../../shared/random.js';
+import { registryCredentials } from '../../shared/tls/channel-credentials.js';
+import { type ListenerOptions, startListener } from './api/listener.js';
+import { checkFiles } from './check.js';
+import { type AgentConfig, defaultListen } from './config.js';
+import { ControlSocket } from './control/socket.js';
+import { newStore, readState, resetState } from './control/state-dir.js';
+import { type LastReport, statusOf } from './control/status.js';
+import type { Credentials } from './credentials.js';
+import { FailoverRegistry } from './failover-registry.js';
+import { defaultIdentity, readMachineNames } from './identity.js';
+import { Lifecycle } from './lifecycle.js';
+import { readJournal } from './platform/journal.js';
+import { LinuxPlatform } from './platform/linux-platform.js';
+import { SiteCa } from './site-ca.js';
+
+export interface AgentDependencies {
+  /** The environment that hooks inherit. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly clock?: Clock;
+}
+
+/** EX_TEMPFAIL in sysexits.h. The systemd unit restarts the agent on it. */
+const upgradedExitCode = 75;
+
+const listenerGraceMs = 1_000;
+
+/**
+ * Starts the agent. Resolves when it listens; the first boot, which may activate a configuration, follows.
+ *
+ * @throws ConfigError, ListenError, StartError
+ */
+export async function createApp(
+  config: AgentConfig,
+  log: Logger,
+  dependencies: AgentDependencies,
+): Promise<App> {
+  const credentials = await checkFiles(config, (warning) => log.warn(warning));
+  const control = await ControlSocket.lock(config.state_dir);
+  try {
+    return await start(config, credentials, control, log, dependencies);
+  } catch (error) {
+    control.close();
+    throw error;
+  }
+}
+
+async function start(
+  config: AgentConfig,
+  { token, claims, caPem }: Credentials,
+  control: ControlSocket,
+  baseLog: Logger,
+  { env, clock = systemClock }: AgentDependencies,
+): Promise<App> {
+  const stateDir = config.state_dir;
+  const previous = await readState(stateDir);
+  // Exit with a clear error now if the journal is damaged, instead of retrying the boot.
+  readJournal(stateDir);
+  const identity =
+    config.identity ??
+    defaultIdentity(await readMachineNames(), previous?.identity, (line) => baseLog.warn(line));
+  const log = baseLog.child({ identity });
+  const ca = new SiteCa({ token, claims, caPem }, stateDir, log);
+  const stopping = new AbortController();
+  const { signal } = stopping;
+
+  let lifecycle: Lifecycle | undefined;
+  const server = await listen({
+    listen: config.listen,
+    currentBoot: () => lifecycle?.current,
+    caPem: () => ca.pem,
+    provisionerNames: config.provisioner_names,
+    clock,
+    log,
+  });
+
+  const clients = config.discovery.map((address) => {
+    const failures = new ReportFailureLog(clock, (message) => log.warn({ discovery: address }, message));
+    const credentials = registryCredentials(ca.anchor, clock);
+    const onFailure = failures.record.bind(failures);
+    return { address, client: new RegistryClient({ address, credentials, lingerMs: 0, clock, onFailure }) };
+  });
+  let lastReport: LastReport | undefined;
+  const registryFor = (certificate: BootCertificate) =>
+    new FailoverRegistry(
+      clients.map(({ address, client }) => ({ address, registry: client.forBoot({ certificate, token }) })),
+      (attempt) => {
+        const isFirstSuccess =
+          attempt.error === undefined && (lastReport === undefined || lastReport.error !== undefined);
+        if (isFirstSuccess) log.info({ discovery: attempt.discovery }, 'reported to discovery');
+        lastReport = attempt;
+      },
+    );
+
+  const running = new Lifecycle({
+    boot: {
+      identity,
+      host: config.advertise_host ?? '',
+      port: server.port,
+      labels: config.labels,
+      version: productVersion(),
+      platform: new LinuxPlatform({ config, identity, env, signal, clock, log }),
+      newStore: () => newStore(stateDir, identity),
+      newCsr,
+      randomBytes,
+      newEventId: randomUUID,
+      clock,
+      random: systemRandom,
+      log,
+      onCommitted: () => log.info('configuration committed'),
+    },
+    credentialsFor: (certificate) => ({
+      certificate,
+      token,
+      secret: claims.secret,
+      provisioningByDefault: claims.provisioningByDefault ?? false,
+      registry: registryFor(certificate),
+    }),
+    exitAfterUpgrade: config.exit_after_upgrade,
+    signal,
+  });
+  lifecycle = running;
+
+  control.serve({
+    status: async () =>
+      statusOf(await readState(stateDir), {
+        identity,
+        listen: server.address,
+        lastReport,
+        error: running.startError,
+      }),
+    reset: () => {
+      log.info('returning to provisioning mode on local request');
+      return running.betweenBoots(() => resetState(stateDir));
+    },
+  });
+
+  let exitCode = 0;
+  const done = running.run().then((cause) => {
+    if (cause === 'UPGRADED') exitCode = upgradedExitCode;
+  });
+  return {
+    addresses: { agent: server.address },
+    done,
+    get exitCode() {
+      return exitCode;
+    },
+    stop: async () => {
+      stopping.abort();
+      await done;
+      for (const { client } of clients) client.close();
+      await server.stop(listenerGraceMs);
+      control.close();
+    },
+  };
+}
+
+/** Falls back from the default dual-stack address to IPv4 on a machine without IPv6. */
+async function listen(options: ListenerOptions): Promise<RunningServer> {
+  try {
+    return await startListener(options);
+  } catch (error) {
+    const lacksIpv6 =
+      error instanceof ListenError &&
+      ['EAFNOSUPPORT', 'EADDRNOTAVAIL'].includes(errorCode(error.cause) ?? '');
+    if (options.listen !== defaultListen || !lacksIpv6) throw error;
+    return await startListener({ ...options, listen: defaultListen.replace('[::]', '0.0.0.0') });
+  }
+}

@@ -1,0 +1,36 @@
+// Checks a configuration the way the agent does at start, without changing anything.
+
+import { existsSync } from 'node:fs';
+import { ConfigError } from '../../shared/config/config-error.js';
+import type { ConfigSource } from '../../shared/config/load.js';
+import { type AgentConfig, loadAgentConfig } from './config.js';
+import { type Credentials, readCredentials } from './credentials.js';
+import { readCustomFacts } from './platform/custom-facts.js';
+import { findDirectoryProblem } from './platform/paths.js';
+
+/** @throws ConfigError */
+export async function checkAgent(source: ConfigSource, warn: (warning: string) => void): Promise<void> {
+  const { config, warnings } = loadAgentConfig(source);
+  for (const warning of warnings) warn(warning);
+  await checkFiles(config, warn);
+  if (config.facts_dir !== undefined) readCustomFacts(config.facts_dir, warn);
+}
+
+/**
+ * Checks the files and directories that the settings name, and returns the credentials.
+ *
+ * @throws ConfigError
+ */
+export async function checkFiles(config: AgentConfig, warn: (warning: string) => void): Promise<Credentials> {
+  const credentials = await readCredentials(config, Date.now(), warn);
+  const problems = (['config_dir', 'state_dir'] as const).flatMap((path) => {
+    const message = findDirectoryProblem(config[path]);
+    return message === undefined ? [] : [{ path, message }];
+  });
+  if (problems.length > 0) throw new ConfigError("the agent's directories", problems);
+  for (const directory of config.allowed_paths) {
+    if (existsSync(directory)) continue;
+    warn(`allowed_paths: ${directory} does not exist; the agent creates it when a file is delivered there`);
+  }
+  return credentials;
+}

@@ -1,0 +1,110 @@
+// Defines the agent's settings and their defaults.
+
+import { z } from 'zod';
+import { logFields } from '../../shared/config/common.js';
+import { expectedButGot } from '../../shared/config/describe.js';
+import {
+  duration,
+  flag,
+  hostPort,
+  listenAddress,
+  listOf,
+  oneOrList,
+  path,
+  text,
+} from '../../shared/config/fields.js';
+import type { DeepReadonly } from '../../shared/config/freeze.js';
+import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
+import { rule } from '../../shared/config/rule.js';
+import { rolePatterns } from '../../shared/config/tls-settings.js';
+import { parseIdentity } from '../../shared/identity.js';
+import { isWithin } from './platform/paths.js';
+
+/** Accepts IPv4 and IPv6 connections. */
+export const defaultListen = '[::]:7430';
+
+const maxLabels = 16;
+
+const identity = text('a name').transform((name, context) => {
+  const parsed = parseIdentity(name);
+  if (parsed !== undefined) return parsed;
+  const expected =
+    '1 to 253 letters, digits, ".", "_" or "-", starting with a letter or digit and not ending in "."';
+  context.addIssue({ code: 'custom', message: expectedButGot(expected, name) });
+  return z.NEVER;
+});
+
+// YAML reads 1.10 and 007 as numbers and drops digits, so only text is accepted.
+const labelValue = text(
+  'text of at most 255 characters on one line (put numbers in quotes)',
+  /^\P{Cc}{0,255}$/u,
+);
+
+const labels = z
+  .record(z.string(), labelValue, {
+    error: ({ input }) => expectedButGot('a map of labels (in the environment: rack=a1,role=web)', input),
+  })
+  .refine((map) => Object.keys(map).length <= maxLabels, `expected at most ${maxLabels} labels`)
+  .refine(
+    (map) => Object.keys(map).every((name) => /^\P{Cc}{1,63}$/u.test(name)),
+    'expected label names of 1 to 63 characters on one line',
+  );
+
+const hook = text('a shell command (put true and false in quotes)').optional();
+
+export const agentSchema = z
+  .object({
+    /** Discovery's listeners for nodes, tried in turn. */
+    discovery: oneOrList(hostPort()),
+    /** The provisioning token. */
+    jwt_file: path().default('/etc/slipway/provisioning.jwt'),
+    /** The site's CA certificates. Required if the token does not pin the CA. */
+    ca: path().optional(),
+    /** Patterns for the certificate names that identify a provisioner. */
+    provisioner_names: rolePatterns('provisioner'),
+    /** The node's name. Default: the machine's FQDN. */
+    identity: identity.optional(),
+    listen: listenAddress().default(defaultListen),
+    /** The host that the provisioner should dial, if discovery has trust_advertised_host set. */
+    advertise_host: text('a host name or an IP address', /^[\w.:-]{1,253}$/).optional(),
+    labels: labels.default({}),
+    /** Receives server.conf, keys, certificates and policies. */
+    config_dir: path().default('/etc/slipway/node'),
+    /** Holds the agent's own state, staged files and backups. */
+    state_dir: path().default('/var/lib/slipway-agent'),
+    /** Holds JSON and YAML files that are merged into the facts. */
+    facts_dir: path().optional(),
+    /** Directories that a configuration may write to, besides config_dir. */
+    allowed_paths: listOf(path()).default([]),
+    hooks: z
+      .object({
+        /** Runs once after the files are installed. */
+        activate: hook,
+        /** Retried after activate until it exits with 0. */
+        check: hook,
+        /** Runs once after a failed activation, when the previous files are back. */
+        rollback: hook,
+        /** Installs a release. */
+        upgrade: hook,
+        /** The time limit for each hook. For check it covers all attempts together. */
+        timeout: duration({ min: '100ms', max: '1d' }).prefault('90s'),
+      })
+      .prefault({}),
+    /** Exit with code 75 after an upgrade, so that the service manager starts the new program. */
+    exit_after_upgrade: flag().default(false),
+    ...logFields(),
+  })
+  .check(
+    rule<Readonly<{ config_dir: string; state_dir: string }>>(['config_dir', 'state_dir'], (config) =>
+      isWithin(config.config_dir, config.state_dir)
+        ? 'must be outside state_dir, which a configuration cannot write to'
+        : undefined,
+    ),
+  );
+
+export type AgentConfig = DeepReadonly<z.output<typeof agentSchema>>;
+
+/** @throws ConfigError with every problem */
+export function loadAgentConfig(source: ConfigSource): Loaded<AgentConfig> {
+  return loadConfig({ schema: agentSchema, service: 'agent', source });
+}

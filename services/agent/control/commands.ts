@@ -1,0 +1,35 @@
+// Implements `slipway agent status` and `slipway agent reset`. Both work whether or not the agent is running.
+
+import { printableJson } from '../../../shared/printable.js';
+import { ControlSocket, send } from './socket.js';
+import { readState, resetState } from './state-dir.js';
+import { formatStatus, statusOf } from './status.js';
+
+interface Settings {
+  readonly state_dir: string;
+}
+
+/** Returns the text to print. */
+export async function statusCommand({ state_dir: stateDir }: Settings, json: boolean): Promise<string> {
+  const status = (await send(stateDir, 'status'))?.result ?? statusOf(await readState(stateDir), undefined);
+  return json ? `${printableJson(JSON.stringify(status, null, 2))}\n` : formatStatus(status);
+}
+
+/**
+ * Returns the text to print.
+ *
+ * @param notify receives progress messages
+ */
+export async function resetCommand(
+  { state_dir: stateDir }: Settings,
+  notify: (line: string) => void,
+): Promise<string> {
+  const status = await send(stateDir, 'status');
+  if (status?.result.mode === 'activating') notify('Waiting for the running activation to finish.');
+  if ((await send(stateDir, 'reset')) !== undefined) return 'The node is in provisioning mode.\n';
+  if ((await readState(stateDir)) !== undefined) {
+    const lock = await ControlSocket.lock(stateDir);
+    await resetState(stateDir).finally(() => lock.close());
+  }
+  return 'The agent is not running. It will start in provisioning mode.\n';
+}

@@ -1,0 +1,44 @@
+// Opens the agent's state directory.
+
+import { diskFiles } from '../../../shared/agent/state/files.js';
+import { manifestPath } from '../../../shared/agent/state/layout.js';
+import { decodeManifest } from '../../../shared/agent/state/manifest.js';
+import { type NodeState, withdrawConfiguration } from '../../../shared/agent/state/node-state.js';
+import { NodeStore } from '../../../shared/agent/state/node-store.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
+import { messageOf } from '../../../shared/errors.js';
+import type { Identity } from '../../../shared/identity.js';
+import { StartError } from '../../../shared/process/start-error.js';
+
+/** Returns a store that has not been loaded. The node's keys stay in `stateDir` until they are activated. */
+export function newStore(stateDir: string, identity: Identity): NodeStore {
+  return new NodeStore({ identity, directory: stateDir, files: diskFiles, disk: new Semaphore(1) });
+}
+
+/**
+ * Reads the stored state without changing it.
+ *
+ * @returns undefined if the agent has not stored any
+ * @throws StartError if the manifest is damaged; file system errors
+ */
+export async function readState(stateDir: string): Promise<NodeState | undefined> {
+  const path = manifestPath(stateDir);
+  const manifest = await diskFiles.read(path);
+  try {
+    return manifest && decodeManifest(manifest.toString());
+  } catch (cause) {
+    const advice = 'restore it, or delete it to have this node provisioned again';
+    throw new StartError(`${path} is damaged or from a newer version; ${advice}: ${messageOf(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/** Makes the next boot start in provisioning mode. No boot may be using the state. */
+export async function resetState(stateDir: string): Promise<void> {
+  const state = await readState(stateDir);
+  if (state === undefined) return;
+  const store = newStore(stateDir, state.identity);
+  await store.load();
+  await store.save(withdrawConfiguration);
+}

@@ -1,0 +1,74 @@
+// Reads the provisioning token and the site's CA from the files that the settings name.
+
+import { X509Certificate } from 'node:crypto';
+import { ConfigError } from '../../shared/config/config-error.js';
+import { errorCode, messageOf } from '../../shared/errors.js';
+import { warnWhereAllMayRead } from '../../shared/open-to-all.js';
+import { Secret } from '../../shared/secret.js';
+import { readTextFile, TextFileError } from '../../shared/text-file.js';
+import { pemCertificates } from '../../shared/tls/certificate-chain.js';
+import { type ProvisioningClaims, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import type { AgentConfig } from './config.js';
+
+export interface Credentials {
+  readonly token: Secret;
+  readonly claims: ProvisioningClaims;
+  /** The certificates in the `ca` file. If undefined, the token pins the CA. */
+  readonly caPem: string | undefined;
+}
+
+const maxFileBytes = 2 ** 20;
+
+/**
+ * @param now Unix milliseconds
+ * @throws ConfigError if there is no usable token, or no way to identify the site's CA
+ */
+export async function readCredentials(
+  config: Pick<AgentConfig, 'jwt_file' | 'ca'>,
+  now: number,
+  warn: (warning: string) => void,
+): Promise<Credentials> {
+  const { token, claims } = readSetting('jwt_file', config.jwt_file, 'a provisioning token', (text) => ({
+    token: new Secret(text),
+    claims: readProvisioningToken(text),
+  }));
+  const caPem =
+    config.ca === undefined ? undefined : readSetting('ca', config.ca, 'a PEM certificate', parseCa);
+  if (caPem === undefined && claims.caSha256 === '') {
+    throw invalid('ca', `is required, because the token in ${config.jwt_file} does not pin the site's CA`);
+  }
+  if (claims.expiresAt !== undefined && claims.expiresAt * 1000 <= now) {
+    const date = new Date(claims.expiresAt * 1000).toISOString();
+    warn(`jwt_file: the token expired at ${date}; replace it and restart the agent`);
+  }
+  await warnWhereAllMayRead('jwt_file', config.jwt_file, { warn });
+  return { token, claims, caPem };
+}
+
+function readSetting<T>(setting: string, path: string, expected: string, parse: (text: string) => T): T {
+  let text: string;
+  try {
+    text = readTextFile(path, maxFileBytes).trim();
+  } catch (error) {
+    if (error instanceof TextFileError) throw invalid(setting, `${path} ${error.message}`);
+    if (errorCode(error) === 'ENOENT')
+      throw invalid(setting, `${path} does not exist; the agent needs ${expected}`);
+    throw invalid(setting, `cannot read ${path}: ${messageOf(error)}`);
+  }
+  if (text === '') throw invalid(setting, `${path} is empty; the agent needs ${expected}`);
+  try {
+    return parse(text);
+  } catch (error) {
+    throw invalid(setting, `${path} does not contain ${expected}: ${messageOf(error)}`);
+  }
+}
+
+function parseCa(text: string): string {
+  const certificates = pemCertificates(text);
+  if (certificates.length === 0) throw new Error('there is no BEGIN CERTIFICATE block');
+  return certificates.map((pem) => new X509Certificate(pem).toString()).join('');
+}
+
+function invalid(path: string, message: string): ConfigError {
+  return new ConfigError("the agent's credentials", [{ path, message }]);
+}

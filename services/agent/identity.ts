@@ -1,0 +1,67 @@
+// Chooses the node's identity if the settings do not name one.
+
+import { execFile } from 'node:child_process';
+import { createHmac } from 'node:crypto';
+import { hostname } from 'node:os';
+import { promisify } from 'node:util';
+import { ConfigError } from '../../shared/config/config-error.js';
+import { type Identity, parseIdentity } from '../../shared/identity.js';
+import { readMachineId } from './platform/machine-id.js';
+
+export interface MachineNames {
+  readonly hostname: string;
+  /** Undefined if the lookup failed or timed out. */
+  readonly fqdn: string | undefined;
+  readonly machineId: string | undefined;
+}
+
+const lookupTimeoutMs = 1_500;
+
+/** Matches the names that many unconfigured machines share. */
+const placeholderName =
+  /^(?:(?:ip6-)?(?:localhost|loopback)\d*|localdomain|none|unknown|unassigned|unassigned-hostname)(?:\.|$)/;
+
+export async function readMachineNames(): Promise<MachineNames> {
+  const fqdn = await promisify(execFile)('hostname', ['-f'], { timeout: lookupTimeoutMs }).then(
+    ({ stdout }) => stdout.trim(),
+    () => undefined,
+  );
+  return { hostname: hostname(), fqdn, machineId: readMachineId() };
+}
+
+/**
+ * Returns the FQDN, the host name, or a name derived from the machine ID, whichever is the first usable one.
+ *
+ * @param previous the identity that the node had at its last start, if any
+ * @throws ConfigError if the machine has neither a usable name nor a machine ID
+ */
+export function defaultIdentity(
+  names: MachineNames,
+  previous: Identity | undefined,
+  warn: (message: string) => void,
+): Identity {
+  const host = usableName(names.hostname);
+  const fqdn = usableName(names.fqdn ?? '');
+  // The result of the lookup depends on whether DNS is up. That must not rename, and so reprovision, a node.
+  const isOfHost = host !== undefined && (previous === host || previous?.startsWith(`${host}.`) === true);
+  if (isOfHost && previous !== undefined) return previous;
+  const name = fqdn?.includes('.') ? fqdn : host;
+  if (name !== undefined) return name;
+
+  const problem = `the host name ${JSON.stringify(names.hostname)} cannot identify this machine`;
+  // machine-id(5) asks applications to expose a keyed hash of the ID and not the ID itself.
+  const hash =
+    names.machineId && createHmac('sha256', 'slipway identity').update(names.machineId).digest('hex');
+  const derived = hash ? parseIdentity(`node-${hash.slice(0, 16)}`) : undefined;
+  if (derived === undefined) {
+    const message = `is required: ${problem}, and /etc/machine-id is missing or empty`;
+    throw new ConfigError("the agent's identity", [{ path: 'identity', message }]);
+  }
+  warn(`${problem}; using ${derived}, derived from the machine ID (set identity to choose a name)`);
+  return derived;
+}
+
+function usableName(name: string): Identity | undefined {
+  const identity = parseIdentity(name.replace(/\.$/, ''));
+  return identity === undefined || placeholderName.test(identity) ? undefined : identity;
+}

@@ -1,0 +1,81 @@
+// A program that prints the facts of this machine, one JSON object per line. The agent kills it after a
+// timeout and keeps the lines printed so far, so the facts that cannot block come first.
+
+import { execFileSync } from 'node:child_process';
+import { writeSync } from 'node:fs';
+import * as os from 'node:os';
+import { readMachineId } from './machine-id.js';
+
+/** Firmware and systeminformation use these values for "unknown". */
+const placeholders =
+  /^(?:|-|unknown|computer|docker container|not specified|default string|to be filled by o\.e\.m\.|00:00:00:00:00:00)$/i;
+
+async function print(read: () => object | Promise<object>): Promise<void> {
+  try {
+    const known = (_name: string, value: unknown) =>
+      value === null || (typeof value === 'string' && placeholders.test(value)) ? undefined : value;
+    writeSync(1, `${JSON.stringify(await read(), known)}\n`);
+  } catch {
+    // A fact that cannot be read is omitted.
+  }
+}
+
+await print(() => ({
+  hostname: os.hostname(),
+  machine_id: readMachineId(),
+  kernel: { name: os.type(), release: os.release(), version: os.version() },
+  os: { architecture: os.machine() },
+  cpu: { count: os.cpus().length || undefined, model: os.cpus()[0]?.model },
+  memory: { total_bytes: os.totalmem() },
+}));
+
+const { default: system } = await import('systeminformation');
+
+await print(async () => {
+  const { distro, release, codename, fqdn } = await system.osInfo();
+  return { fqdn, os: { name: distro, release, codename } };
+});
+
+await print(async () => {
+  const { manufacturer, model, serial, uuid, virtual, virtualHost } = await system.system();
+  return {
+    dmi: { vendor: manufacturer, product: model, serial_number: serial, uuid },
+    virtualization: { virtual, type: virtualHost?.toLowerCase() },
+  };
+});
+
+await print(async () => ({
+  network: {
+    interfaces: [await system.networkInterfaces()].flat().map((each) => ({
+      name: each.iface,
+      mac: each.mac,
+      ipv4: each.ip4,
+      ipv6: each.ip6,
+      state: each.operstate,
+      mtu: each.mtu,
+      default: each.default,
+    })),
+  },
+}));
+
+await print(async () => ({
+  disks: (await system.blockDevices())
+    .filter(({ type }) => type === 'disk')
+    .map(({ name, size, physical, model, serial }) => ({
+      name,
+      size_bytes: Number(size),
+      type: physical,
+      model,
+      serial_number: serial,
+    })),
+}));
+
+await print(async () => {
+  const { manufacturer, physicalCores, processors } = await system.cpu();
+  return { cpu: { vendor: manufacturer, cores: physicalCores, sockets: processors } };
+});
+
+// systemd recognises more hypervisors and containers than systeminformation. It fails on bare metal.
+await print(() => ({
+  virtualization: { virtual: true, type: execFileSync('systemd-detect-virt', { encoding: 'utf8' }).trim() },
+}));

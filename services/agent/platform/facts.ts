@@ -1,0 +1,64 @@
+// Builds the facts that the helper receives: those of the machine, the labels, and the files in facts_dir.
+
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { ownProgram } from '../../../shared/process/own-program.js';
+import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.js';
+import { killGroup } from './process-group.js';
+
+export interface FactsSettings {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly facts_dir?: string | undefined;
+}
+
+/** Half of the provisioner's default rpc_timeout. */
+const collectTimeoutMs = 5_000;
+
+/** Returns the facts as a JSON object. Never rejects: a fact that cannot be read is omitted with a warning. */
+export async function readFactsJson(
+  settings: FactsSettings,
+  warn: (message: string) => void,
+): Promise<string> {
+  const command = [process.execPath, ...ownProgram(import.meta.url, './collect-facts')] as const;
+  const facts = await collectFacts(command, collectTimeoutMs, warn);
+  facts.set('labels', new Map(Object.entries(settings.labels)));
+  if (settings.facts_dir !== undefined) mergeFacts(facts, readCustomFacts(settings.facts_dir, warn));
+  return stringifyFacts(facts);
+}
+
+/**
+ * Runs a collector that prints one JSON object per line, and merges the lines that arrive in time. It is a
+ * separate process because systeminformation blocks on commands, which a timer could not interrupt.
+ */
+export function collectFacts(
+  [program, ...args]: readonly [string, ...string[]],
+  timeoutMs: number,
+  warn: (message: string) => void,
+): Promise<FactMap> {
+  const facts: FactMap = new Map();
+  return new Promise((resolve) => {
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'], detached: true });
+    const finish = (problem?: string) => {
+      clearTimeout(timer);
+      child.removeAllListeners('close');
+      child.stdout?.destroy();
+      if (problem !== undefined) warn(`some facts are omitted: the collector ${problem}`);
+      resolve(facts);
+    };
+    const timer = setTimeout(() => {
+      killGroup(child.pid, 'SIGKILL');
+      finish(`did not finish within ${timeoutMs} ms`);
+    }, timeoutMs);
+    child.on('error', (error) => finish(`could not be started: ${error.message}`));
+    child.on('close', (code, signal) => finish(code === 0 ? undefined : `ended with ${code ?? signal}`));
+    // There is no stream if the process has run out of file descriptors.
+    if (!child.stdout) return;
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      try {
+        mergeFacts(facts, parseFacts(line));
+      } catch {
+        // The last line is incomplete if the collector was killed.
+      }
+    });
+  });
+}

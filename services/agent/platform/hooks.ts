@@ -1,0 +1,167 @@
+// Runs the site's hook commands with a time limit, and captures the end of their output.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, fstatSync, ftruncateSync, openSync, readSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Clock, sleep } from '../../../shared/clock.js';
+import { formatDuration } from '../../../shared/durations.js';
+import { messageOf } from '../../../shared/errors.js';
+import type { Logger } from '../../../shared/logger.js';
+import { killGroup } from './process-group.js';
+
+export type HookName = 'activate' | 'check' | 'rollback' | 'upgrade';
+
+export interface HooksOptions {
+  readonly commands: { readonly [Name in HookName]?: string | undefined };
+  readonly timeoutMs: number;
+  /** Receives the output of each hook's last run, as NAME.log. */
+  readonly logDirectory: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export interface HookResult {
+  /** Undefined if the hook exited with 0 or is not configured. Otherwise a phrase such as "exited with code 1". */
+  readonly failure: string | undefined;
+  readonly timedOut: boolean;
+  /** The end of its standard output and standard error. */
+  readonly output: string;
+}
+
+/** Leaves room for a description within the 2,048 bytes of an activation failure. */
+const maxOutputBytes = 1_500;
+const maxLogBytes = 2 ** 20;
+const logCheckIntervalMs = 100;
+const checkIntervalMs = 1_000;
+const killGraceMs = 2_000;
+
+export class Hooks {
+  readonly #options: HooksOptions;
+
+  constructor(options: HooksOptions) {
+    this.#options = options;
+  }
+
+  has(name: HookName): boolean {
+    return this.#options.commands[name] !== undefined;
+  }
+
+  /**
+   * Runs a hook once.
+   *
+   * @param variables added to the hook's environment
+   * @throws the signal's reason if it is aborted. The hook then keeps running, because it may be rebooting the
+   *   machine or installing a package. Only a check is killed.
+   */
+  async run(name: HookName, variables: NodeJS.ProcessEnv, signal: AbortSignal): Promise<HookResult> {
+    if (this.has(name)) this.#options.log.info(`running hooks.${name}`);
+    return await this.#execute(name, variables, this.#options.timeoutMs, signal);
+  }
+
+  /** Retries the check hook until it passes or the timeout ends. Otherwise like {@link run}. */
+  async check(variables: NodeJS.ProcessEnv, signal: AbortSignal): Promise<HookResult> {
+    const { clock, timeoutMs, log } = this.#options;
+    if (this.has('check')) log.info('running hooks.check');
+    const deadline = clock.monotonic() + timeoutMs;
+    let result = await this.#execute('check', variables, timeoutMs, signal);
+    while (result.failure !== undefined && deadline - clock.monotonic() > checkIntervalMs) {
+      await sleep(clock, checkIntervalMs, signal);
+      const next = await this.#execute('check', variables, deadline - clock.monotonic(), signal);
+      // An attempt that the deadline cut short explains less than the one before it.
+      if (!next.timedOut) result = next;
+    }
+    if (result.failure === undefined || result.timedOut) return result;
+    const failure = `did not pass within ${formatDuration(timeoutMs)}; the last attempt ${result.failure}`;
+    return { ...result, failure };
+  }
+
+  async #execute(
+    name: HookName,
+    variables: NodeJS.ProcessEnv,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<HookResult> {
+    const { commands, env, logDirectory, clock } = this.#options;
+    const command = commands[name];
+    if (command === undefined) return { failure: undefined, timedOut: false, output: '' };
+    signal.throwIfAborted();
+    let output: OutputFile | undefined;
+    let timedOut = false;
+    try {
+      output = new OutputFile(join(logDirectory, `${name}.log`));
+      const child = spawn('/bin/sh', ['-c', command], {
+        env: { ...env, ...variables },
+        stdio: ['ignore', output.descriptor, output.descriptor],
+        // A process group of its own, so that a timeout also ends the hook's children.
+        detached: true,
+      });
+      const timers = [
+        clock.setTimer(timeoutMs, () => {
+          timedOut = true;
+          killGroup(child.pid, 'SIGTERM');
+        }),
+        clock.setTimer(timeoutMs + killGraceMs, () => killGroup(child.pid, 'SIGKILL')),
+      ];
+      const [code, exitSignal] = await once(child, 'exit', { signal }).finally(() => {
+        for (const timer of timers) timer.cancel();
+        if (timedOut || (signal.aborted && name === 'check')) killGroup(child.pid, 'SIGKILL');
+      });
+      const exit =
+        code === null ? `was killed by ${exitSignal}` : code === 0 ? undefined : `exited with code ${code}`;
+      const failure = timedOut ? `timed out after ${formatDuration(this.#options.timeoutMs)}` : exit;
+      return { failure, timedOut, output: output.tail() };
+    } catch (error) {
+      signal.throwIfAborted();
+      return { failure: `could not be started: ${messageOf(error)}`, timedOut, output: '' };
+    } finally {
+      output?.close();
+    }
+  }
+}
+
+/** Returns the last `maxBytes` bytes of a text, without a partial character at the start. */
+export function lastBytes(text: string, maxBytes: number): string {
+  const bytes = Buffer.from(text);
+  let start = Math.max(0, bytes.length - maxBytes);
+  while (((bytes[start] ?? 0) & 0xc0) === 0x80) start += 1;
+  return bytes.toString('utf8', start);
+}
+
+/**
+ * Collects a hook's output in a file. Unlike a pipe, a file stays writable for a daemon that the hook started,
+ * and for a hook that outlives the agent.
+ */
+class OutputFile {
+  readonly descriptor: number;
+  readonly #watcher: NodeJS.Timeout;
+  #beforeTruncation = '';
+
+  constructor(path: string) {
+    rmSync(path, { force: true });
+    this.descriptor = openSync(path, 'a+', 0o600);
+    this.#watcher = setInterval(() => this.#truncateIfLarge(), logCheckIntervalMs).unref();
+  }
+
+  tail(): string {
+    return lastBytes((this.#beforeTruncation + this.#readEnd()).trim(), maxOutputBytes);
+  }
+
+  close(): void {
+    clearInterval(this.#watcher);
+    closeSync(this.descriptor);
+  }
+
+  #readEnd(): string {
+    const buffer = Buffer.alloc(2 * maxOutputBytes);
+    const position = Math.max(0, fstatSync(this.descriptor).size - buffer.length);
+    return buffer.toString('utf8', 0, readSync(this.descriptor, buffer, 0, buffer.length, position));
+  }
+
+  #truncateIfLarge(): void {
+    if (fstatSync(this.descriptor).size <= maxLogBytes) return;
+    this.#beforeTruncation = this.#readEnd();
+    ftruncateSync(this.descriptor);
+  }
+}

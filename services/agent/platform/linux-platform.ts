@@ -1,0 +1,151 @@
+// Implements the agent's platform for a real Linux machine.
+
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { Facts } from '../../../shared/agent/core/inventory.js';
+import type { FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
+import { UpgradeError } from '../../../shared/agent/core/refusal.js';
+import type { FileContent } from '../../../shared/agent/state/files.js';
+import { csrFile, csrKeyFile, seedFile, sslFolder } from '../../../shared/agent/state/layout.js';
+import { initialState, withdrawConfiguration } from '../../../shared/agent/state/node-state.js';
+import type { NodeStore } from '../../../shared/agent/state/node-store.js';
+import type { Clock } from '../../../shared/clock.js';
+import type { Identity } from '../../../shared/identity.js';
+import type { Logger } from '../../../shared/logger.js';
+import { Activation } from './activation.js';
+import { type FactsSettings, readFactsJson } from './facts.js';
+import { planFiles } from './file-plan.js';
+import { Hooks, type HooksOptions } from './hooks.js';
+import { findReasonToReprovision, isClockSet } from './self-check.js';
+import type { Directories } from './write-policy.js';
+
+export interface PlatformSettings extends Directories, FactsSettings {
+  readonly hooks: HooksOptions['commands'] & { readonly timeout: number };
+}
+
+export interface LinuxPlatformOptions {
+  readonly config: PlatformSettings;
+  readonly identity: Identity;
+  /** The environment that hooks inherit. */
+  readonly env: NodeJS.ProcessEnv;
+  /** Aborted when the agent is stopping. */
+  readonly signal: AbortSignal;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const shutdownWaitMs = 10 * 60_000;
+const systemctlTimeoutMs = 5_000;
+
+export class LinuxPlatform implements Platform {
+  readonly #options: LinuxPlatformOptions;
+  readonly #hooks: Hooks;
+
+  constructor(options: LinuxPlatformOptions) {
+    const { config, identity, env, clock, log } = options;
+    this.#options = options;
+    this.#hooks = new Hooks({
+      commands: config.hooks,
+      timeoutMs: config.hooks.timeout,
+      logDirectory: config.state_dir,
+      env: { ...env, SLIPWAY_IDENTITY: identity, SLIPWAY_CONFIG_DIR: config.config_dir },
+      clock,
+      log,
+    });
+  }
+
+  get configDirectory(): string {
+    return this.#options.config.config_dir;
+  }
+
+  get upgrade(): Platform['upgrade'] {
+    if (!this.#hooks.has('upgrade')) return undefined;
+    return async ({ repository, version }, signal) => {
+      const variables = { SLIPWAY_UPGRADE_REPOSITORY: repository, SLIPWAY_UPGRADE_VERSION: version };
+      const { failure, output } = await this.#hooks.run('upgrade', variables, signal);
+      if (failure !== undefined) throw new UpgradeError(`hooks.upgrade ${failure}\n${output}`.trim());
+      return version;
+    };
+  }
+
+  async readFacts(): Promise<Facts> {
+    const { config, log } = this.#options;
+    return {
+      agents: [],
+      classes: [],
+      collectives: [],
+      mainCollective: '',
+      dataPlugins: [],
+      machinesJson: '[]',
+      factsJson: await readFactsJson(config, (message) => log.warn(message)),
+    };
+  }
+
+  resolveSslDir(sslDir: string): SslFolder {
+    if (/\p{Cc}/u.test(sslDir)) return { ok: false, problem: 'must not contain control characters' };
+    if (sslDir.split('/').includes('..')) return { ok: false, problem: `${sslDir} must not contain ".."` };
+    const folder = resolve(this.configDirectory, sslDir || sslFolder);
+    return { ok: true, folder: folder === join(this.configDirectory, sslFolder) ? sslFolder : folder };
+  }
+
+  planFiles(request: FilePlanRequest): Promise<FileContent[]> {
+    return planFiles(request, this.#options.config);
+  }
+
+  async activate(store: NodeStore): Promise<boolean> {
+    const { config, signal, clock, log } = this.#options;
+    await this.#discardOtherIdentity(store);
+    const reason = this.#findReasonToReprovision(store);
+    if (reason !== undefined) {
+      log.warn({ why: reason }, `returning to provisioning mode: ${reason}`);
+      await store.save(withdrawConfiguration);
+    }
+    const options = {
+      directories: config,
+      hooks: this.#hooks,
+      isShuttingDown,
+      shutdownWaitMs,
+      signal,
+      clock,
+      log,
+    };
+    await new Activation(store, options).run();
+    return store.state.configuration?.status !== 'INSTALLED';
+  }
+
+  /** State that was written under another name comes from a cloned disk or a renamed machine. */
+  async #discardOtherIdentity(store: NodeStore): Promise<void> {
+    const { identity, log } = this.#options;
+    const { identity: stored, release } = store.state;
+    if (stored === identity) return;
+    const reason = `the state on this disk belongs to ${stored}, not to ${identity}`;
+    log.warn({ why: reason }, `returning to provisioning mode: ${reason}`);
+    const fresh = { ...initialState(identity), release };
+    await store.replaceKeys(
+      [],
+      [seedFile, csrFile, csrKeyFile],
+      () => fresh,
+      () => {},
+    );
+  }
+
+  #findReasonToReprovision({ state: { configuration } }: NodeStore): string | undefined {
+    const { identity, clock, log } = this.#options;
+    if (configuration?.enablesProvisioning) return 'the committed configuration enables provisioning';
+    if (configuration?.status !== 'INSTALLED') return undefined;
+    const now = isClockSet(clock.now()) ? clock.now() : undefined;
+    if (now === undefined) log.warn('the clock is not set, so the expiry of credentials is not checked');
+    return findReasonToReprovision(configuration.files, { identity, configDir: this.configDirectory, now });
+  }
+}
+
+function isShuttingDown(): Promise<boolean> {
+  if (!existsSync('/run/systemd/system')) return Promise.resolve(false);
+  return new Promise((resolve) => {
+    // The command exits with an error in every state but "running", so only its output counts.
+    execFile('systemctl', ['is-system-running'], { timeout: systemctlTimeoutMs }, (_error, state) =>
+      resolve(state.trim() === 'stopping'),
+    );
+  });
+}

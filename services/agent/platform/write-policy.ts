@@ -1,0 +1,51 @@
+// Decides which paths a configuration may write to.
+
+import { canonicalPath, isWithin } from './paths.js';
+
+export interface Directories {
+  readonly config_dir: string;
+  readonly state_dir: string;
+  readonly allowed_paths: readonly string[];
+}
+
+/** Resolves the directories when it is constructed, so an instance should serve one operation. */
+export class WritePolicy {
+  readonly #allowed: readonly string[];
+  readonly #stateDir: string;
+
+  constructor(directories: Directories) {
+    this.#stateDir = canonicalPath(directories.state_dir);
+    this.#allowed = [directories.config_dir, ...directories.allowed_paths].flatMap((directory) => {
+      try {
+        return [canonicalPath(directory)];
+      } catch {
+        // An entry that cannot be resolved allows nothing, and does not affect the others.
+        return [];
+      }
+    });
+  }
+
+  /**
+   * Resolves the symbolic links in an absolute path and returns the result.
+   *
+   * @throws Error if the result may not be written, with a message that explains why
+   */
+  resolve(path: string): string {
+    const target = canonicalPath(path);
+    const subject = target === path ? path : `${path} resolves to ${target}, which`;
+    if (isWithin(target, this.#stateDir)) throw new Error(`${subject} is inside the agent's state_dir`);
+    if (!this.#allowed.some((directory) => isWithin(target, directory))) {
+      throw new Error(`${subject} is outside config_dir and allowed_paths in the agent's configuration`);
+    }
+    return target;
+  }
+
+  /** Returns true if the path may be written and contains no symbolic links. */
+  allows(path: string): boolean {
+    try {
+      return this.resolve(path) === path;
+    } catch {
+      return false;
+    }
+  }
+}

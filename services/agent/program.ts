@@ -1,0 +1,101 @@
+// Parses the agent's command line, and runs the agent or one of its local commands.
+
+import { parseArgs } from 'node:util';
+import { ConfigError } from '../../shared/config/config-error.js';
+import type { ConfigSource } from '../../shared/config/load.js';
+import { errorCode, messageOf } from '../../shared/errors.js';
+import { printable } from '../../shared/printable.js';
+import { runService } from '../../shared/process/run-service.js';
+import { StartError } from '../../shared/process/start-error.js';
+import { createApp } from './app.js';
+import { checkAgent } from './check.js';
+import { type AgentConfig, loadAgentConfig } from './config.js';
+import { resetCommand, statusCommand } from './control/commands.js';
+
+const usage = `Usage: slipway agent [COMMAND] [--config FILE]
+
+Runs the agent that provisions this machine.
+
+Commands:
+  status [--json]  Show the state of this node
+  reset            Return this node to provisioning mode; installed files stay in place
+  check            Check the configuration, the token and the CA
+
+Options:
+  --config FILE  YAML configuration; default: SLIPWAY_CONFIG, then /etc/slipway/agent.yaml
+  --version      Print the version
+  -h, --help     Print this help
+
+An environment variable overrides a setting: SLIPWAY_HOOKS_CHECK sets hooks.check.
+Exit codes: 0 done or stopped on request, 1 failed, 2 invalid configuration or command line,
+75 upgraded with exit_after_upgrade set.
+`;
+
+class UsageError extends Error {
+  override readonly name = 'UsageError';
+}
+
+export async function runAgent(process: NodeJS.Process): Promise<void> {
+  try {
+    const { command, config: file, json, help, version } = parseCommandLine(process.argv.slice(2));
+    if (help) process.stdout.write(usage);
+    else if (command === undefined || version) await serve(process);
+    else process.stdout.write(await runCommand(command, { file, env: process.env }, json, process));
+  } catch (error) {
+    const isInvalid = error instanceof UsageError || error instanceof ConfigError;
+    if (!isInvalid && !(error instanceof StartError) && errorCode(error) === undefined) throw error;
+    process.stderr.write(`agent: ${messageOf(error).split('\n').map(printable).join('\n')}\n`);
+    process.exit(isInvalid ? 2 : 1);
+  }
+}
+
+function serve(process: NodeJS.Process): Promise<void> {
+  return runService<AgentConfig>(
+    {
+      name: 'agent',
+      load: loadAgentConfig,
+      logging: ({ loglevel, logfile }) => ({ service: 'agent', site: 'default', level: loglevel, logfile }),
+      start: (config, log) => createApp(config, log, { env: process.env }),
+    },
+    process,
+  );
+}
+
+const commands = ['status', 'reset', 'check'] as const;
+
+async function runCommand(
+  command: (typeof commands)[number],
+  source: ConfigSource,
+  json: boolean,
+  process: NodeJS.Process,
+): Promise<string> {
+  const notify = (line: string) => void process.stderr.write(`${printable(line)}\n`);
+  switch (command) {
+    case 'status':
+      return await statusCommand(loadAgentConfig(source).config, json);
+    case 'reset':
+      return await resetCommand(loadAgentConfig(source).config, notify);
+    case 'check':
+      await checkAgent(source, (warning) => notify(`warning: ${warning}`));
+      return 'ok: the agent can start with this configuration\n';
+  }
+}
+
+function parseCommandLine(args: string[]) {
+  const options = {
+    config: { type: 'string' },
+    json: { type: 'boolean', default: false },
+    help: { type: 'boolean', short: 'h', default: false },
+    version: { type: 'boolean', default: false },
+  } as const;
+  try {
+    const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
+    const command = commands.find((each) => each === positionals[0]);
+    const unexpected = positionals[command === undefined ? 0 : 1];
+    if (unexpected !== undefined) throw new Error(`unexpected argument ${JSON.stringify(unexpected)}`);
+    if (values.json && command !== 'status') throw new Error('--json applies only to status');
+    return { command, ...values };
+  } catch (cause) {
+    throw new UsageError(`${messageOf(cause)} (see --help)`, { cause });
+  }
+}

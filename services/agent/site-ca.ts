@@ -1,0 +1,58 @@
+// Provides the site's CA, which verifies both discovery and the provisioner. If only the token's pin is
+// configured, the certificate comes from discovery and is cached, so that a configured node can
+// authenticate the provisioner while discovery is down.
+
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Logger } from '../../shared/logger.js';
+import type { RegistryAnchor } from '../../shared/tls/channel-credentials.js';
+import { certificateSha256 } from '../../shared/trust/report-envelope.js';
+import type { Credentials } from './credentials.js';
+
+export class SiteCa {
+  readonly #cacheFile: string;
+  readonly #pin: string;
+  readonly #log: Logger;
+  #pem: string | undefined;
+
+  constructor({ caPem, claims }: Credentials, stateDir: string, log: Logger) {
+    this.#cacheFile = join(stateDir, 'site-ca.pem');
+    this.#pin = claims.caSha256.toLowerCase();
+    this.#log = log;
+    this.#pem = caPem ?? this.#readCache();
+  }
+
+  /** Undefined until the pinned certificate has been fetched from discovery. */
+  get pem(): string | undefined {
+    return this.#pem;
+  }
+
+  /** The trust anchor for connections to discovery. */
+  get anchor(): RegistryAnchor {
+    if (this.#pem !== undefined) return { kind: 'CA', caPem: this.#pem };
+    return { kind: 'HASH', caSha256: this.#pin, onLearned: (pem) => this.#store(pem) };
+  }
+
+  /** A missing or damaged cache, or one that belongs to another token, is a cache miss. */
+  #readCache(): string | undefined {
+    try {
+      const certificate = new X509Certificate(readFileSync(this.#cacheFile));
+      return certificateSha256(certificate.raw) === this.#pin ? certificate.toString() : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #store(pem: string): void {
+    this.#pem = pem;
+    try {
+      writeFileSync(this.#cacheFile, pem);
+    } catch (error) {
+      this.#log.warn(
+        { err: error },
+        "cannot cache the site's CA; it will be fetched again at the next start",
+      );
+    }
+  }
+}
