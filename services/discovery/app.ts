@@ -6,7 +6,7 @@ import type { Logger } from '../../shared/logger.js';
 import { Metrics } from '../../shared/metrics/registry.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { loopUse } from '../../shared/process/loop-use.js';
-import type { ServiceApp } from '../../shared/process/run-service.js';
+import type { App } from '../../shared/process/run-process.js';
 import { Phases } from '../../shared/shutdown.js';
 import type { DiscoveryConfig } from './config.js';
 import { Discovery, type Surroundings } from './discovery.js';
@@ -16,7 +16,7 @@ import { showCredentialExpiry } from './metrics.js';
 import { GrpcProber } from './probes/identify.js';
 
 /** A discovery service that runs. */
-export interface DiscoveryApp extends ServiceApp, AsyncDisposable {
+export interface DiscoveryApp extends App, AsyncDisposable {
   readonly addresses: Addresses;
 }
 
@@ -70,6 +70,5 @@ export async function createApp(
   const stop = async () => {
     await phases.run(config.shutdown_grace, log);
   };
-  const remembered = () => discovery.registry.remembered + discovery.trust.remembered;
-  return { addresses: doors.addresses, remembered, stop, [Symbol.asyncDispose]: stop };
+  return { addresses: doors.addresses, stop, [Symbol.asyncDispose]: stop };
 }

@@ -7,7 +7,7 @@ import { type RunningServer, startServer } from '../../shared/grpc/server.js';
 import type { Logger } from '../../shared/logger.js';
 import type { Metrics } from '../../shared/metrics/registry.js';
 import { type Monitor, startMonitor } from '../../shared/monitor.js';
-import type { ServiceApp } from '../../shared/process/run-service.js';
+import type { App } from '../../shared/process/run-process.js';
 import { systemRandom } from '../../shared/random.js';
 import { Phases } from '../../shared/shutdown.js';
 import { eventEncoder } from './api/convert-event.js';
@@ -22,7 +22,7 @@ import { openStore } from './events/log/open.js';
 import { Provisioner, type Surroundings } from './provisioner.js';
 import { openTrust } from './trust.js';
 
-export interface ProvisionerApp extends ServiceApp, AsyncDisposable {
+export interface ProvisionerApp extends App, AsyncDisposable {
   readonly metrics: Metrics;
 }
 
@@ -114,8 +114,7 @@ export async function createApp(
     api: server.address,
     ...(monitor !== undefined && { monitor: monitor.address }),
   };
-  const remembered = () => provisioner.overview.remembered;
-  return { addresses, metrics, remembered, stop, [Symbol.asyncDispose]: stop };
+  return { addresses, metrics, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** @throws StartError where another process has it open, or it cannot be made */

@@ -39,7 +39,7 @@ const service = `
       const metrics = new Metrics({ site, service: 'test' });
       const ready = () => ({ ready: true });
       const monitor = await startMonitor({ host: '127.0.0.1', port: monitor_port, metrics, ready, log });
-      return { remembered: () => 0, addresses: { monitor: monitor.address }, stop: () => monitor.close() };
+      return { addresses: { monitor: monitor.address }, stop: () => monitor.close() };
     },
   }, process);`;
 

@@ -1,7 +1,6 @@
 // What main.ts of a service calls: command line, configuration, logger, then the app for as long as the process
 // lives. A service is a value of type Service; nothing here knows any of them.
 
-import { systemClock } from '../clock.js';
 import { ConfigError } from '../config/config-error.js';
 import type { ConfigSource, Loaded } from '../config/load.js';
 import { tellingVariables } from '../config/origin.js';
@@ -10,7 +9,6 @@ import { useGroups } from '../tls/groups.js';
 import { parseCommand } from './arguments.js';
 import { limitHeapGrowth } from './heap.js';
 import { warnOfFewFiles } from './nofile.js';
-import { giveBackAtRest } from './rest.js';
 import { type App, runProcess } from './run-process.js';
 import { productVersion } from './version.js';
 
@@ -18,12 +16,6 @@ import { productVersion } from './version.js';
 interface ProcessConfig {
   readonly logfile: string;
   readonly tls?: { readonly groups: readonly string[] };
-}
-
-/** A service that runs. */
-export interface ServiceApp extends App {
-  /** How many records of nodes it keeps in memory for a time: when they get fewer, memory is given back. O(1). */
-  remembered?(): number;
 }
 
 export interface Service<Config> {
@@ -38,7 +30,7 @@ export interface Service<Config> {
    * @throws ListenError, StartError where whoever runs the service can mend it: shown as a sentence, exit 1
    * @throws ConfigError exit 2
    */
-  start(config: Config, log: Logger): Promise<ServiceApp>;
+  start(config: Config, log: Logger): Promise<App>;
 }
 
 /**
@@ -66,12 +58,7 @@ export async function runService<Config extends ProcessConfig>(
       for (const warning of warnings) log.warn(warning);
       useGroups(config.tls?.groups ?? []);
       if (service.nofile !== undefined) warnOfFewFiles(service.nofile(config), log);
-      let app: ServiceApp | undefined;
-      giveBackAtRest(systemClock, log, () => app?.remembered?.() ?? 0);
-      const start = async () => {
-        app = await tellingVariables(process.env, () => service.start(config, log));
-        return app;
-      };
+      const start = () => tellingVariables(process.env, () => service.start(config, log));
       await runProcess({ log, start }, process);
     }
   }

@@ -247,10 +247,11 @@ describe('a node that came up configured', () => {
     async (provisionedRetentionMs) => {
       const bench = new RegistryBench({ provisionedRetentionMs });
       bench.report(bench.boot('a.example'), 'PROVISIONED');
+      const records = () => bench.registry.configuredCount + [...bench.registry.arrivals()].length;
       await bench.pass(Math.max(leaseMs, provisionedRetentionMs) - 1000);
-      expect(bench.registry.remembered).toBe(1);
+      expect(records()).toBe(1);
       await bench.pass(2000);
-      expect(bench.registry.remembered).toBe(0);
+      expect(records()).toBe(0);
     },
   );
 

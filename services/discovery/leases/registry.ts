@@ -184,11 +184,6 @@ export class Registry {
     return this.#leases.count('CONFIGURED');
   }
 
-  /** How many leases and arrivals are kept. */
-  get remembered(): number {
-    return this.#leases.size + this.#provisioned.size;
-  }
-
   /** How many nodes report. */
   get reporting(): number {
     return this.#leases.reporting;

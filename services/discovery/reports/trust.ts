@@ -44,11 +44,6 @@ export class ReportTrust {
     this.#keys = new BootKeys(options.clock, options.mostBoots);
   }
 
-  /** Of how many boots the key is kept. */
-  get remembered(): number {
-    return this.#keys.size;
-  }
-
   /** Forgets what is known of boots that say nothing any more. */
   tick(): void {
     this.#keys.tick();

@@ -85,11 +85,6 @@ export class Overview implements EventSink {
     });
   }
 
-  /** Of how many nodes the past is kept. */
-  get remembered(): number {
-    return this.#history.size;
-  }
-
   /** Forgets the past of nodes that were not heard of for long, and compresses that of the others. */
   tidy(): void {
     this.#history.tidy();
