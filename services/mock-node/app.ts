@@ -1,4 +1,4 @@
-// Puts the mock node together: folder, listeners, nodes, monitor; and takes it apart in order.
+// Wires the mock node together (state directory, listeners, nodes and monitor) and stops it in order.
 
 import { type Clock, systemClock } from '../../shared/clock.js';
 import type { Logger } from '../../shared/logger.js';
@@ -7,19 +7,19 @@ import type { App } from '../../shared/process/run-process.js';
 import { StartError } from '../../shared/process/start-error.js';
 import { type Random, systemRandom } from '../../shared/random.js';
 import { Phases } from '../../shared/shutdown.js';
+import { type Listeners, startListeners } from './api/listeners.js';
 import { RefusedProofs } from './api/refused-proofs.js';
 import { bootCredentials } from './boot/boot-credentials.js';
-import { readCa, readHeld } from './boot/held.js';
+import { readCa, readNodeSecrets } from './boot/credential-files.js';
 import { Registries } from './boot/registries.js';
 import type { MockNodeConfig } from './config.js';
-import type { Faults } from './faults/faults.js';
-import { type Orders, openOrders } from './faults/orders.js';
+import type { ActiveFaults } from './faults/active-faults.js';
+import { type FaultConfig, loadFaultConfig } from './faults/fault-config.js';
 import { createMetrics, type MockNodeMetrics } from './metrics.js';
 import { createSwarm } from './nodes.js';
-import type { Part } from './personas/assignment.js';
-import { Cast } from './personas/cast.js';
+import type { AssignedPersona } from './personas/assignment.js';
+import { SwarmPersonas } from './personas/swarm-personas.js';
 import { openStateRoot, type StateRoot } from './state/root.js';
-import { type Listeners, startListeners } from './swarm/listeners.js';
 import type { Swarm } from './swarm/swarm.js';
 
 export interface MockNodeOverrides {
@@ -29,23 +29,23 @@ export interface MockNodeOverrides {
 
 export interface MockNodeApp extends App {
   readonly swarm: Swarm;
-  /** @returns what the node of this index plays; undefined where all nodes are healthy */
-  personaOf(index: number): Part | undefined;
-  /** What befalls calls to the nodes. */
-  readonly faults: Faults;
-  /** Reads the file of faults now, where there is one. */
+  /** Returns a node's persona, or undefined without --personas. */
+  personaOf(index: number): AssignedPersona | undefined;
+  /** The faults that are currently injected. */
+  readonly faults: ActiveFaults;
+  /** Reloads the fault file, if there is one. */
   readFaults(): Promise<void>;
 }
 
-/** The whole stop, and how much of it nodes have to report that they go: milliseconds. */
+/** The time allowed for the whole shutdown, and the part of it that nodes have to report SHUTDOWN. */
 const shutdownGraceMs = 10_000;
-const lastReportsMs = 3_000;
+const shutdownReportGraceMs = 3_000;
 
-/** How long the channel of a swarm stays open for the next node's report: milliseconds. */
+/** How long a swarm's idle channel to discovery stays open. */
 const swarmLingerMs = 2_000;
 
 /**
- * Starts the nodes. Resolves when it listens; the nodes come up after it.
+ * Starts the mock node. Resolves when it is listening, which is before the nodes have booted.
  *
  * @throws ListenError, StartError
  */
@@ -56,27 +56,27 @@ export async function createApp(
 ): Promise<MockNodeApp> {
   const { clock = systemClock, random = systemRandom } = overrides;
   const { caFile, discovery } = config;
-  const held = readHeld(config, clock, log);
+  const secrets = readNodeSecrets(config, clock, log);
   const caPem = caFile === undefined ? undefined : readCa(caFile);
   const root = await openRoot(config.directory);
-  const cast = new Cast(config.personas, random);
-  if (cast.counts !== undefined) log.info(cast.counts, 'the personas of the nodes');
+  const personas = new SwarmPersonas(config.personas, random);
+  if (personas.counts !== undefined) log.info(personas.counts, 'personas assigned');
   let swarm: Swarm | undefined;
   let listeners: Listeners | undefined;
-  let orders: Orders | undefined;
+  let faultConfig: FaultConfig | undefined;
   try {
     const refusedProofs = new RefusedProofs(clock, (message) => log.warn(message));
     const metrics = createMetrics(() => swarm?.counts ?? noNodes);
-    orders = await openOrders({
+    faultConfig = await loadFaultConfig({
       faults: config.faults,
       file: config.faultFile,
       identities: config.identities,
       clock,
       random,
       log,
-      onStrike: metrics.countFault,
+      onHit: metrics.countFault,
     });
-    const { faults, injection } = orders;
+    const { faults, injector } = faultConfig;
     listeners = await startListeners({
       addressing: config.addressing,
       listen: config.listen,
@@ -84,29 +84,29 @@ export async function createApp(
       agentOf: (index) => swarm?.node(index)?.served,
       tls: config.tls,
       credentialsOf: (index) => swarm?.node(index)?.serverCredentials,
-      injection,
-      // Of two that end a call the first does: what is ordered.
-      strike: (index, rpc) => [
-        ...faults.strike(config.identities[index] ?? '', rpc),
-        ...cast.strike(index, rpc),
+      injector,
+      // Configured faults come first, so they take precedence over a persona's if both would end the call.
+      selectEffects: (index, rpc) => [
+        ...faults.select(config.identities[index] ?? '', rpc),
+        ...personas.selectEffects(index, rpc),
       ],
-      connectionsOf: (index) => cast.connectionsOf(index),
+      connectionHandlingOf: (index) => personas.connectionHandlingOf(index),
       crash: (index, graceMs) => swarm?.node(index)?.crash(graceMs),
       onCall: metrics.countCall,
-      onProofRefused: () => refusedProofs.count(),
+      onProofRefused: () => refusedProofs.record(),
       log,
     });
     const { release } = listeners;
     const registries =
       discovery === undefined ? undefined : createRegistries(config, discovery, caPem, clock, log);
     const { tls, shareCertificate } = config;
-    const newCredentials = bootCredentials({ ...held, tls, shareCertificate, registries, release, clock });
-    swarm = createSwarm(config, { newCredentials, root, cast, listeners, metrics, clock, random, log });
-    const monitor = await startMonitorOf(config, swarm, metrics, log);
+    const newCredentials = bootCredentials({ ...secrets, tls, shareCertificate, registries, release, clock });
+    swarm = createSwarm(config, { newCredentials, root, personas, listeners, metrics, clock, random, log });
+    const monitor = await startMonitorIfEnabled(config, swarm, metrics, log);
     const booting = swarm.start(config.startWithinMs);
-    return asApp({ swarm, cast, listeners, orders, registries, monitor, booting, log });
+    return asApp({ swarm, personas, listeners, faultConfig, registries, monitor, booting, log });
   } catch (error) {
-    orders?.close();
+    faultConfig?.close();
     await listeners?.stop(0);
     throw error;
   }
@@ -129,7 +129,7 @@ function createRegistries(
   });
 }
 
-async function startMonitorOf(
+async function startMonitorIfEnabled(
   config: MockNodeConfig,
   swarm: Swarm,
   { metrics }: MockNodeMetrics,
@@ -143,19 +143,19 @@ async function startMonitorOf(
 
 function asApp(parts: {
   readonly swarm: Swarm;
-  readonly cast: Cast;
+  readonly personas: SwarmPersonas;
   readonly listeners: Listeners;
-  readonly orders: Orders;
+  readonly faultConfig: FaultConfig;
   readonly registries: Registries | undefined;
   readonly monitor: Monitor | undefined;
   readonly booting: Promise<void>;
   readonly log: Logger;
 }): MockNodeApp {
-  const { swarm, cast, listeners, orders, registries, monitor, booting, log } = parts;
+  const { swarm, personas, listeners, faultConfig, registries, monitor, booting, log } = parts;
   const stopping = new Phases()
     .add('nodes', async () => {
-      orders.close();
-      await swarm.end(lastReportsMs);
+      faultConfig.close();
+      await swarm.end(shutdownReportGraceMs);
       await booting;
       registries?.close();
     })
@@ -163,9 +163,9 @@ function asApp(parts: {
     .add('monitor', () => monitor?.close());
   return {
     swarm,
-    personaOf: (index) => cast.part(index),
-    faults: orders.faults,
-    readFaults: () => orders.readFile(),
+    personaOf: (index) => personas.personaOf(index),
+    faults: faultConfig.faults,
+    readFaults: () => faultConfig.readFile(),
     addresses: {
       nodes: listeners.address,
       ...(monitor !== undefined && { monitor: monitor.address }),
@@ -181,11 +181,11 @@ async function openRoot(directory: string | undefined): Promise<StateRoot> {
   try {
     return await openStateRoot(directory);
   } catch (cause) {
-    throw new StartError(`--dir ${directory ?? ''} cannot be used: ${reasonOf(cause)}`, { cause });
+    throw new StartError(`--dir ${directory ?? ''} cannot be used: ${messageOf(cause)}`, { cause });
   }
 }
 
-function reasonOf(error: unknown): string {
+function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 

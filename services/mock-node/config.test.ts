@@ -14,7 +14,7 @@ function problemsOf(...args: string[]): string[] {
   }
 }
 
-test('one node is called as its machine and answers at every address', () => {
+test('a single node uses the host name and listens on every address', () => {
   expect(parseFlags(insecure, 'Web-1.Example.Net')).toMatchObject({
     listen: '0.0.0.0:7430',
     discovery: undefined,
@@ -47,13 +47,13 @@ describe('a swarm', () => {
     expect(parseFlags([...insecure, '--nodes', '2'], '')?.identities[1]).toBe('node-00002.swarm.local');
   });
 
-  test('differs by loopback address unless ports are asked for', () => {
+  test('uses loopback addresses unless --addresses is ports', () => {
     expect(parseFlags([...insecure, '--nodes=2'], '')?.addressing).toBe('LOOPBACK');
     expect(parseFlags([...insecure, '--nodes=2', '--addresses=ports'], '')?.addressing).toBe('PORTS');
   });
 });
 
-test('which release nodes have, and whether it can be replaced, is said by flags', () => {
+test('flags set the version and the upgrade behaviour', () => {
   const flags = ['--release=0.29.4', '--upgradable=no', '--upgrade-time', '2s'];
   expect(parseFlags([...insecure, ...flags], 'a')).toMatchObject({
     release: '0.29.4',
@@ -70,7 +70,7 @@ test('which release nodes have, and whether it can be replaced, is said by flags
   ]);
 });
 
-test('the nodes of a swarm can be of several kinds, and are named after them', () => {
+test('--personas assigns personas and adds them to the node names', () => {
   const config = parseFlags(
     [...insecure, '--nodes=4', '--personas', 'slow=1,cloned=1', '--identity=web.net'],
     '',
@@ -88,15 +88,15 @@ test('the nodes of a swarm can be of several kinds, and are named after them', (
   expect(parseFlags(insecure, 'a')?.personas).toBeUndefined();
 });
 
-test('the last of a flag that is given twice counts', () => {
+test('the last value of a repeated flag wins', () => {
   expect(parseFlags([...insecure, '--nodes', '2', '--nodes', '1'], 'a')?.identities).toEqual(['a']);
 });
 
-test('--help asks for the usage, whatever else is wrong', () => {
+test('--help takes precedence over invalid flags', () => {
   expect(parseFlags(['--help', '--nodes', 'x'], '')).toBeUndefined();
 });
 
-test('there is TLS unless it is renounced in writing', () => {
+test('TLS is on unless it is explicitly disabled', () => {
   expect(parseFlags([], 'a')?.tls).toBe(true);
   expect(parseFlags(['--tls-mode=required'], 'a')?.tls).toBe(true);
   expect(parseFlags(insecure, 'a')?.tls).toBe(false);
@@ -105,7 +105,7 @@ test('there is TLS unless it is renounced in writing', () => {
   ]);
 });
 
-test('what nodes hold is named by files', () => {
+test('credential flags are resolved to absolute paths', () => {
   const config = parseFlags(['--jwt-file=t', '--secret-file=/s', '--ca', 'c', '--share-certificate'], 'a');
   expect(config).toMatchObject({
     tokenFile: resolve('t'),
@@ -118,26 +118,26 @@ test('what nodes hold is named by files', () => {
 describe('a warning', () => {
   const warningsFor = (...args: string[]) => warningsOf(parseFlags(args, 'a') ?? expect.fail());
 
-  test('is due without TLS, and of what then has no effect', () => {
+  test('is given without TLS, and for flags that are then ignored', () => {
     const secret = '--secret-file=s';
     expect(warningsFor(secret)).toEqual([]);
     expect(warningsFor(...insecure, secret)).toEqual([expect.stringContaining('nothing is encrypted')]);
     expect(warningsFor(...insecure, secret, '--ca=c', '--share-certificate')[1]).toBe(
-      '--ca, --share-certificate: without effect while --tls-mode is insecure',
+      '--ca, --share-certificate: ignored because --tls-mode is insecure',
     );
   });
 
-  test('is due for nodes that accept any proof', () => {
+  test('is given if nodes accept any proof', () => {
     expect(warningsFor()).toEqual([expect.stringContaining('any proof is accepted')]);
     expect(warningsFor('--jwt-file=t')).toEqual([]);
   });
 });
 
-describe('what is wrong is told with its flag', () => {
+describe('an error names its flag', () => {
   test.each<[string[], string]>([
-    [['--node', '5'], '--node: there is no such flag; did you mean --nodes?'],
-    [['--verbose'], '--verbose: there is no such flag'],
-    [['5'], '5: nothing but flags is expected'],
+    [['--node', '5'], '--node: unknown flag; did you mean --nodes?'],
+    [['--verbose'], '--verbose: unknown flag'],
+    [['5'], '5: unexpected argument; only flags are accepted'],
     [['--dir'], '--dir needs a value'],
     [['--dir', '--help-me'], '--dir needs a value'],
     [['--nodes', '0'], '--nodes 0: expected a whole number from 1 to 200000'],
@@ -151,15 +151,15 @@ describe('what is wrong is told with its flag', () => {
     [['--jwt-file', 'eyJh.eyJj.c2ln'], '--jwt-file needs a path, and got what looks like a token'],
     [['--ca=-----BEGIN X'], '--ca needs a path, and got what looks like PEM'],
     [['--share-certificate=yes'], '--share-certificate takes no value'],
-    [['--personas=slow'], '--personas "slow": expected NAME=WEIGHT, and more of them after commas'],
+    [['--personas=slow'], '--personas "slow": expected NAME=WEIGHT[,NAME=WEIGHT...]'],
     [['--personas', 'slow=0'], '--personas slow=0: expected at least one weight above 0'],
     [
       ['--personas', 'cloned=1'],
-      '--personas clones come in pairs: with nothing but clones the number of nodes must be even',
+      '--personas clones come in pairs: if all nodes are clones, the number of nodes must be even',
     ],
     [
       ['--nodes', '10', '--addresses', 'ports', '--listen', '0.0.0.0:65530'],
-      '--nodes 10: there are not so many ports from 65530 on',
+      '--nodes 10: not enough ports from 65530 to 65535',
     ],
   ])('%j', (args, problem) => {
     expect(problemsOf(...insecure, ...args)).toEqual([problem]);
@@ -171,20 +171,23 @@ describe('what is wrong is told with its flag', () => {
     [['--nodes', '2', '--identity', 'a b'], '--identity a b: expected 1 to 253 of'],
     [['--start-within', 'soon'], '--start-within '],
     [['--personas', 'flaping=1'], 'did you mean flapping?'],
-    [['--personas', 'slow=1', '--identity', 'a b'], '--personas a b is no name for a swarm'],
-    [['--nodes', '2', '--advertise-host', 'a'], '--advertise-host does not go with --addresses loopback'],
+    [['--personas', 'slow=1', '--identity', 'a b'], '--personas a b is not a valid swarm name'],
+    [
+      ['--nodes', '2', '--advertise-host', 'a'],
+      '--advertise-host cannot be combined with --addresses loopback',
+    ],
     [['--nodes', '2', '--listen', '127.0.0.1:1'], '--listen 127.0.0.1:1: with --addresses loopback'],
   ])('%j', (args, problem) => {
     expect(problemsOf(...insecure, ...args)).toEqual([expect.stringContaining(problem)]);
   });
 
-  test('also where the machine has no usable name', () => {
+  test('if the host name is not a valid identity', () => {
     expect(() => parseFlags(insecure, 'my host')).toThrow(
       '--identity must be given: the host name "my host"',
     );
   });
 
-  test('and all of it at once', () => {
+  test('and all errors are reported together', () => {
     expect(problemsOf('--nodes', 'x', '--loglevel', 'y', '--tls-mode', 'z')).toHaveLength(3);
   });
 });

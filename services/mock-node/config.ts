@@ -1,5 +1,4 @@
-// What the mock node is told on its command line, and what is said about flags that cannot be: all problems at once.
-// Which flags there are is flags.ts's matter.
+// Validates the mock node's flags and converts them to a configuration. Reports all problems at once.
 
 import { resolve } from 'node:path';
 import { findVersionProblem } from '../../shared/agent/core/release.js';
@@ -9,67 +8,68 @@ import { durationMs } from '../../shared/durations.js';
 import { type Identity, parseIdentity } from '../../shared/identity.js';
 import type { LogLevel } from '../../shared/logger.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
+import type { Addressing } from './api/listeners.js';
 import type { Fault } from './faults/fault.js';
 import { parseFaults } from './faults/parse.js';
 import { readFlags } from './flags.js';
-import { type Part, personasOf } from './personas/assignment.js';
+import { type AssignedPersona, personasOf } from './personas/assignment.js';
 import { parseWeights } from './personas/weights.js';
-import type { Addressing } from './swarm/listeners.js';
-import { identityOf, mostLoopbackNodes } from './swarm/names.js';
+import { identityOf, maxLoopbackNodes } from './swarm/names.js';
 
 export interface MockNodeConfig {
   /** host:port. */
   readonly listen: string;
-  /** host:port of discovery's listener for nodes; undefined: the nodes do not report. */
+  /** The host:port of discovery's node listener. If undefined, the nodes do not report. */
   readonly discovery: string | undefined;
   /** One for each node. */
   readonly identities: readonly Identity[];
-  /** What each node plays; undefined: all are healthy. */
-  readonly personas: readonly Part[] | undefined;
+  /** Each node's persona. If undefined, all nodes are healthy. */
+  readonly personas: readonly AssignedPersona[] | undefined;
   readonly addressing: Addressing;
-  /** What all nodes report as their host; empty: the address that they report from, or their loopback address. */
+  /**
+   * The host that all nodes report. If empty, they use their loopback address or the report's source address.
+   */
   readonly advertiseHost: string;
-  /** Absolute; undefined: state is kept in memory. */
+  /** Absolute path. If undefined, state is kept in memory. */
   readonly directory: string | undefined;
   readonly tls: boolean;
-  /** One certificate for all boots of the process. */
+  /** If true, all boots in the process use one certificate. */
   readonly shareCertificate: boolean;
-  /** PEM of discovery's CA, absolute; undefined: the token names it. */
+  /** Absolute path of discovery's CA certificate. If undefined, the token identifies the CA. */
   readonly caFile: string | undefined;
-  /** The provisioning token, absolute. */
+  /** Absolute path of the provisioning token. */
   readonly tokenFile: string | undefined;
-  /** The provisioning secret, absolute. */
+  /** Absolute path of the provisioning secret. */
   readonly secretFile: string | undefined;
   readonly monitorHost: string;
-  /** 0: no monitor. */
+  /** 0 disables the monitor. */
   readonly monitorPort: number;
   readonly startWithinMs: number;
   readonly downMs: number;
-  /** What nodes are made with; undefined: the release of this program. */
+  /** The nodes' initial version. If undefined, this program's version is used. */
   readonly release: string | undefined;
-  /** Whether nodes replace their release. */
   readonly upgradable: boolean;
-  /** How long replacing it takes. */
+  /** How long an upgrade takes. */
   readonly upgradeTimeMs: number;
-  /** What befalls calls to the nodes, beside what the file orders. */
+  /** The faults from --fault. The fault file adds to them. */
   readonly faults: readonly Fault[];
-  /** Absolute. */
+  /** Absolute path. */
   readonly faultFile: string | undefined;
   readonly logLevel: LogLevel;
 }
 
-/** The command line cannot be used; the message has a line for each problem. */
+/** The command line is invalid. The message has one line for each problem. */
 export class FlagError extends Error {
   override readonly name = 'FlagError';
 }
 
-const mostNodes = 200_000;
+const maxNodes = 200_000;
 const logLevels = ['debug', 'info', 'warn', 'error'] as const satisfies LogLevel[];
 
 /**
- * @param args the arguments after the program's name
- * @param hostName the machine's, the identity of a single node
- * @returns undefined where --help was asked for
+ * @param args the arguments after the program name
+ * @param hostName the default identity of a single node
+ * @returns undefined if --help was given
  * @throws FlagError
  */
 export function parseFlags(args: readonly string[], hostName: string): MockNodeConfig | undefined {
@@ -77,7 +77,9 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
   if (values.help === true) return undefined;
   const refuse = (flag: string, problem: string) => void problems.push(`--${flag} ${problem}`);
 
-  /** Reads one flag; its default, which is right, stands in for one that is not. */
+  /**
+   * Parses one flag. On failure, records the problem and returns `fallback` so that validation can continue.
+   */
   const read = <T>(flag: string, fallback: T, parse: () => T): T => {
     try {
       return parse();
@@ -89,7 +91,7 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
   const { listen, discovery } = values;
   const listenAt = read('listen', { host: '0.0.0.0', port: 0 }, () => parseHostPort(listen));
   if (discovery !== undefined) read('discovery', undefined, () => parseTarget(discovery));
-  const nodes = read('nodes', 1, () => parseCount(values.nodes, mostNodes));
+  const nodes = read('nodes', 1, () => parseCount(values.nodes, maxNodes));
   const addressing = read('addresses', 'LOOPBACK', () => parseAddressing(values.addresses, nodes));
   const personas = read('personas', undefined, () => parsePersonas(values.personas, values.identity, nodes));
   const identities =
@@ -98,18 +100,18 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
       : (personas ?? []).map(({ identity }) => identity);
   const monitorPort = read('monitor-port', 0, () => parsePort(values['monitor-port']));
   const logLevel = read('loglevel', 'info', () => parseLogLevel(values.loglevel));
-  const startWithinMs = read('start-within', 0, () => parseSpan(values['start-within']));
-  const downMs = read('down-time', 0, () => parseSpan(values['down-time']));
+  const startWithinMs = read('start-within', 0, () => parseDuration(values['start-within']));
+  const downMs = read('down-time', 0, () => parseDuration(values['down-time']));
   const release = read('release', undefined, () => parseRelease(values.release));
   const upgradable = read('upgradable', true, () => parseYesOrNo(values.upgradable));
-  const upgradeTimeMs = read('upgrade-time', 0, () => parseSpan(values['upgrade-time']));
+  const upgradeTimeMs = read('upgrade-time', 0, () => parseDuration(values['upgrade-time']));
   const advertiseHost = values['advertise-host'];
   if (advertiseHost !== '') {
     read('advertise-host', undefined, () => parseHostPort(formatHostPort(advertiseHost, 1)));
     if (addressing === 'LOOPBACK') {
       refuse(
         'advertise-host',
-        'does not go with --addresses loopback, where each node has a host of its own',
+        'cannot be combined with --addresses loopback, which gives each node its own host',
       );
     }
   }
@@ -120,7 +122,7 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     );
   }
   if (addressing === 'PORTS' && listenAt.port !== 0 && listenAt.port + nodes - 1 > 65_535) {
-    refuse('nodes', `${nodes}: there are not so many ports from ${listenAt.port} on`);
+    refuse('nodes', `${nodes}: not enough ports from ${listenAt.port} to 65535`);
   }
   const tls = read('tls-mode', true, () => parseTlsMode(values['tls-mode']));
   const pathOf = (flag: 'dir' | 'jwt-file' | 'secret-file' | 'ca' | 'fault-file') => {
@@ -136,8 +138,8 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
   const secretFile = pathOf('secret-file');
   const caFile = pathOf('ca');
   const faultFile = pathOf('fault-file');
-  const ordered = (values.fault ?? []).map(parseFaults);
-  for (const problem of ordered.flatMap(({ problems: each }) => each)) refuse('fault', problem);
+  const parsedFaults = (values.fault ?? []).map(parseFaults);
+  for (const problem of parsedFaults.flatMap(({ problems: each }) => each)) refuse('fault', problem);
   if (problems.length > 0) throw new FlagError(problems.join('\n'));
   return {
     listen,
@@ -159,7 +161,7 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     release,
     upgradable,
     upgradeTimeMs,
-    faults: ordered.flatMap(({ faults }) => faults),
+    faults: parsedFaults.flatMap(({ faults }) => faults),
     faultFile,
     logLevel,
   };
@@ -169,9 +171,9 @@ function parseTarget(text: string): void {
   if (parseHostPort(text).port === 0) throw new Error(`${text}: port 0 cannot be dialled`);
 }
 
-function parseCount(text: string, most: number): number {
+function parseCount(text: string, max: number): number {
   const count = /^\d{1,9}$/.test(text) ? Number(text) : 0;
-  if (count < 1 || count > most) throw new Error(`${text}: expected a whole number from 1 to ${most}`);
+  if (count < 1 || count > max) throw new Error(`${text}: expected a whole number from 1 to ${max}`);
   return count;
 }
 
@@ -181,7 +183,7 @@ function parsePort(text: string): number {
   return port;
 }
 
-function parseSpan(text: string): number {
+function parseDuration(text: string): number {
   const ms = durationMs(text);
   if (ms < 0) throw new Error(`${text}: must not be negative`);
   return ms;
@@ -210,7 +212,7 @@ function parseAddressing(text: string, nodes: number): Addressing {
   }
   if (nodes === 1) return 'SINGLE';
   if (text === 'ports') return 'PORTS';
-  if (nodes > mostLoopbackNodes) throw new Error(`loopback: has no more than ${mostLoopbackNodes} addresses`);
+  if (nodes > maxLoopbackNodes) throw new Error(`loopback: supports at most ${maxLoopbackNodes} nodes`);
   return 'LOOPBACK';
 }
 
@@ -220,18 +222,18 @@ function parseIdentities(name: string | undefined, nodes: number, hostName: stri
     if (identity !== undefined) return [identity];
     if (name !== undefined) throw new Error(`${name}: ${identityRule}`);
     throw new Error(
-      `must be given: the host name ${JSON.stringify(hostName)} is no identity (${identityRule})`,
+      `must be given: the host name ${JSON.stringify(hostName)} is not a valid identity (${identityRule})`,
     );
   }
   const base = name ?? swarmName;
   return Array.from({ length: nodes }, (_, index) => {
     const identity = identityOf(base, index);
-    if (identity === undefined) throw new Error(`${base}: ${identityRule}, also with a number in it`);
+    if (identity === undefined) throw new Error(`${base}: ${identityRule}, including the node number`);
     return identity;
   });
 }
 
-/** Names are numbered, and carry the persona, also of a single node. */
+/** With personas, identities contain a number and the persona's name, even for a single node. */
 function parsePersonas(text: string | undefined, name: string | undefined, nodes: number) {
   return text === undefined ? undefined : personasOf(nodes, parseWeights(text), name ?? swarmName);
 }
@@ -239,7 +241,7 @@ function parsePersonas(text: string | undefined, name: string | undefined, nodes
 const swarmName = 'node.swarm.local';
 
 const identityRule =
-  'expected 1 to 253 of a-z, 0-9, ".", "_" and "-", first a letter or digit, and no dot at the end';
+  'expected 1 to 253 of a-z, 0-9, ".", "_" and "-", starting with a letter or digit and not ending in a dot';
 
 function parseTlsMode(mode: string): boolean {
   if (mode === 'required') return true;
@@ -248,22 +250,24 @@ function parseTlsMode(mode: string): boolean {
   throw new Error(`${mode}: expected ${modes.join(' or ')}${suggestion(mode, modes)}`);
 }
 
-/** @returns what whoever starts nodes in this way should know */
+/** Returns startup warnings about insecure or ineffective flags. */
 export function warningsOf({ tls, shareCertificate, caFile, ...config }: MockNodeConfig): string[] {
   const warnings: string[] = [];
   if (!tls) {
     warnings.push(
-      '--tls-mode is insecure: nothing is encrypted and no peer is authenticated; tokens and proofs protect nothing, ' +
-        'and whoever reaches these ports can read and change what is sent',
+      '--tls-mode is insecure: nothing is encrypted and no peer is authenticated. Tokens and proofs give no ' +
+        'protection, and anyone who can reach these ports can read and change the traffic',
     );
-    const idle = [
+    const ignored = [
       ...(caFile === undefined ? [] : ['--ca']),
       ...(shareCertificate ? ['--share-certificate'] : []),
     ];
-    if (idle.length > 0) warnings.push(`${idle.join(', ')}: without effect while --tls-mode is insecure`);
+    if (ignored.length > 0) warnings.push(`${ignored.join(', ')}: ignored because --tls-mode is insecure`);
   }
   if (config.tokenFile === undefined && config.secretFile === undefined) {
-    warnings.push('neither --jwt-file nor --secret-file: any proof is accepted, whoever calls');
+    warnings.push(
+      'neither --jwt-file nor --secret-file is set: any proof is accepted, so callers are not authenticated',
+    );
   }
   return warnings;
 }

@@ -1,44 +1,43 @@
-// The flags of the mock node (design, section 11): which there are, what each means, and its default. What their
-// values may be is config.ts's matter.
+// Defines the mock node's flags, their defaults and the usage text, and tokenizes the command line.
 
 import { parseArgs } from 'node:util';
 import { suggestion } from '../../shared/config/nearest.js';
 
 export const usage = `usage: slipway mock-node [flags]
 
-Plays one node that wants provisioning, or a swarm of them.
+Simulate one node that needs provisioning, or a swarm of them. Defaults are in parentheses.
 
-  --listen HOST:PORT        where nodes answer (0.0.0.0:7430)
-  --discovery HOST:PORT     discovery's listener for nodes; without it nodes do not report
-  --identity NAME           the node's name (the host name); of a swarm, the name that numbers go into
-                            (node.swarm.local gives node-00001.swarm.local)
-  --nodes N                 how many nodes to play (1)
-  --addresses loopback      nodes of a swarm differ by loopback address, 127.1.0.1 and up; default
-              ports         nodes of a swarm differ by port, from that of --listen on
-  --advertise-host HOST     the host that nodes report, where discovery trusts advertised hosts
-  --dir PATH                keeps state in PATH/IDENTITY; without it, in memory, until the process ends
-  --jwt-file PATH           the provisioning token, read anew at each boot; its cht is the secret
-  --secret-file PATH        the provisioning secret of nodes without a token; without either, any proof is accepted
-  --ca PATH                 the CA certificate of discovery; without it, the token names it. A node that knows it from
-                            neither does not report
-  --tls-mode required       nodes serve with a certificate of each boot, and sign their reports; default
-             insecure       nothing is encrypted
-  --share-certificate       one certificate for all boots of this process: a large swarm starts sooner
-  --monitor-port PORT       /livez, /readyz and /metrics; 0 for none (0)
-  --monitor-host HOST       where they listen (0.0.0.0)
-  --start-within DURATION   spreads the first boots (1s)
-  --down-time DURATION      how long a node is down while it restarts, or after it crashed (100ms)
-  --release VERSION         the release that nodes are made with (that of this program)
-  --upgradable yes          nodes replace their release when they are told to; default
-               no           they do not
-  --upgrade-time DURATION   how long replacing it takes (100ms)
-  --fault LIST              faults that befall calls, with commas between them; may be given several times. Each is
+  --listen HOST:PORT        address that the nodes listen on (0.0.0.0:7430)
+  --discovery HOST:PORT     discovery's node listener; without it, nodes do not report
+  --identity NAME           the node's identity (the host name); for a swarm, the base name:
+                            node.swarm.local gives node-00001.swarm.local
+  --nodes N                 number of nodes to simulate (1)
+  --addresses loopback      give each node its own loopback address, from 127.1.0.1 (default)
+              ports         give each node its own port, from the --listen port
+  --advertise-host HOST     host that nodes report; discovery must trust advertised hosts
+  --dir PATH                store state in PATH/IDENTITY; without it, state is kept in memory
+  --jwt-file PATH           provisioning token, reloaded at each boot; its cht claim is the secret
+  --secret-file PATH        provisioning secret for nodes without a token; with neither, any proof is accepted
+  --ca PATH                 discovery's CA certificate (the CA that the token identifies); with neither,
+                            nodes do not report
+  --tls-mode required       use a new certificate for each boot, and sign reports (default)
+             insecure       disable encryption
+  --share-certificate       use one certificate for all boots, so that a large swarm starts faster
+  --monitor-port PORT       port for /livez, /readyz and /metrics; 0 disables them (0)
+  --monitor-host HOST       host for the monitor port (0.0.0.0)
+  --start-within DURATION   spread the first boots over this time (1s)
+  --down-time DURATION      mean downtime during a restart or after a crash (100ms)
+  --release VERSION         initial version of the nodes (this program's version)
+  --upgradable yes          nodes support upgrades (default)
+               no           nodes do not support upgrades
+  --upgrade-time DURATION   time that an upgrade takes (100ms)
+  --fault LIST              comma-separated faults to inject; repeatable. Each fault is
                             [IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]
-  --fault-file PATH         faults, one or more a line; read again when it changes, and on SIGHUP
-  --personas NAME=WEIGHT,…  splits the nodes by weights, and names each after what it is: healthy, slow, dead,
-                            flapping, looping, cloned, lying, ageing (without: all healthy)
+  --fault-file PATH         file with one or more faults per line; reloaded on change and on SIGHUP
+  --personas NAME=WEIGHT,…  assign behaviours by weight and add them to the node names: healthy, slow, dead,
+                            flapping, looping, cloned, lying, ageing (all healthy)
   --loglevel LEVEL          debug, info, warn or error (info)
-  --help                    prints this
+  --help                    show this help
 `;
 
 const options = {
@@ -68,15 +67,17 @@ const options = {
   help: { type: 'boolean' },
 } as const;
 
-export interface GivenFlags {
-  /** As they were written, or their defaults. */
+export interface RawFlags {
+  /** The raw values, with defaults applied. */
   readonly values: ReturnType<typeof parseArgs<{ readonly options: typeof options }>>['values'];
-  /** A line for each. */
+  /** One message for each syntax problem. */
   readonly problems: string[];
 }
 
-/** Takes the command line apart. The last of a flag that is given twice counts, but for --fault, which adds up. */
-export function readFlags(args: readonly string[]): GivenFlags {
+/**
+ * Tokenizes the command line. If a flag is repeated, its last value wins, except that --fault accumulates.
+ */
+export function readFlags(args: readonly string[]): RawFlags {
   const problems: string[] = [];
   const { tokens } = parseArgs({
     args: [...args],
@@ -89,11 +90,12 @@ export function readFlags(args: readonly string[]): GivenFlags {
   let afterUnknown = -1;
   for (const token of tokens) {
     if (token.kind === 'positional') {
-      // What follows a flag that does not exist was meant as its value.
-      if (token.index !== afterUnknown) problems.push(`${token.value}: nothing but flags is expected`);
+      // An argument after an unknown flag is probably its value, so it is not reported separately.
+      if (token.index !== afterUnknown)
+        problems.push(`${token.value}: unexpected argument; only flags are accepted`);
     } else if (token.kind === 'option' && !Object.hasOwn(options, token.name)) {
       afterUnknown = token.index + 1;
-      problems.push(`${token.rawName}: there is no such flag${suggestFlag(token.name)}`);
+      problems.push(`${token.rawName}: unknown flag${suggestFlag(token.name)}`);
     } else if (token.kind === 'option' && isSwitch(token.name)) {
       if (token.inlineValue === true) problems.push(`${token.rawName} takes no value`);
       known.push(`--${token.name}`);

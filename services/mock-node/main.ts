@@ -1,4 +1,4 @@
-// The mock node's process: the only place of it that touches `process`.
+// The entry point of the mock node process.
 
 import { exitOnSignals } from '../../shared/process/early-signals.js';
 

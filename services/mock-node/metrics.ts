@@ -1,4 +1,4 @@
-// What a swarm counts, for the demo, for tests and for health checks.
+// Defines the mock node's Prometheus metrics.
 
 import { type ServedRpc, servedRpcs } from '../../shared/agent/api/service.js';
 import type { StatusName } from '../../shared/grpc/errors.js';
@@ -15,12 +15,12 @@ export interface MockNodeMetrics {
   countFault(fault: EffectKind): void;
 }
 
-/** @param counts gives how many nodes are in each phase now */
+/** @param counts returns the current number of nodes in each phase */
 export function createMetrics(counts: () => Readonly<Record<Phase, number>>): MockNodeMetrics {
   const metrics = new Metrics({ site: 'default', service: 'mock-node' });
   metrics.gauge({
     name: 'nodes',
-    help: 'Nodes by what they do now; stopping: a stop or restart is pending, down: between two boots.',
+    help: 'Nodes by current mode. stopping: a stop or restart is pending; down: between two boots.',
     labels: { mode: phases.map((phase) => phase.toLowerCase()) },
     read: (set) => {
       const now = counts();
@@ -29,7 +29,7 @@ export function createMetrics(counts: () => Readonly<Record<Phase, number>>): Mo
   });
   const configurations = metrics.counter({
     name: 'configurations_total',
-    help: 'Configurations committed; a repeat of one that waits already is not counted.',
+    help: 'Configurations committed, excluding repeats of the one that is already committed.',
   });
   const calls = metrics.counter({
     name: 'calls_total',
@@ -38,7 +38,7 @@ export function createMetrics(counts: () => Readonly<Record<Phase, number>>): Mo
   });
   const faults = metrics.counter({
     name: 'faults_total',
-    help: 'Faults that struck a call, as they were ordered.',
+    help: 'Configured faults that triggered on a call, by kind.',
     labels: { fault: effectKinds },
   });
   return {

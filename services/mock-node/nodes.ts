@@ -1,8 +1,8 @@
-// The nodes of a swarm as the flags and their personas have them, and the bounds on what they do at once.
+// Builds a swarm's nodes from the flags and personas, with shared concurrency limits.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
 import { NodeStore } from '../../shared/agent/state/node-store.js';
 import { Semaphore } from '../../shared/async/semaphore.js';
@@ -11,33 +11,33 @@ import type { Identity } from '../../shared/identity.js';
 import type { Logger } from '../../shared/logger.js';
 import { productVersion } from '../../shared/process/version.js';
 import type { Random } from '../../shared/random.js';
+import type { Listeners } from './api/listeners.js';
 import type { MockBootCredentials } from './boot/boot-credentials.js';
 import type { MockNodeConfig } from './config.js';
 import type { MockNodeMetrics } from './metrics.js';
-import type { Cast } from './personas/cast.js';
+import type { SwarmPersonas } from './personas/swarm-personas.js';
 import { MockPlatform } from './platform/mock-platform.js';
 import type { StateRoot } from './state/root.js';
-import type { Listeners } from './swarm/listeners.js';
 import { loopbackHost } from './swarm/names.js';
 import { Node } from './swarm/node.js';
 import { Swarm } from './swarm/swarm.js';
 
-/** How many nodes use the disk at once: more than the threads that serve it keeps them all busy. */
-const diskUsers = 16;
+/** Higher than the size of the thread pool, to keep all of its threads busy. */
+const maxConcurrentDiskUsers = 16;
 
 /**
- * How many nodes boot at once, and in one turn of the event loop. Calls to those that are up wait behind them for the disk; and
- * Node.js accepts one connection in a turn, so that the last of 64 callers waits for as many.
+ * Limits boots at a time, and so per event-loop iteration. Calls to running nodes queue behind boots for the
+ * disk. Node.js also accepts only one connection per iteration, so long iterations delay new callers.
  */
-const bootsAtOnce = 32;
+const maxConcurrentBoots = 32;
 
-/** How many RSA keys are made at once: each keeps one of the threads busy that the disk is served by, too. */
-const keyMakers = 2;
+/** Each RSA key generation occupies a thread of the pool that also serves file operations. */
+const maxConcurrentKeyGenerations = 2;
 
 export interface SwarmParts {
   readonly newCredentials: (identity: Identity) => Promise<MockBootCredentials>;
   readonly root: StateRoot;
-  readonly cast: Cast;
+  readonly personas: SwarmPersonas;
   readonly listeners: Listeners;
   readonly metrics: MockNodeMetrics;
   readonly clock: Clock;
@@ -45,13 +45,13 @@ export interface SwarmParts {
   readonly log: Logger;
 }
 
-/** None of them has booted yet. */
+/** Creates the swarm without starting it. */
 export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
   const { clock, random, log } = parts;
   const { identities, addressing, advertiseHost } = config;
-  const disk = new Semaphore(diskUsers);
-  const makers = new Semaphore(keyMakers);
-  const boots = new Semaphore(bootsAtOnce);
+  const disk = new Semaphore(maxConcurrentDiskUsers);
+  const keyGenerations = new Semaphore(maxConcurrentKeyGenerations);
+  const boots = new Semaphore(maxConcurrentBoots);
   const version = config.release ?? productVersion();
   return new Swarm({
     count: identities.length,
@@ -59,10 +59,10 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
     log,
     newNode: (index, onPhase) => {
       const identity = identities[index];
-      if (identity === undefined) throw new Error(`node ${index} has no name`);
-      const behaviour = parts.cast.behaviourOf(index);
-      const directory = join(parts.root.directory, parts.cast.part(index)?.machine ?? identity);
-      const onDisk = behaviour.onDisk(parts.root.files);
+      if (identity === undefined) throw new Error(`node ${index} has no identity`);
+      const behaviour = parts.personas.behaviourOf(index);
+      const directory = join(parts.root.directory, parts.personas.personaOf(index)?.machine ?? identity);
+      const files = behaviour.wrapFiles(parts.root.files);
       return new Node({
         identity,
         host: addressing === 'LOOPBACK' ? loopbackHost(index) : advertiseHost,
@@ -71,16 +71,16 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         platform: new MockPlatform({
           identity,
           directory,
-          files: onDisk,
+          files,
           upgradable: behaviour.upgradable ?? config.upgradable,
           upgradeTimeMs: config.upgradeTimeMs,
           clock,
         }),
         boots,
         downMs: config.downMs,
-        newCredentials: () => turn().then(() => parts.newCredentials(identity)),
-        newCsr: (subject, signal) => makers.use(() => newCsr(subject), signal),
-        newStore: () => new NodeStore({ identity, directory, files: onDisk, disk }),
+        newCredentials: () => nextIteration().then(() => parts.newCredentials(identity)),
+        newCsr: (subject, signal) => keyGenerations.use(() => newCsr(subject), signal),
+        newStore: () => new NodeStore({ identity, directory, files, disk }),
         randomBytes,
         newEventId: randomUUID,
         clock,
@@ -89,8 +89,8 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         onPhase,
         onCommitted: parts.metrics.countConfiguration,
         cutConnections: (graceMs) => parts.listeners.cut(index, graceMs),
-        crashesEveryMs: behaviour.crashesEveryMs,
-        disguise: behaviour.disguise,
+        meanTimeToCrashMs: behaviour.meanTimeToCrashMs,
+        decorate: behaviour.decorate,
       });
     },
   });

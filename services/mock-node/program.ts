@@ -1,5 +1,5 @@
-// The mock node as it runs in a process: command line, then the nodes until a signal, or until all of them
-// were shut down.
+// Runs the mock node as a process: parses the command line, then runs until a signal arrives or all nodes
+// have shut down.
 
 import { hostname } from 'node:os';
 import { createLogger } from '../../shared/logger.js';
@@ -10,7 +10,7 @@ import { createApp } from './app.js';
 import { FlagError, type MockNodeConfig, parseFlags, warningsOf } from './config.js';
 import { usage } from './flags.js';
 
-/** Runs the nodes until they are told to stop; with `--help` prints the usage. Bad flags exit with 2. */
+/** Runs the nodes, or prints the usage for `--help`. Exits with code 2 if a flag is invalid. */
 export async function runMockNode(process: NodeJS.Process): Promise<void> {
   const config = readConfig(process);
   if (config === undefined) {
@@ -41,7 +41,7 @@ function readConfig(process: NodeJS.Process): MockNodeConfig | undefined {
     return parseFlags(process.argv.slice(2), hostname());
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
-    process.stderr.write(`${error.message}\n(--help tells more)\n`);
+    process.stderr.write(`${error.message}\nRun with --help for usage.\n`);
     process.exit(2);
   }
 }

@@ -83,7 +83,7 @@ test('personas are looked at before anything is measured', () => {
   const personas = (list: string) => parseBenchOptions(['provision', '--personas', list])?.personas;
   expect(personas('healthy=9,slow=1')).toBe('healthy=9,slow=1');
   expect(() => personas('healthi=1')).toThrow(UsageError);
-  expect(() => personas('healthi=1')).toThrow('--personas healthi: there is no such persona');
+  expect(() => personas('healthi=1')).toThrow('--personas healthi: unknown persona');
 });
 
 test('without a measure nothing is measured', () => {

@@ -1,4 +1,4 @@
-// A machine of the mock node on a disk and a clock of the test's, with a discovery that listens.
+// A test fixture that creates mock nodes with a fake disk, a fake clock and a fake registry.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { MockBootCredentials } from '../../services/mock-node/boot/boot-credentials.js';
@@ -21,15 +21,15 @@ export class NodeBench {
   readonly clock = new FakeClock();
   readonly files = new CrashingFiles();
   readonly registry = new FakeRegistry();
-  /** That the nodes have entered. */
+  /** The phases that the nodes have entered, in order. */
   readonly phases: Phase[] = [];
-  /** Of each time that connections were cut, how long they had. */
+  /** The grace period of each call to cutConnections. */
   readonly cuts: number[] = [];
-  /** How many boots opened the disk. */
+  /** The number of boots that opened the store. */
   opened = 0;
-  /** How many boots let go of their credentials. */
+  /** The number of boots that released their credentials. */
   released = 0;
-  /** Of the next boot. */
+  /** The credentials for the next boot. */
   credentials: MockBootCredentials = {
     certificate: undefined,
     token: undefined,
@@ -59,7 +59,7 @@ export class NodeBench {
       boots: new Semaphore(1),
       downMs: 100,
       newCredentials: async () => this.credentials,
-      newCsr: () => Promise.reject(new Error('no request is expected')),
+      newCsr: () => Promise.reject(new Error('unexpected call to newCsr')),
       newStore: () => {
         this.opened++;
         return new NodeStore({ identity, directory, files, disk: new Semaphore(4) });
@@ -76,7 +76,7 @@ export class NodeBench {
     });
   }
 
-  /** A call to the boot that is up. */
+  /** Returns a call to the node's current boot. */
   callTo(node: Node, run: RunId): Call {
     const caller = {
       identity: this.identity,
@@ -90,7 +90,7 @@ export class NodeBench {
     return { caller, signal: new AbortController().signal };
   }
 
-  /** Commits a configuration, of the digest {@link digestOf}. */
+  /** Commits a configuration whose digest is `digestOf(version)`. */
   async configure(node: Node, runId: RunId, version = 1): Promise<void> {
     const configurationJson = `{"version":"${version}"}`;
     await agentOf(node).configure(
@@ -105,7 +105,7 @@ export function digestOf(version: number): string {
   return `${'0'.repeat(63)}${version}`;
 }
 
-/** @throws Error where the node is down */
+/** @throws Error if the node is down */
 export function agentOf(node: Node): Agent {
   if (node.agent === undefined) throw new Error('the node is down');
   return node.agent;

@@ -66,7 +66,7 @@ test('faults of a file are added to those of the flags, and change with the file
   expect(lines()).toContainEqual(
     expect.objectContaining({
       level: 'warn',
-      msg: 'faults are in force, and nodes misbehave as they say: jwt:error:ABORTED, csr:hang',
+      msg: 'fault injection is active: jwt:error:ABORTED, csr:hang',
     }),
   );
   const node = new NodeClient(`127.0.0.1:${app.port}`);
@@ -89,8 +89,7 @@ test('faults of a file are added to those of the flags, and change with the file
     }),
   );
   writeFileSync(path, 'jwt:hang\nidentify:errror:DATA_LOSS\n');
-  const complaint =
-    /^--fault-file .*faults line 2: .*did you mean error\?; the faults that were there before/;
+  const complaint = /^--fault-file .*faults line 2: .*did you mean error\?; keeping the previous faults/;
   await expect
     .poll(lines, patience)
     .toContainEqual(expect.objectContaining({ level: 'warn', msg: expect.stringMatching(complaint) }));

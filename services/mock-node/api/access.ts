@@ -1,8 +1,8 @@
-// Who may call which RPC of an agent: it knows its callers by their proofs, not by certificates.
+// The access table of NodeAgentService. Every RPC is open at the TLS level, because the agent authenticates
+// callers by proof instead of by client certificate.
 
 import type { AccessTable } from '../../../shared/grpc/access.js';
 
-/** slipway.node.v1.NodeAgentService. */
 export const agentAccess: AccessTable = {
   Identify: 'OPEN',
   GetJwt: 'OPEN',

@@ -6,7 +6,7 @@ import type { Dispatcher, ServedRpc } from '../../../shared/agent/api/service.js
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { RpcError, type StatusName, statusName } from '../../../shared/grpc/errors.js';
 import { withFaults } from '../faults/faulty-agent.js';
-import { type Injection, UnansweredError, type Victim } from '../faults/injection.js';
+import { type FaultInjector, type FaultTarget, UnansweredError } from '../faults/injection.js';
 
 export interface DispatcherOptions {
   /**
@@ -18,29 +18,29 @@ export interface DispatcherOptions {
   readonly onCall: (rpc: ServedRpc, code: StatusName) => void;
   /** Called when a call is refused with PROOF_INVALID. */
   readonly onProofRefused: () => void;
-  readonly injection: Injection;
+  readonly injector: FaultInjector;
   /**
    * Returns the node and the connection that faults on a call apply to.
    *
    * @param peer the caller's host and port
    */
-  readonly victimOf: (authority: string, peer: string) => Victim;
+  readonly targetOf: (authority: string, peer: string) => FaultTarget;
   /** Marks a reply so that it is sent as undecodable bytes. */
   readonly garble: (reply: object) => void;
 }
 
 export function createDispatcher(options: DispatcherOptions): Dispatcher {
-  const { agentAt, onCall, onProofRefused, injection, victimOf, garble } = options;
+  const { agentAt, onCall, onProofRefused, injector, targetOf, garble } = options;
   return {
     dispatch: async (rpc, { authority, peer, signal }, handle) => {
       let code: StatusName | undefined = 'OK';
       try {
         const agent = agentAt(authority);
         if (agent === undefined) throw nodeDownError();
-        return await injection.around({
+        return await injector.around({
           rpc,
           signal,
-          victim: victimOf(authority, peer),
+          target: targetOf(authority, peer),
           work: (effects) => handle(withFaults(agent, effects)),
           garble,
         });

@@ -1,20 +1,20 @@
-// Replies that go out as bytes that are no such message: a fault to order.
+// Implements the `garbage` fault, which replaces a reply with undecodable bytes.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
 
-/** A tag that never ends: no message of protobuf begins so. */
+/** An unterminated varint, so no protobuf message can start with it. */
 const garbage = Buffer.alloc(32, 0xff);
 
 export class GarbledReplies {
   readonly #replies = new WeakSet<object>();
 
-  /** This reply is to be garbage. */
+  /** Marks a reply to be sent as garbage. */
   add(reply: object): void {
     this.#replies.add(reply);
   }
 
-  /** @returns the service, whose replies are garbage where they were added here */
-  servedAs(definition: ServiceDefinition): ServiceDefinition {
+  /** Returns a service definition that serializes marked replies as garbage. */
+  wrap(definition: ServiceDefinition): ServiceDefinition {
     return Object.fromEntries(
       Object.entries(definition).map(([name, method]) => [
         name,

@@ -2,16 +2,16 @@ import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { RefusedProofs } from './refused-proofs.js';
 
-test('that proofs are refused is said at once, and then once a minute with their number', async () => {
-  const [clock, said] = [new FakeClock(), [] as string[]];
-  const refused = new RefusedProofs(clock, (message) => said.push(message));
+test('warns about the first refused proof immediately, then once a minute with a count', async () => {
+  const [clock, warnings] = [new FakeClock(), [] as string[]];
+  const refused = new RefusedProofs(clock, (message) => warnings.push(message));
   for (let second = 0; second < 61; second++) {
-    refused.count();
+    refused.record();
     await clock.advance(1_000);
   }
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     expect.stringMatching(
-      /^1 call was refused with PROOF_INVALID: .*another provisioning secret.*token_file/,
+      /^1 call was refused with PROOF_INVALID: .*different provisioning secret.*token_file/,
     ),
     expect.stringMatching(/^60 calls were refused with PROOF_INVALID: /),
   ]);

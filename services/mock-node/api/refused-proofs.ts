@@ -1,4 +1,4 @@
-// Says that proofs do not match, so that whoever looks at a node with another secret than the provisioner's sees it.
+// Logs a rate-limited warning about refused proofs, which usually indicate mismatched provisioning secrets.
 
 import type { Clock } from '../../../shared/clock.js';
 import { ThrottledWarning } from '../../../shared/throttled-warning.js';
@@ -10,14 +10,14 @@ export class RefusedProofs {
     this.#warning = new ThrottledWarning(clock, warn);
   }
 
-  /** A call was refused with PROOF_INVALID. */
-  count(): void {
-    this.#warning.record((times) => {
-      const calls = times === 1 ? '1 call was' : `${times} calls were`;
+  /** Records a call that was refused with PROOF_INVALID. */
+  record(): void {
+    this.#warning.record((occurrences) => {
+      const calls = occurrences === 1 ? '1 call was' : `${occurrences} calls were`;
       return (
-        `${calls} refused with PROOF_INVALID: the caller has another provisioning secret than this node, or somebody ` +
-        "is between the two; compare the provisioner's token or token_file with the node's --secret-file, or cht of " +
-        'its --jwt-file. While the secret is being changed a few of them are in order'
+        `${calls} refused with PROOF_INVALID: the caller uses a different provisioning secret, or the connection is ` +
+        "being intercepted. Compare the provisioner's token or token_file with the node's --secret-file, or with the " +
+        'cht claim of its --jwt-file. A few refusals are normal during a secret rotation'
       );
     });
   }

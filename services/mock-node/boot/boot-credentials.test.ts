@@ -26,11 +26,11 @@ function credentialsOf(changes: Partial<BootCredentialsOptions> = {}) {
 }
 
 describe('the certificate of a boot', () => {
-  test('is its own, names the node and signs what it says', async () => {
+  test("is unique to the boot, has the node's name and can sign reports", async () => {
     const { newCredentials, released } = credentialsOf();
     const [first, second] = [await newCredentials(identity), await newCredentials(identity)];
     const { certificate } = first;
-    if (certificate === undefined) expect.fail('there is none');
+    if (certificate === undefined) expect.fail('no certificate');
     expect(certificate.sha256).not.toBe(second.certificate?.sha256);
     const parsed = new X509Certificate(certificate.der);
     expect(parsed.subject).toBe(`CN=${identity}`);
@@ -42,7 +42,7 @@ describe('the certificate of a boot', () => {
     expect(released).toEqual([first.serverCredentials]);
   });
 
-  test('may be one for all boots of the process, and then outlives each', async () => {
+  test('can be shared by all boots, and is then never released', async () => {
     const { newCredentials, released } = credentialsOf({ shareCertificate: true });
     const boots = await Promise.all([newCredentials(identity), newCredentials(identity)]);
     expect(boots[0]?.certificate).toBeDefined();
@@ -51,7 +51,7 @@ describe('the certificate of a boot', () => {
     expect(released).toEqual([]);
   });
 
-  test('is none without TLS', async () => {
+  test('is undefined without TLS', async () => {
     const { newCredentials, released } = credentialsOf({ tls: false });
     const boot = await newCredentials(identity);
     expect(boot.certificate).toBeUndefined();
@@ -60,7 +60,7 @@ describe('the certificate of a boot', () => {
   });
 });
 
-test('without a token the secret is that of its file', async () => {
+test('without a token, the secret comes from --secret-file', async () => {
   const { newCredentials } = credentialsOf({ secret: new Secret('s3cret') });
   const boot = await newCredentials(identity);
   expect(boot).toMatchObject({ token: undefined, provisioningByDefault: false, registry: undefined });

@@ -1,5 +1,4 @@
-// What a boot has beside its disk: certificate, token, secret, and whom it reports to. Each boot gets its own, made
-// or read anew.
+// Creates the credentials for each boot: certificate, token, secret and registry client.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { BootCredentials } from '../../../shared/agent/boot.js';
@@ -26,19 +25,19 @@ interface ServedCertificate {
 export interface BootCredentialsOptions {
   /** Undefined without --jwt-file. */
   readonly tokenFile: TokenFile | undefined;
-  /** What --secret-file holds. */
+  /** The content of --secret-file. */
   readonly secret: Secret | undefined;
   readonly tls: boolean;
-  /** One certificate for all boots of the process. */
+  /** If true, all boots in the process use one certificate. */
   readonly shareCertificate: boolean;
   /** Undefined without --discovery. */
   readonly registries: Registries | undefined;
-  /** Told of server credentials that are of no more use. */
+  /** Called with server credentials that are no longer in use. */
   readonly release: (credentials: ServerCredentials) => void;
   readonly clock: Clock;
 }
 
-/** @returns what gives a boot of the node of this name its credentials */
+/** Returns a function that creates the credentials for a boot of the given node. */
 export function bootCredentials(
   options: BootCredentialsOptions,
 ): (identity: Identity) => Promise<MockBootCredentials> {

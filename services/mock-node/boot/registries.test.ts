@@ -28,20 +28,20 @@ function registriesOf(changes: Partial<RegistriesOptions> = {}): Registries {
 
 const boot = { certificate: undefined, token: undefined, caSha256: '' };
 
-test('a node that does not know the CA of discovery does not report, which is said once', () => {
+test('a node without a trust anchor does not report, and one warning is logged', () => {
   const registries = registriesOf();
   expect(registries.open(boot)).toBeUndefined();
   expect(registries.open(boot)).toBeUndefined();
-  expect(warnings).toEqual([expect.stringContaining('give its certificate with --ca')]);
+  expect(warnings).toEqual([expect.stringContaining('Pass the CA certificate with --ca')]);
 });
 
-test('the CA is known from a file, or from the token', () => {
+test('the trust anchor can come from a file or from the token', () => {
   expect(registriesOf({ caPem: authority.certificatePem }).open(boot)).toBeDefined();
   expect(registriesOf().open({ ...boot, caSha256: authority.sha256 })).toBeDefined();
   expect(warnings).toEqual([]);
 });
 
-test('without TLS there is nobody to know', () => {
+test('no trust anchor is needed without TLS', () => {
   expect(registriesOf({ tls: false }).open(boot)).toBeDefined();
   expect(warnings).toEqual([]);
 });

@@ -1,5 +1,5 @@
-// Whom nodes report to, and as whom: a channel for each way in which discovery is known, shared by all nodes that
-// know it so. A token is sent over no connection that was not verified (design, section 8, "First contact").
+// Pools the clients that report to discovery, with one client for each trust anchor. With TLS, a node that
+// cannot verify discovery does not report, so its token never goes to an unverified peer.
 
 import { RegistryClient, type ReportCredentials } from '../../../shared/agent/reports/registry-client.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
@@ -9,36 +9,36 @@ import { insecureNodeCredentials } from '../../../shared/grpc/credentials.js';
 import { type RegistryAnchor, registryCredentials } from '../../../shared/tls/channel-credentials.js';
 
 export interface RegistriesOptions {
-  /** host:port of discovery's listener for nodes. */
+  /** The host:port of discovery's node listener. */
   readonly address: string;
   readonly tls: boolean;
-  /** PEM, from --ca; undefined where tokens name the CA. */
+  /** PEM from --ca. Undefined if the token identifies the CA. */
   readonly caPem: string | undefined;
-  /** How long a channel stays open for the next report: milliseconds. */
+  /** How long an idle channel stays open. */
   readonly lingerMs: number;
   readonly clock: Clock;
-  /** Told once where nodes cannot report, and from time to time why reports do not get through. */
+  /** Receives warnings about failed reports and about a missing trust anchor. */
   readonly warn: (message: string) => void;
 }
 
-export interface Reporting extends ReportCredentials {
-  /** Hex SHA-256 of the certificate of discovery's CA, as the token has it; empty where it has none. */
+export interface BootReportCredentials extends ReportCredentials {
+  /** Hex SHA-256 of discovery's CA certificate, from the token. Empty if the token has none. */
   readonly caSha256: string;
 }
 
 export class Registries {
   readonly #options: RegistriesOptions;
   readonly #clients = new Map<string, RegistryClient>();
-  readonly #failed: ReportFailureLog;
+  readonly #failureLog: ReportFailureLog;
   #warned = false;
 
   constructor(options: RegistriesOptions) {
     this.#options = options;
-    this.#failed = new ReportFailureLog(options.clock, options.warn);
+    this.#failureLog = new ReportFailureLog(options.clock, options.warn);
   }
 
-  /** @returns where a boot reports to; undefined where it has no way to know discovery */
-  open(boot: Reporting): Registry | undefined {
+  /** Returns the registry for a boot, or undefined if the boot has no trust anchor for discovery. */
+  open(boot: BootReportCredentials): Registry | undefined {
     const { tls, caPem, clock } = this.#options;
     if (!tls) return this.#clientOf('', () => insecureNodeCredentials(clock)).forBoot(boot);
     const anchor = anchorOf(caPem, boot.caSha256);
@@ -50,7 +50,7 @@ export class Registries {
     return this.#clientOf(name, () => registryCredentials(anchor, clock)).forBoot(boot);
   }
 
-  /** Closes all channels. A later report opens another. */
+  /** Closes all channels. The next report opens a new one. */
   close(): void {
     for (const client of this.#clients.values()) client.close();
   }
@@ -59,13 +59,12 @@ export class Registries {
     let client = this.#clients.get(name);
     if (client === undefined) {
       const { address, lingerMs, clock } = this.#options;
-      const failed = this.#failed.record.bind(this.#failed);
       client = new RegistryClient({
         address,
         credentials: credentials(),
         lingerMs,
         clock,
-        onFailure: failed,
+        onFailure: (error) => this.#failureLog.record(error),
       });
       this.#clients.set(name, client);
     }
@@ -76,8 +75,8 @@ export class Registries {
     if (this.#warned) return;
     this.#warned = true;
     this.#options.warn(
-      'nodes do not report: they do not know the CA of discovery, and send their token to nobody else; give its ' +
-        'certificate with --ca, or a token that names it (extensions.slipway_ca_sha256)',
+      'nodes do not report: they do not know the CA of discovery, so they cannot verify it before sending their ' +
+        'token. Pass the CA certificate with --ca, or use a token that has extensions.slipway_ca_sha256',
     );
   }
 }

@@ -35,10 +35,10 @@ function problemOf(text: string, secret?: string): string {
     expect(error.message).toContain(path);
     return error.message;
   }
-  return expect.fail('it was taken');
+  return expect.fail('the file was accepted');
 }
 
-test('a token tells the secret, the CA and the default mode', async () => {
+test('reads the secret, the CA hash and the default mode from the token', async () => {
   const token = await site.token(now, { provisioningByDefault: true, caSha256, expiresAt: now + 60 });
   const file = open(`\n${token}\n`);
   const read = file.current();
@@ -48,16 +48,16 @@ test('a token tells the secret, the CA and the default mode', async () => {
   expect(open(token, 's3cret').current().secret?.reveal()).toBe('s3cret');
 });
 
-describe('a file that cannot be used is named, with what to do', () => {
-  test('that is missing or empty', () => {
+describe('the error names the file and the problem', () => {
+  test('if the file is missing or empty', () => {
     expect(() => TokenFile.open(join(path, 'x'), undefined, () => {})).toThrow(
       /--jwt-file .* cannot be read/,
     );
     expect(problemOf(' \n')).toContain('is empty');
   });
 
-  test('that holds no token, or one for something else', async () => {
-    expect(problemOf('s3cret')).toContain('holds no provisioning token');
+  test('if the file does not contain a provisioning token', async () => {
+    expect(problemOf('s3cret')).toContain('does not contain a provisioning token');
     const [header, , signature] = (await site.token(now)).split('.');
     const claims = Buffer.from('{"purpose":"choria_server","cht":"hunter2"}').toString('base64url');
     const problem = problemOf([header, claims, signature].join('.'));
@@ -65,26 +65,26 @@ describe('a file that cannot be used is named, with what to do', () => {
     expect(problem).not.toContain('hunter2');
   });
 
-  test('whose secret is not that of --secret-file', async () => {
+  test("if the token's secret differs from --secret-file", async () => {
     const problem = problemOf(await site.token(now), 'hunter2');
-    expect(problem).toContain('leave out --secret-file');
+    expect(problem).toContain('omit --secret-file');
     expect(problem).not.toMatch(/hunter2|s3cret/);
   });
 });
 
 describe('a file that changes', () => {
-  test('is read anew', async () => {
+  test('is reloaded', async () => {
     const file = open(await site.token(now));
     writeFileSync(path, await site.token(now + 1, { secret: new Secret('next') }));
     expect(file.current().secret?.reveal()).toBe('next');
   });
 
-  test('into one that cannot be used is warned of once, and what it held stays', async () => {
+  test('to invalid content causes one warning, and the previous token is kept', async () => {
     const file = open(await site.token(now));
     writeFileSync(path, 'junk');
     expect(file.current().secret?.reveal()).toBe('s3cret');
     file.current();
-    expect(warnings).toEqual([expect.stringContaining('the token that was there before stays in use')]);
+    expect(warnings).toEqual([expect.stringContaining('keeping the previous token')]);
     writeFileSync(path, await site.token(now + 1));
     file.current();
     rmSync(path);

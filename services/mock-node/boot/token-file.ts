@@ -1,4 +1,4 @@
-// The provisioning token that the nodes of this process hold: read from its file, and again at each boot.
+// Reads the provisioning token from --jwt-file, and reloads it for each boot.
 
 import { readFileSync } from 'node:fs';
 import { StartError } from '../../../shared/process/start-error.js';
@@ -8,13 +8,13 @@ import { TrustError } from '../../../shared/trust/trust-error.js';
 
 export interface NodeToken {
   readonly text: Secret;
-  /** The token's `cht`, or what --secret-file holds; without one, any proof is accepted. */
+  /** The token's `cht` claim, or the content of --secret-file. Without a secret, any proof is accepted. */
   readonly secret: Secret | undefined;
-  /** Whether settings that do not say so enable provisioning: `chpd`. */
+  /** The token's `chpd` claim. */
   readonly provisioningByDefault: boolean;
-  /** Hex SHA-256 of the certificate of discovery's CA; empty where the token does not name it. */
+  /** Hex SHA-256 of discovery's CA certificate. Empty if the token has none. */
   readonly caSha256: string;
-  /** Unix seconds; undefined where it does not expire. */
+  /** Unix seconds. Undefined if the token does not expire. */
   readonly expiresAt: number | undefined;
 }
 
@@ -23,7 +23,7 @@ export class TokenFile {
   readonly #secret: Secret | undefined;
   readonly #warn: (message: string) => void;
   #last: NodeToken;
-  #complaint = '';
+  #lastWarning = '';
 
   private constructor(path: string, secret: Secret | undefined, warn: (message: string) => void) {
     this.#path = path;
@@ -33,9 +33,9 @@ export class TokenFile {
   }
 
   /**
-   * @param secret what --secret-file holds
-   * @param warn told when a changed file cannot be used; what it held before stays
-   * @throws StartError that names the file and says what to do
+   * @param secret the content of --secret-file
+   * @param warn called if the file later becomes unreadable or invalid
+   * @throws StartError if the file is unreadable or invalid now
    */
   static open(path: string, secret: Secret | undefined, warn: (message: string) => void): TokenFile {
     const file = new TokenFile(path, secret, warn);
@@ -43,39 +43,43 @@ export class TokenFile {
     return file;
   }
 
-  /** The token as the file has it now. */
+  /** Rereads the file and returns its token. Returns the last valid token if the file is unusable. */
   current(): NodeToken {
     try {
       this.#last = this.#read();
-      this.#complaint = '';
+      this.#lastWarning = '';
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
-      this.#complain(error.message);
+      this.#warnOnce(error.message);
     }
     return this.#last;
   }
 
-  /** Once for all boots that find the file so. */
-  #complain(message: string): void {
-    if (message === this.#complaint) return;
-    this.#complaint = message;
-    this.#warn(`${message}; the token that was there before stays in use`);
+  /** Suppresses repeats, because every boot would report the same problem. */
+  #warnOnce(message: string): void {
+    if (message === this.#lastWarning) return;
+    this.#lastWarning = message;
+    this.#warn(`${message}; keeping the previous token`);
   }
 
   #read(): NodeToken {
     const text = readText('jwt-file', this.#path);
     if (text === this.#last.text.reveal()) return this.#last;
     const claims = parse(this.#path, text);
-    const own = this.#secret;
-    if (own !== undefined && claims.secret !== undefined && claims.secret.reveal() !== own.reveal()) {
+    const fileSecret = this.#secret;
+    if (
+      fileSecret !== undefined &&
+      claims.secret !== undefined &&
+      claims.secret.reveal() !== fileSecret.reveal()
+    ) {
       throw new StartError(
-        `--jwt-file ${this.#path}: its secret (cht) is not the one in --secret-file; leave out --secret-file, or make ` +
-          'them the same',
+        `--jwt-file ${this.#path}: its secret (cht) differs from --secret-file; omit --secret-file, or make ` +
+          'them match',
       );
     }
     return {
       text: new Secret(text),
-      secret: claims.secret ?? own,
+      secret: claims.secret ?? fileSecret,
       provisioningByDefault: claims.provisioningByDefault ?? false,
       caSha256: claims.caSha256,
       expiresAt: claims.expiresAt,
@@ -83,7 +87,7 @@ export class TokenFile {
   }
 }
 
-/** No file holds this: a file must not be empty. */
+/** A placeholder that never matches a file, because empty files are rejected. */
 const noToken: NodeToken = {
   text: new Secret(''),
   secret: undefined,
@@ -93,9 +97,10 @@ const noToken: NodeToken = {
 };
 
 /**
- * Reads a file that a flag names, on the spot: each boot does, and to hand it to another thread costs more than to read.
+ * Reads the file that a flag specifies. Reads synchronously, because every boot does this and using the
+ * thread pool would cost more than the read.
  *
- * @returns its text without white space around it, never empty
+ * @returns the trimmed text, which is never empty
  * @throws StartError
  */
 export function readText(flag: string, path: string): string {
@@ -103,7 +108,7 @@ export function readText(flag: string, path: string): string {
   try {
     text = readFileSync(path, 'utf8');
   } catch (cause) {
-    throw new StartError(`--${flag} ${path} cannot be read: ${reasonOf(cause)}`, { cause });
+    throw new StartError(`--${flag} ${path} cannot be read: ${messageOf(cause)}`, { cause });
   }
   if (text.trim() === '') throw new StartError(`--${flag} ${path} is empty`);
   return text.trim();
@@ -115,12 +120,12 @@ function parse(path: string, text: string) {
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     throw new StartError(
-      `--jwt-file ${path} holds no provisioning token: ${error.message}; expected a compact JWT, as slipway token ` +
-        'provisioning makes it',
+      `--jwt-file ${path} does not contain a provisioning token: ${error.message}; create one with slipway token ` +
+        'provisioning',
     );
   }
 }
 
-function reasonOf(error: unknown): string {
+function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -5,7 +5,7 @@ import { FaultFile } from './fault-file.js';
 import { formatFaults } from './parse.js';
 
 let clock: FakeClock;
-/** What the file holds; an error: why it cannot be read. */
+/** The file's content, or the error that reading it throws. */
 let content: string | Error;
 let changes: string[];
 let warnings: string[];
@@ -30,17 +30,17 @@ function open(): Promise<FaultFile> {
   });
 }
 
-test('faults stand one or more a line, with comments and empty lines between them', async () => {
+test('accepts several faults per line, comments and blank lines', async () => {
   content = '# of the replies\nconfigure:drop-reply, restart:drop-reply # both\r\n\n  jwt:hang:x1\n#';
   expect(formatFaults((await open()).faults)).toBe('configure:drop-reply, restart:drop-reply, jwt:hang:x1');
 });
 
-test('a file that holds nothing is in order', async () => {
+test('accepts an empty file', async () => {
   expect((await open()).faults).toEqual([]);
 });
 
-describe('at the start', () => {
-  test('what is wrong is told with its line', async () => {
+describe('at startup', () => {
+  test('errors include the line number', async () => {
     content = 'jwt:hang\nkey:hnag\n\nfoo:hang,csr:hang';
     const opened = open();
     await expect(opened).rejects.toBeInstanceOf(StartError);
@@ -49,21 +49,21 @@ describe('at the start', () => {
     );
   });
 
-  test('of a file that is something else altogether no more is told than people read', async () => {
+  test('at most ten errors are reported', async () => {
     content = Array.from({ length: 50_000 }, (_, index) => `ELF${index}`).join('\n');
     const problem = await open().catch((error: unknown) => String(error));
-    expect(problem).toMatch(/line 10: "ELF9": .*; and perhaps more after it$/);
+    expect(problem).toMatch(/line 10: "ELF9": .*; later lines were not checked$/);
     expect(problem).not.toContain('line 11');
   });
 
-  test('a file that is not there is told', async () => {
+  test('a missing file is an error', async () => {
     content = new Error('ENOENT: no such file');
     await expect(open()).rejects.toThrow('--fault-file /faults cannot be read: ENOENT');
   });
 });
 
 describe('a change', () => {
-  test('counts when two looks have found it the same', async () => {
+  test('is applied after two polls return the same content', async () => {
     content = 'jwt:hang';
     const file = await open();
     await clock.advance(1_000);
@@ -79,7 +79,7 @@ describe('a change', () => {
     expect([changes.length, warnings]).toEqual([1, []]);
   });
 
-  test('counts at once when the file is to be read now', async () => {
+  test('is applied immediately by refresh', async () => {
     const file = await open();
     content = 'jwt:hang';
     await file.refresh();
@@ -88,15 +88,13 @@ describe('a change', () => {
     expect(changes).toHaveLength(1);
   });
 
-  test('that is wrong is warned about once, and what was there stays', async () => {
+  test('that is invalid causes one warning, and the previous faults are kept', async () => {
     content = 'jwt:hang';
     const file = await open();
     content = 'jwt:hnag';
     await clock.advance(2_000);
     expect(warnings).toEqual([
-      expect.stringMatching(
-        /^--fault-file \/faults line 1: "jwt:hnag": .*; the faults that were there before stay/,
-      ),
+      expect.stringMatching(/^--fault-file \/faults line 1: "jwt:hnag": .*; keeping the previous faults/),
     ]);
     content = new Error('EACCES');
     await clock.advance(2_000);
@@ -107,7 +105,7 @@ describe('a change', () => {
     expect(changes).toEqual(['key:hang']);
   });
 
-  test('after the end is not looked for', async () => {
+  test('is ignored after close', async () => {
     const file = await open();
     file.close();
     content = 'jwt:hang';

@@ -1,4 +1,4 @@
-// Faults in a file, which may change while the nodes run: read again soon after it was written.
+// Loads --fault-file and polls it for changes.
 
 import type { Clock, Timer } from '../../../shared/clock.js';
 import { StartError } from '../../../shared/process/start-error.js';
@@ -9,60 +9,60 @@ import { parseFaults } from './parse.js';
 export interface FaultFileOptions {
   readonly path: string;
   readonly clock: Clock;
-  /** Told when other faults were read than before. */
+  /** Called with the new faults when the file has changed. */
   readonly onChange: (faults: readonly Fault[]) => void;
-  /** Told once of each state of the file that cannot be used; what it held before stays. */
+  /** Called once for each invalid version of the file. The previous faults stay active. */
   readonly warn: (message: string) => void;
   /** Default: reads the file. */
   readonly read?: (path: string) => Promise<string>;
 }
 
-/** How often the file is looked at: milliseconds. What two looks find the same is no longer being written. */
-const everyMs = 250;
+/** A change is applied after two polls return the same content, so that a partly written file is ignored. */
+const pollIntervalMs = 250;
 
-/** So many lines that are wrong are told; who wrote more than that meant another file. */
-const mostProblems = 10;
+/** Limits the error output. More problems than this suggest that the path is wrong. */
+const maxProblems = 10;
 
 export class FaultFile {
   readonly #options: FaultFileOptions;
   readonly #read: (path: string) => Promise<string>;
   #faults: readonly Fault[] = [];
-  /** What the last look found, and what was last made use of or warned about. */
-  #seen: Look;
-  #done: Look;
-  #looking = Promise.resolve();
+  /** The result of the last poll, and the last result that was applied or warned about. */
+  #lastPolled: Snapshot;
+  #lastHandled: Snapshot;
+  #pendingRead = Promise.resolve();
   #timer: Timer | undefined;
   #closed = false;
 
   private constructor(options: FaultFileOptions) {
     this.#options = options;
     this.#read = options.read ?? readFaultText;
-    this.#seen = this.#done = { text: undefined, problem: '' };
+    this.#lastPolled = this.#lastHandled = { text: undefined, problem: '' };
   }
 
-  /** @throws StartError naming each line that is wrong */
+  /** @throws StartError if the file is unreadable or has invalid lines */
   static async open(options: FaultFileOptions): Promise<FaultFile> {
     const file = new FaultFile(options);
-    const look = await file.#look();
-    const parsed = parse(look);
+    const snapshot = await file.#readSnapshot();
+    const parsed = parse(snapshot);
     if (parsed.problems.length > 0) {
       throw new StartError(`--fault-file ${options.path} ${parsed.problems.join('; ')}`);
     }
     file.#faults = parsed.faults;
-    file.#seen = file.#done = look;
-    file.#lookLater();
+    file.#lastPolled = file.#lastHandled = snapshot;
+    file.#schedulePoll();
     return file;
   }
 
-  /** Those of the file, as it was when it could last be used. */
+  /** The faults from the last valid version of the file. */
   get faults(): readonly Fault[] {
     return this.#faults;
   }
 
-  /** Reads the file now, and takes it as it is. */
+  /** Reads and applies the file immediately, without waiting for a second poll. */
   refresh(): Promise<void> {
-    this.#looking = this.#looking.then(async () => this.#use(await this.#look()));
-    return this.#looking;
+    this.#pendingRead = this.#pendingRead.then(async () => this.#apply(await this.#readSnapshot()));
+    return this.#pendingRead;
   }
 
   close(): void {
@@ -70,31 +70,31 @@ export class FaultFile {
     this.#timer?.cancel();
   }
 
-  #lookLater(): void {
-    this.#timer = this.#options.clock.setTimer(everyMs, () => {
-      this.#looking = this.#looking.then(async () => {
-        const look = await this.#look();
-        if (isSame(look, this.#seen)) this.#use(look);
-        this.#seen = look;
-        if (!this.#closed) this.#lookLater();
+  #schedulePoll(): void {
+    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
+      this.#pendingRead = this.#pendingRead.then(async () => {
+        const snapshot = await this.#readSnapshot();
+        if (isSame(snapshot, this.#lastPolled)) this.#apply(snapshot);
+        this.#lastPolled = snapshot;
+        if (!this.#closed) this.#schedulePoll();
       });
     });
   }
 
-  #use(look: Look): void {
-    if (this.#closed || isSame(look, this.#done)) return;
-    this.#done = look;
-    const { faults, problems } = parse(look);
+  #apply(snapshot: Snapshot): void {
+    if (this.#closed || isSame(snapshot, this.#lastHandled)) return;
+    this.#lastHandled = snapshot;
+    const { faults, problems } = parse(snapshot);
     if (problems.length > 0) {
       const { path, warn } = this.#options;
-      warn(`--fault-file ${path} ${problems.join('; ')}; the faults that were there before stay in force`);
+      warn(`--fault-file ${path} ${problems.join('; ')}; keeping the previous faults`);
       return;
     }
     this.#faults = faults;
     this.#options.onChange(faults);
   }
 
-  async #look(): Promise<Look> {
+  async #readSnapshot(): Promise<Snapshot> {
     try {
       return { text: await this.#read(this.#options.path), problem: '' };
     } catch (error) {
@@ -103,18 +103,18 @@ export class FaultFile {
   }
 }
 
-interface Look {
-  /** Undefined where the file cannot be read. */
+interface Snapshot {
+  /** Undefined if the file cannot be read. */
   readonly text: string | undefined;
   readonly problem: string;
 }
 
-function isSame(one: Look, other: Look): boolean {
+function isSame(one: Snapshot, other: Snapshot): boolean {
   return one.text === other.text && one.problem === other.problem;
 }
 
-/** Lines of faults; what follows # is a comment. */
-function parse({ text, problem }: Look): { faults: Fault[]; problems: string[] } {
+/** Parses each line as a list of faults. `#` starts a comment. */
+function parse({ text, problem }: Snapshot): { faults: Fault[]; problems: string[] } {
   if (text === undefined) return { faults: [], problems: [`cannot be read: ${problem}`] };
   const faults: Fault[] = [];
   const problems: string[] = [];
@@ -124,8 +124,8 @@ function parse({ text, problem }: Look): { faults: Fault[]; problems: string[] }
     const parsed = parseFaults(list);
     faults.push(...parsed.faults);
     problems.push(...parsed.problems.map((each) => `line ${index + 1}: ${each}`));
-    if (problems.length < mostProblems) continue;
-    return { faults, problems: [...problems.slice(0, mostProblems), 'and perhaps more after it'] };
+    if (problems.length < maxProblems) continue;
+    return { faults, problems: [...problems.slice(0, maxProblems), 'later lines were not checked'] };
   }
   return { faults, problems };
 }

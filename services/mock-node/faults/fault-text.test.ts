@@ -15,29 +15,29 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('the text of a file is read', async () => {
+test('reads a regular file', async () => {
   writeFileSync(path, 'jwt:hang # from now on\n');
   expect(await readFaultText(path)).toBe('jwt:hang # from now on\n');
 });
 
-test('a file that is not there is told', async () => {
+test('rejects a missing file', async () => {
   await expect(readFaultText(path)).rejects.toThrow('ENOENT');
 });
 
-test('a folder is told', async () => {
-  await expect(readFaultText(folder)).rejects.toThrow('it is no regular file');
+test('rejects a folder', async () => {
+  await expect(readFaultText(folder)).rejects.toThrow('not a regular file');
 });
 
-test('a pipe that nobody writes to is told, and not waited for', async () => {
+test('rejects a FIFO without blocking', async () => {
   execFileSync('mkfifo', [path]);
-  await expect(readFaultText(path)).rejects.toThrow('it is no regular file');
+  await expect(readFaultText(path)).rejects.toThrow('not a regular file');
 });
 
-test('a device that never ends is told, and not read', async () => {
-  await expect(readFaultText('/dev/zero')).rejects.toThrow('it is no regular file');
+test('rejects a device without reading it', async () => {
+  await expect(readFaultText('/dev/zero')).rejects.toThrow('not a regular file');
 });
 
-test('a file that is far too long is told, and not read', async () => {
+test('rejects an oversized file without reading it', async () => {
   writeFileSync(path, '#'.repeat((1 << 20) + 1));
-  await expect(readFaultText(path)).rejects.toThrow('it has 1048577 bytes, more than 1048576');
+  await expect(readFaultText(path)).rejects.toThrow('its size of 1048577 bytes exceeds the limit of 1048576');
 });

@@ -1,9 +1,8 @@
-// What a fault is: which calls it meets, what it does to them, how often. How faults are written is parse.ts's matter,
-// which of them strike is that of faults.ts, what that does to a call is that of injection.ts.
+// Defines an injected fault: the calls that it matches, its effect on them, and how often it triggers.
 
 import type { StatusName } from '../../../shared/grpc/errors.js';
 
-/** The RPCs that can be faulted, by the words that faults are written with, as the contract names them. */
+/** Maps the RPC keywords of the fault syntax to RPC names. */
 export const rpcOfWord = {
   identify: 'Identify',
   jwt: 'GetJwt',
@@ -20,50 +19,50 @@ export const rpcOfWord = {
 
 export type RpcWord = keyof typeof rpcOfWord;
 
-/** An RPC of a node, as the contract names it. */
+/** An RPC name from NodeAgentService. */
 export type FaultedRpc = (typeof rpcOfWord)[RpcWord];
 
 export const rpcWords = Object.keys(rpcOfWord) as readonly RpcWord[];
 
-/** @returns the word that faults of this RPC are written with */
+/** Returns the fault syntax's keyword for an RPC. */
 export function rpcWordOf(rpc: FaultedRpc): RpcWord | undefined {
   return rpcWords.find((word) => rpcOfWord[word] === rpc);
 }
 
-/** The kinds of effect that need no value, and what each does to a call. */
+/** The kinds of effect that take no value. */
 export const plainKinds = [
-  /** The connection is reset; nothing is done. */
+  /** Resets the connection without executing the call. */
   'drop-request',
-  /** The work is done, then the connection is reset, without a reply. */
+  /** Executes the call, then resets the connection without replying. */
   'drop-reply',
-  /** Nothing is done, and nothing is answered until the caller gives up. */
+  /** Neither executes the call nor replies. */
   'hang',
-  /** The work is done, and nothing is answered until the caller gives up. */
+  /** Executes the call but never replies. */
   'hang-after',
-  /** The work is done; the reply is bytes that are no such message. */
+  /** Executes the call and replies with undecodable bytes. */
   'garbage',
-  /** Identify names another node; other RPCs refuse with IDENTITY_MISMATCH. */
+  /** Identify returns a different identity. Other RPCs fail with IDENTITY_MISMATCH. */
   'wrong-identity',
-  /** The work is done twice, one after the other; the second answer is given. */
+  /** Executes the call twice in sequence and returns the second result. */
   'duplicate',
-  /** The node crashes before the work, without a reply, and boots again from its disk. */
+  /** Crashes and reboots the node without executing the call. */
   'crash-before',
-  /** The node crashes after the work, without a reply, and boots again from its disk. */
+  /** Executes the call, then crashes and reboots the node without replying. */
   'crash-after',
-  /** The work is done and answered; then the node crashes and boots again. */
+  /** Executes the call and replies, then crashes and reboots the node. */
   'reboot',
-  /** UpdateRelease alone: all is as if the release was installed, but the node stays at the one before. */
+  /** UpdateRelease only: the upgrade appears to succeed, but the version does not change. */
   'no-effect',
-  /** Configure alone: the reply has another digest than that of what was committed. */
+  /** Configure only: the reply contains a digest that differs from the committed one. */
   'wrong-digest',
 ] as const;
 
 export type PlainKind = (typeof plainKinds)[number];
 
-/** What befalls a call. */
+/** The effect of a fault on a call. */
 export type Effect =
   | { readonly kind: 'delay'; readonly delayMs: number }
-  /** The call fails with this code; nothing is done. */
+  /** Fails the call with this status code, without executing it. */
   | { readonly kind: 'error'; readonly code: Exclude<StatusName, 'OK'> }
   | { readonly kind: PlainKind };
 
@@ -71,31 +70,33 @@ export type EffectKind = Effect['kind'];
 
 export const effectKinds: readonly EffectKind[] = ['delay', 'error', ...plainKinds];
 
-/** The kinds that only one RPC can have. */
+/** The kinds that are valid for only one RPC. */
 export const onlyFor: Readonly<Partial<Record<EffectKind, RpcWord>>> = {
   'no-effect': 'update',
   'wrong-digest': 'configure',
 };
 
 export interface Fault {
-  /** Of the nodes that have it; `*` stands for any number of characters. */
+  /** A pattern for the identities of the affected nodes. `*` matches any number of characters. */
   readonly identity: string;
   readonly rpc: RpcWord | '*';
   readonly effect: Effect;
-  /** That it strikes, each time anew: 0 to 1. */
+  /** The probability, from 0 to 1, that the fault triggers on a matching call. */
   readonly probability: number;
-  /** How many times it strikes a node at most; Infinity: no limit. */
+  /** The maximum number of hits per node. Infinity means no limit. */
   readonly times: number;
 }
 
 /**
- * What an effect can go together with. BEFORE: the call ends with it, and nothing is done. AFTER: it is how a call
- * ends whose work was done. DURING: it changes how the work is done, or delays it.
+ * When an effect applies, which determines how effects combine.
+ * - BEFORE: ends the call without executing it.
+ * - DURING: delays or alters the execution.
+ * - AFTER: ends the call after executing it.
  */
-export type Moment = 'BEFORE' | 'DURING' | 'AFTER';
+export type Timing = 'BEFORE' | 'DURING' | 'AFTER';
 
-/** @returns when the effect takes place in a call of this RPC */
-export function momentOf({ kind }: Effect, rpc: FaultedRpc): Moment {
+/** Returns when an effect applies in a call of this RPC. */
+export function timingOf({ kind }: Effect, rpc: FaultedRpc): Timing {
   switch (kind) {
     case 'error':
     case 'drop-request':

@@ -2,50 +2,50 @@ import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { RefusedError } from '../../../shared/agent/core/refusal.js';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { ActiveFaults } from './active-faults.js';
 import type { FaultedRpc } from './fault.js';
-import { Faults } from './faults.js';
-import { Injection, UnansweredError } from './injection.js';
+import { FaultInjector, UnansweredError } from './injection.js';
 import { parseFaults } from './parse.js';
 
 let clock: FakeClock;
-let injection: Injection;
+let injector: FaultInjector;
 let caller: AbortController;
-/** What happened, in order. */
+/** The observed events, in order. */
 let events: string[];
-/** What the work does, each time it is done. */
-let works: (() => string)[];
+/** The results of successive executions. */
+let results: (() => string)[];
 
 beforeEach(() => {
   clock = new FakeClock();
-  injection = new Injection(clock);
+  injector = new FaultInjector(clock);
   caller = new AbortController();
   events = [];
-  works = [];
+  results = [];
 });
 
-/** A call that these faults strike. */
+/** Makes a call with the given faults active. */
 function call(list: string, rpc: FaultedRpc = 'Configure'): Promise<{ text: string }> {
-  const faults = new Faults({ random: () => 0 }, parseFaults(list).faults);
-  return injection.around<{ text: string }>({
+  const faults = new ActiveFaults({ random: () => 0 }, parseFaults(list).faults);
+  return injector.around<{ text: string }>({
     rpc,
     signal: caller.signal,
-    victim: {
-      strike: (of) => faults.strike('web-1', of),
+    target: {
+      selectEffects: (called) => faults.select('web-1', called),
       reset: () => events.push('reset'),
       crash: (graceMs) => events.push(`crash ${graceMs}`),
     },
     work: async (effects) => {
       events.push(['work', ...effects].join(' '));
-      return { text: works.shift()?.() ?? 'done' };
+      return { text: results.shift()?.() ?? 'done' };
     },
     garble: ({ text }) => events.push(`garble ${text}`),
   });
 }
 
-/** Waits for nothing: a call that hangs has no outcome. */
-async function outcomeOf(made: Promise<{ text: string }>): Promise<string> {
+/** Returns the call's current outcome without waiting. A hanging call is `open`. */
+async function outcomeOf(pending: Promise<{ text: string }>): Promise<string> {
   let outcome = 'open';
-  made.then(
+  pending.then(
     ({ text }) => {
       outcome = text;
     },
@@ -63,12 +63,12 @@ function failing(message: string): () => string {
   };
 }
 
-test('without a fault the work is done', async () => {
+test('executes the call if no fault triggers', async () => {
   expect(await call('restart:hang')).toEqual({ text: 'done' });
   expect(events).toEqual(['work']);
 });
 
-describe('there is no answer before the caller is gone', () => {
+describe('the reply is withheld until the caller cancels', () => {
   test.each([
     ['drop-request', ['reset']],
     ['hang', []],
@@ -77,75 +77,75 @@ describe('there is no answer before the caller is gone', () => {
     ['hang-after', ['work hang-after']],
     ['crash-after', ['work crash-after', 'crash 0']],
   ])('%s', async (kind, expected) => {
-    const made = call(`configure:${kind}`);
-    expect(await outcomeOf(made)).toBe('open');
+    const pending = call(`configure:${kind}`);
+    expect(await outcomeOf(pending)).toBe('open');
     caller.abort();
-    expect(await outcomeOf(made)).toBe('unanswered');
+    expect(await outcomeOf(pending)).toBe('unanswered');
     expect(events).toEqual(expected);
   });
 
-  test('also where what was to be done was refused', async () => {
-    works = [failing('refused')];
-    const made = call('configure:drop-reply');
-    expect(await outcomeOf(made)).toBe('open');
+  test('even if the call was refused', async () => {
+    results = [failing('refused')];
+    const pending = call('configure:drop-reply');
+    expect(await outcomeOf(pending)).toBe('open');
     expect(events).toEqual(['work drop-reply', 'reset']);
   });
 
-  test('but when the process ends, and from then on at once', async () => {
-    const made = call('configure:hang');
-    expect(await outcomeOf(made)).toBe('open');
-    injection.close();
-    expect(await outcomeOf(made)).toBe('unanswered');
+  test('or until the injector is closed, after which no call hangs', async () => {
+    const pending = call('configure:hang');
+    expect(await outcomeOf(pending)).toBe('open');
+    injector.close();
+    expect(await outcomeOf(pending)).toBe('unanswered');
     expect(await outcomeOf(call('configure:hang-after'))).toBe('unanswered');
     expect(await outcomeOf(call('configure:delay:1h'))).toBe('unanswered');
   });
 });
 
 describe('delays', () => {
-  test('come before the work, and add up', async () => {
-    const made = call('configure:delay:1s,configure:delay:2s,configure:error:ABORTED');
+  test('precede the execution and add up', async () => {
+    const pending = call('configure:delay:1s,configure:delay:2s,configure:error:ABORTED');
     await clock.advance(2_999);
-    expect(await outcomeOf(made)).toBe('open');
+    expect(await outcomeOf(pending)).toBe('open');
     await clock.advance(1);
-    await expect(made).rejects.toMatchObject({ code: status.ABORTED });
+    await expect(pending).rejects.toMatchObject({ code: status.ABORTED });
     expect(events).toEqual([]);
   });
 
-  test('end with the caller, and leave nothing behind', async () => {
-    const made = call('configure:delay:1h');
-    expect(await outcomeOf(made)).toBe('open');
-    caller.abort(new Error('gave up'));
-    await expect(made).rejects.toThrow('gave up');
+  test('end when the caller cancels, and leave no timer', async () => {
+    const pending = call('configure:delay:1h');
+    expect(await outcomeOf(pending)).toBe('open');
+    caller.abort(new Error('cancelled'));
+    await expect(pending).rejects.toThrow('cancelled');
     expect([events, clock.pendingTimers]).toEqual([[], 0]);
   });
 });
 
-describe('a request that comes twice', () => {
-  test('is answered as it was the second time', async () => {
-    works = [() => 'first', () => 'second'];
+describe('a duplicated request', () => {
+  test('returns the second result', async () => {
+    results = [() => 'first', () => 'second'];
     expect(await call('configure:duplicate')).toEqual({ text: 'second' });
-    works = [failing('first'), () => 'second'];
+    results = [failing('first'), () => 'second'];
     expect(await call('configure:duplicate')).toEqual({ text: 'second' });
-    works = [() => 'first', failing('second')];
+    results = [() => 'first', failing('second')];
     await expect(call('configure:duplicate')).rejects.toThrow('second');
   });
 
-  test('can be answered with garbage, but for a refusal', async () => {
+  test('can have its reply garbled, but a refusal is not garbled', async () => {
     expect(await call('configure:duplicate,configure:garbage')).toEqual({ text: 'done' });
     expect(events.slice(2)).toEqual(['garble done']);
-    works = [failing('refused')];
+    results = [failing('refused')];
     await expect(call('configure:garbage')).rejects.toThrow('refused');
   });
 });
 
-test('a reboot comes after the answer, or the refusal', async () => {
+test('reboot crashes the node after a reply or a refusal', async () => {
   expect(await call('configure:reboot')).toEqual({ text: 'done' });
-  works = [failing('refused')];
+  results = [failing('refused')];
   await expect(call('configure:reboot')).rejects.toThrow('refused');
   expect(events).toEqual(['work reboot', 'crash 50', 'work reboot', 'crash 50']);
 });
 
-test('another node answers Identify, and refuses everything else', async () => {
+test('wrong-identity executes Identify and refuses other RPCs', async () => {
   await call('*:wrong-identity', 'Identify');
   expect(events).toEqual(['work wrong-identity']);
   await expect(call('*:wrong-identity', 'Restart')).rejects.toBeInstanceOf(RefusedError);

@@ -1,53 +1,51 @@
-// What faults do to a call: it stands between the RPC as it came in and the agent that answers it. Which faults strike
-// is decided elsewhere (faults.ts).
+// Applies the effects of injected faults around the execution of a call.
 
 import { status } from '@grpc/grpc-js';
 import { RefusedError } from '../../../shared/agent/core/refusal.js';
 import { type Clock, sleep } from '../../../shared/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { type Effect, type EffectKind, type FaultedRpc, momentOf } from './fault.js';
+import { type Effect, type EffectKind, type FaultedRpc, timingOf } from './fault.js';
 
-/** The node that a call has come to, and the way back to its caller. */
-export interface Victim {
-  /** Called once for each call. @returns what befalls it */
-  strike(rpc: FaultedRpc): readonly Effect[];
-  /** Resets the connection that the call came on. */
+/** The node and connection that a call's faults act on. */
+export interface FaultTarget {
+  /** Returns the effects for this call. Must be called exactly once per call. */
+  selectEffects(rpc: FaultedRpc): readonly Effect[];
+  /** Resets the call's connection. */
   reset(): void;
-  /** The node crashes and boots again; what it has answered has `graceMs` to get through. */
+  /** Crashes and reboots the node. Replies that are already sent have `graceMs` to arrive. */
   crash(graceMs: number): void;
 }
 
-/** A call that may be struck. */
-export interface Target<T> {
+export interface FaultableCall<T> {
   readonly rpc: FaultedRpc;
-  /** Aborted when the caller gave up, or its connection is gone. */
+  /** Aborted when the caller cancels or the connection closes. */
   readonly signal: AbortSignal;
-  readonly victim: Victim;
+  readonly target: FaultTarget;
   /**
-   * What the agent does and answers.
+   * Executes the call on the agent.
    *
-   * @param effects those that are the work's own matter: another answer, or none of its effect
+   * @param effects the selected effects, of which the agent decorator applies those that alter the result
    */
   readonly work: (effects: Effects) => T | Promise<T>;
-  /** Makes the reply bytes that are no such message. */
+  /** Marks the reply to be sent as undecodable bytes. */
   readonly garble: (reply: T) => void;
 }
 
-/** Kinds of effect that struck a call. */
+/** The kinds of effect that were selected for a call. */
 export type Effects = ReadonlySet<EffectKind>;
 
-/** Nobody is to get an answer, and the caller is gone. */
+/** A fault suppressed the reply, and the caller is no longer waiting for it. */
 export class UnansweredError extends Error {
   override readonly name = 'UnansweredError';
 }
 
-/** How long a reply has to get through before the connections of a node that crashes after it are cut: milliseconds. */
-const lastReplyMs = 50;
+/** How long the `reboot` fault lets the reply travel before it closes the node's connections. */
+const replyGraceMs = 50;
 
-export class Injection {
+export class FaultInjector {
   readonly #clock: Clock;
-  /** Those of the calls that are being struck. */
-  readonly #open = new Set<AbortController>();
+  /** One controller for each in-flight call that has faults. */
+  readonly #inFlight = new Set<AbortController>();
   #closed = false;
 
   constructor(clock: Clock) {
@@ -55,85 +53,89 @@ export class Injection {
   }
 
   /**
-   * Lets the agent answer, or whatever befalls the call instead.
+   * Runs a call with the faults that trigger on it.
    *
-   * @throws UnansweredError where there is no answer, once the caller is gone; RpcError, RefusedError; what the work
-   *   throws
+   * @throws UnansweredError if the reply is suppressed, once the caller stops waiting; RpcError or
+   *   RefusedError for an injected failure; errors from the work
    */
-  async around<T>(target: Target<T>): Promise<T> {
-    const effects = target.victim.strike(target.rpc);
-    if (effects.length === 0) return await target.work(noEffects);
-    const gone = new AbortController();
-    const onAbort = () => gone.abort(target.signal.reason);
-    if (target.signal.aborted) onAbort();
-    if (this.#closed) gone.abort(processEnds);
-    target.signal.addEventListener('abort', onAbort, { once: true });
-    this.#open.add(gone);
+  async around<T>(call: FaultableCall<T>): Promise<T> {
+    const effects = call.target.selectEffects(call.rpc);
+    if (effects.length === 0) return await call.work(noEffects);
+    const controller = new AbortController();
+    const onAbort = () => controller.abort(call.signal.reason);
+    if (call.signal.aborted) onAbort();
+    if (this.#closed) controller.abort(stoppingError);
+    call.signal.addEventListener('abort', onAbort, { once: true });
+    this.#inFlight.add(controller);
     try {
-      return await this.#befall(target, effects, gone.signal);
+      return await this.#applyEffects(call, effects, controller.signal);
     } finally {
-      this.#open.delete(gone);
-      target.signal.removeEventListener('abort', onAbort);
+      this.#inFlight.delete(controller);
+      call.signal.removeEventListener('abort', onAbort);
     }
   }
 
-  /** The process ends: no call hangs any more. */
+  /** Aborts all hanging and delayed calls, so that the process can exit. */
   close(): void {
     this.#closed = true;
-    for (const gone of this.#open) gone.abort(processEnds);
+    for (const controller of this.#inFlight) controller.abort(stoppingError);
   }
 
-  async #befall<T>(target: Target<T>, effects: readonly Effect[], gone: AbortSignal): Promise<T> {
-    const { rpc, victim, work } = target;
+  async #applyEffects<T>(
+    call: FaultableCall<T>,
+    effects: readonly Effect[],
+    signal: AbortSignal,
+  ): Promise<T> {
+    const { rpc, target, work } = call;
     for (const effect of effects) {
-      if (effect.kind === 'delay') await sleep(this.#clock, effect.delayMs, gone);
+      if (effect.kind === 'delay') await sleep(this.#clock, effect.delayMs, signal);
     }
-    const ending = effects.find((effect) => momentOf(effect, rpc) !== 'DURING');
+    const ending = effects.find((effect) => timingOf(effect, rpc) !== 'DURING');
     switch (ending?.kind) {
       case 'error':
-        throw new RpcError(status[ending.code], 'this call was to fail: a fault of the mock node');
+        throw new RpcError(status[ending.code], 'fault injected by the mock node');
       case 'wrong-identity':
         throw new RefusedError({ reason: 'IDENTITY_MISMATCH' });
       case 'drop-request':
-        victim.reset();
-        return await unanswered(gone);
+        target.reset();
+        return await withholdReply(signal);
       case 'hang':
-        return await unanswered(gone);
+        return await withholdReply(signal);
       case 'crash-before':
-        victim.crash(0);
-        return await unanswered(gone);
+        target.crash(0);
+        return await withholdReply(signal);
     }
     const kinds = new Set(effects.map(({ kind }) => kind));
-    // Whoever sends a request twice looks at one answer.
+    // The first result is discarded.
     if (kinds.has('duplicate')) await settled(work, kinds);
     const answer = await settled(work, kinds);
     switch (ending?.kind) {
       case 'drop-reply':
-        victim.reset();
-        return await unanswered(gone);
+        target.reset();
+        return await withholdReply(signal);
       case 'hang-after':
-        return await unanswered(gone);
+        return await withholdReply(signal);
       case 'crash-after':
-        victim.crash(0);
-        return await unanswered(gone);
+        target.crash(0);
+        return await withholdReply(signal);
       case 'reboot':
-        victim.crash(lastReplyMs);
+        target.crash(replyGraceMs);
         break;
       case 'garbage':
-        if (answer.ok) target.garble(answer.reply);
+        if (answer.ok) call.garble(answer.reply);
     }
     if (!answer.ok) throw answer.error;
     return answer.reply;
   }
 }
 
-const processEnds = new UnansweredError('the process ends');
+const stoppingError = new UnansweredError('the process is stopping');
 
 const noEffects: Effects = new Set();
 
 type Settled<T> = { readonly ok: true; readonly reply: T } | { readonly ok: false; readonly error: unknown };
 
-async function settled<T>(work: Target<T>['work'], effects: Effects): Promise<Settled<T>> {
+async function settled<T>(work: FaultableCall<T>['work'], effects: Effects): Promise<Settled<T>> {
   try {
     return { ok: true, reply: await work(effects) };
   } catch (error) {
@@ -141,10 +143,10 @@ async function settled<T>(work: Target<T>['work'], effects: Effects): Promise<Se
   }
 }
 
-/** A call that is answered while anybody waits for it would not be unanswered. */
-async function unanswered(gone: AbortSignal): Promise<never> {
-  if (!gone.aborted) {
-    await new Promise<void>((resolve) => gone.addEventListener('abort', () => resolve(), { once: true }));
+/** Waits until the call is aborted and only then throws, so that the caller never receives a status. */
+async function withholdReply(signal: AbortSignal): Promise<never> {
+  if (!signal.aborted) {
+    await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
   }
-  throw new UnansweredError('nothing is answered, as was ordered');
+  throw new UnansweredError('an injected fault suppressed the reply');
 }

@@ -5,7 +5,7 @@ import { formatFault, formatFaults, parseFault, parseFaults } from './parse.js';
 
 const always = { identity: '*', probability: 1, times: Number.POSITIVE_INFINITY };
 
-describe('a fault is read', () => {
+describe('parses a fault', () => {
   test.each<[text: string, fault: Fault]>([
     ['configure:drop-reply', { ...always, rpc: 'configure', effect: { kind: 'drop-reply' } }],
     [
@@ -32,15 +32,15 @@ describe('a fault is read', () => {
   });
 });
 
-test('faults have commas between them, and white space does not count', () => {
+test('parses a comma-separated list and ignores white space', () => {
   const { faults, problems } = parseFaults('configure:drop-reply:0.1, inventory:delay:2s\t');
   expect(problems).toEqual([]);
   expect(formatFaults(faults)).toBe('configure:drop-reply:0.1, inventory:delay:2s');
   expect(formatFaults([])).toBe('none');
 });
 
-describe('what is no fault is refused, with what was expected', () => {
-  test.each<[text: string, says: RegExp]>([
+describe('rejects an invalid fault and describes the expected form', () => {
+  test.each<[text: string, message: RegExp]>([
     ['', /^"": expected \[IDENTITY\/\]RPC:KIND/],
     ['configure', /^"configure": expected \[IDENTITY\/\]RPC:KIND/],
     [
@@ -69,17 +69,17 @@ describe('what is no fault is refused, with what was expected', () => {
     ['configure:hang:', /expected a probability from 0 to 1, .*got ""$/],
     ['configure:hang:0.5:3', /expected xTIMES, .*got "3"$/],
     ['configure:hang:x0', /expected xTIMES, .*got "x0"$/],
-    ['configure:hang:x3:0.5', /nothing is expected after x3, got "0.5"$/],
-    ['restart:no-effect', /^"restart:no-effect": no-effect goes with update alone$/],
-    ['*:wrong-digest', /wrong-digest goes with configure alone$/],
+    ['configure:hang:x3:0.5', /expected nothing after x3, got "0.5"$/],
+    ['restart:no-effect', /^"restart:no-effect": no-effect is only valid for update$/],
+    ['*:wrong-digest', /wrong-digest is only valid for configure$/],
     ['/configure:hang', /expected a node's name before "\/"/],
     ['we b/configure:hang', /expected a node's name before "\/"/],
     ['a/b/configure:hang', /expected an RPC, .*got "b\/configure"; did you mean configure\?$/],
-  ])('%j', (text, says) => {
-    expect(() => parseFault(text)).toThrow(says);
+  ])('%j', (text, message) => {
+    expect(() => parseFault(text)).toThrow(message);
   });
 
-  test('each item of a list by itself, and an empty one too', () => {
+  test('for each item of a list separately, including an empty one', () => {
     const { faults, problems } = parseFaults('jwt:hang,,key:hnag,csr:hang');
     expect(faults.map(formatFault)).toEqual(['jwt:hang', 'csr:hang']);
     expect(problems).toEqual([expect.stringMatching(/^"": /), expect.stringMatching(/^"key:hnag": /)]);
@@ -102,7 +102,7 @@ const someFault: fc.Arbitrary<Fault> = fc
   })
   .map((fault) => ({ ...fault, rpc: onlyFor[fault.effect.kind] ?? fault.rpc }));
 
-test('what is written of a fault reads back as the same', () => {
+test('formatting and parsing a fault round-trips', () => {
   fc.assert(
     fc.property(someFault, (fault) => {
       expect(parseFault(formatFault(fault))).toEqual(fault);
@@ -110,7 +110,7 @@ test('what is written of a fault reads back as the same', () => {
   );
 });
 
-test('no text does anything but be read or be refused by a fault', () => {
+test('every item of any text is either parsed or reported as a problem', () => {
   const word = fc.oneof(
     fc.constantFrom<string>(
       ...effectKinds,

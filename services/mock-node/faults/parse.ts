@@ -1,19 +1,20 @@
-// How faults are written: `[IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]`, several with commas between them.
+// Parses and formats the fault syntax: a comma-separated list of
+// `[IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]`.
 
 import { status } from '@grpc/grpc-js';
 import { suggestion } from '../../../shared/config/nearest.js';
 import { durationMs, formatDuration } from '../../../shared/durations.js';
 import { type Effect, effectKinds, type Fault, onlyFor, rpcWords } from './fault.js';
 
-/** What was written is no fault. The message names the item, what was expected and what was probably meant. */
+/** An item is not a valid fault. The message quotes it, describes the expected form and may suggest a fix. */
 class FaultSyntaxError extends Error {
   override readonly name = 'FaultSyntaxError';
 }
 
-/** Long enough for every timeout there is, short enough for a timer: milliseconds. */
-const longestDelayMs = 86_400_000;
+/** Longer than any timeout, and short enough for a timer. */
+const maxDelayMs = 86_400_000;
 
-const shape = '[IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]';
+const syntax = '[IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]';
 
 type ErrorCode = Extract<Effect, { readonly kind: 'error' }>['code'];
 
@@ -23,11 +24,11 @@ const errorCodes = Object.keys(status).filter(
 
 export interface ParsedFaults {
   readonly faults: readonly Fault[];
-  /** A line for each item that is no fault. */
+  /** One message for each invalid item. */
   readonly problems: readonly string[];
 }
 
-/** Reads faults with commas between them. */
+/** Parses a comma-separated list of faults. */
 export function parseFaults(list: string): ParsedFaults {
   const faults: Fault[] = [];
   const problems: string[] = [];
@@ -43,7 +44,7 @@ export function parseFaults(list: string): ParsedFaults {
 }
 
 /**
- * Reads one fault.
+ * Parses one fault.
  *
  * @throws FaultSyntaxError
  */
@@ -51,28 +52,28 @@ export function parseFault(item: string): Fault {
   const refuse = (what: string): never => {
     throw new FaultSyntaxError(`${quote(item)}: ${what}`);
   };
-  if (item === '') refuse(`expected ${shape}`);
+  if (item === '') refuse(`expected ${syntax}`);
   const slash = item.indexOf('/');
   const identity = slash < 0 ? '*' : item.slice(0, slash).toLowerCase();
   if (!/^[a-z0-9._*-]{1,253}$/.test(identity)) {
-    refuse(
-      `expected a node's name before "/", of a-z, 0-9, ".", "_" and "-", in which * stands for anything`,
-    );
+    refuse(`expected a node's name before "/", of a-z, 0-9, ".", "_" and "-", with * as a wildcard`);
   }
   const [rpcText = '', kindText = '', ...rest] = item.slice(slash + 1).split(':');
   const rpc =
-    rpcText === '*' ? rpcText : (rpcWords.find((word) => word === rpcText) ?? refuse(noSuch('RPC', rpcText)));
+    rpcText === '*'
+      ? rpcText
+      : (rpcWords.find((word) => word === rpcText) ?? refuse(unknownWordMessage('RPC', rpcText)));
   const kind =
     effectKinds.find((word) => word === kindText) ??
-    refuse(kindText === '' ? `expected ${shape}` : noSuch('kind', kindText));
+    refuse(kindText === '' ? `expected ${syntax}` : unknownWordMessage('kind', kindText));
   const only = onlyFor[kind];
-  if (only !== undefined && rpc !== only) refuse(`${kind} goes with ${only} alone`);
+  if (only !== undefined && rpc !== only) refuse(`${kind} is only valid for ${only}`);
   const effect = parseEffect(kind, rest, refuse);
   const { probability, times } = parseLimits(rest, refuse);
   return { identity, rpc, effect, probability, times };
 }
 
-/** Writes a fault in the one way that {@link parseFault} reads as the same. */
+/** Formats a fault in its canonical form, which {@link parseFault} parses back to the same value. */
 export function formatFault({ identity, rpc, effect, probability, times }: Fault): string {
   return [
     identity === '*' ? rpc : `${identity}/${rpc}`,
@@ -82,7 +83,7 @@ export function formatFault({ identity, rpc, effect, probability, times }: Fault
   ].join(':');
 }
 
-/** Writes what a fault does: `delay:2s`. */
+/** Formats an effect, for example `delay:2s`. */
 export function formatEffect(effect: Effect): string {
   switch (effect.kind) {
     case 'delay':
@@ -94,23 +95,23 @@ export function formatEffect(effect: Effect): string {
   }
 }
 
-/** Writes all of them as one list: what a log says of them. */
+/** Formats a list of faults for the log. */
 export function formatFaults(faults: readonly Fault[]): string {
   return faults.length === 0 ? 'none' : faults.map(formatFault).join(', ');
 }
 
-/** Takes the value, where the kind has one, from what follows it. */
+/** Parses an effect. Removes its value from `rest` if the kind takes one. */
 function parseEffect(kind: Effect['kind'], rest: string[], refuse: (what: string) => never): Effect {
   switch (kind) {
     case 'delay': {
       const delayMs = readDelay(rest.shift() ?? '', refuse);
-      if (delayMs > longestDelayMs) refuse(`a delay is at most ${formatDuration(longestDelayMs)}`);
+      if (delayMs > maxDelayMs) refuse(`a delay is at most ${formatDuration(maxDelayMs)}`);
       return { kind, delayMs };
     }
     case 'error': {
       const name = rest.shift() ?? '';
       const code = errorCodes.find((each) => each === name);
-      return { kind, code: code ?? refuse(noSuch('code', name)) };
+      return { kind, code: code ?? refuse(unknownWordMessage('code', name)) };
     }
     default:
       return { kind };
@@ -133,9 +134,9 @@ function parseLimits(rest: string[], refuse: (what: string) => never): Pick<Faul
   }
   const times = rest.shift();
   if (times !== undefined && !/^x[1-9]\d{0,8}$/.test(times)) {
-    refuse(`expected xTIMES, such as x1 for once a node, got ${quote(times)}`);
+    refuse(`expected xTIMES, such as x1 for once per node, got ${quote(times)}`);
   }
-  if (rest.length > 0) refuse(`nothing is expected after ${times}, got ${quote(rest.join(':'))}`);
+  if (rest.length > 0) refuse(`expected nothing after ${times}, got ${quote(rest.join(':'))}`);
   return {
     probability: Number(probability),
     times: times === undefined ? Number.POSITIVE_INFINITY : Number(times.slice(1)),
@@ -148,14 +149,14 @@ const known = {
   code: errorCodes,
 } satisfies Record<string, readonly string[]>;
 
-function noSuch(what: keyof typeof known, word: string): string {
+function unknownWordMessage(what: keyof typeof known, word: string): string {
   const expected = `expected ${articleOf[what]} ${what}, one of ${known[what].join(', ')}`;
   return `${expected}, got ${quote(word)}${suggestion(word, known[what])}`;
 }
 
 const articleOf = { RPC: 'an', kind: 'a', code: 'a' } as const;
 
-/** Without an exponent, as {@link parseLimits} reads it. */
+/** Formats without an exponent, which {@link parseLimits} would reject. */
 function decimal(probability: number): string {
   return probability.toFixed(9).replace(/\.?0+$/, '');
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { countsOf, type PersonaWeights, personasOf } from './assignment.js';
-import { lies } from './lie.js';
+import { misbehaviours } from './misbehaviour.js';
 import { type PersonaName, personaNames } from './persona.js';
 
 const mixed = { healthy: 70, slow: 10, dead: 8, flapping: 5, looping: 3, cloned: 2, lying: 2 };
@@ -42,20 +42,20 @@ describe('the nodes of a swarm', () => {
     expect(countsOf(3, { healthy: 0.2, ageing: 0.1 })).toMatchObject({ healthy: 2, ageing: 1 });
   });
 
-  test('each have one persona, and those without a weight have none', () => {
+  test('each get one persona, and none gets a persona with weight 0', () => {
     fc.assert(
       fc.property(count, weights, (nodes, given) => {
         const counts = countsOf(nodes, given);
         expect(sum(counts)).toBe(nodes);
         expect(counts.cloned % 2).toBe(0);
         for (const name of personaNames) if (given[name] === 0) expect(counts[name]).toBe(0);
-        const parts = personasOf(nodes, given);
-        expect({ ...counts, ...tally(parts.map(({ persona }) => persona.name)) }).toEqual(counts);
+        const assigned = personasOf(nodes, given);
+        expect({ ...counts, ...tally(assigned.map(({ persona }) => persona.name)) }).toEqual(counts);
       }),
     );
   });
 
-  test('are less than two off their share, one for what is left over and one for a clone without a partner', () => {
+  test("are within two of each persona's share: one for rounding and one for an unpaired clone", () => {
     fc.assert(
       fc.property(count, weights, (nodes, given) => {
         const counts = countsOf(nodes, given);
@@ -71,20 +71,20 @@ describe('the nodes of a swarm', () => {
     expect(personasOf(500, mixed)).toEqual(personasOf(500, { ...mixed }));
   });
 
-  test('have each persona all over the swarm', () => {
-    const parts = personasOf(5_000, mixed);
-    for (const [name, of] of Object.entries(countsOf(5_000, mixed))) {
+  test('have each persona spread evenly', () => {
+    const assigned = personasOf(5_000, mixed);
+    for (const [name, total] of Object.entries(countsOf(5_000, mixed))) {
       for (let block = 0; block < 10; block++) {
-        const inBlock = parts.slice(block * 500, block * 500 + 500);
+        const inBlock = assigned.slice(block * 500, block * 500 + 500);
         const found = inBlock.filter(({ persona }) => persona.name === name).length;
-        expect(Math.abs(found - of / 10), `${name} in block ${block}`).toBeLessThanOrEqual(1);
+        expect(Math.abs(found - total / 10), `${name} in block ${block}`).toBeLessThanOrEqual(1);
       }
     }
   });
 
   test('carry the persona in their names', () => {
-    const parts = personasOf(2, { slow: 1, dead: 1 }, 'web.example.net');
-    expect(parts.map(({ identity }) => identity)).toEqual([
+    const assigned = personasOf(2, { slow: 1, dead: 1 }, 'web.example.net');
+    expect(assigned.map(({ identity }) => identity)).toEqual([
       'web-00001-slow.example.net',
       'web-00002-dead.example.net',
     ]);
@@ -93,19 +93,19 @@ describe('the nodes of a swarm', () => {
 });
 
 describe('clones', () => {
-  test('are pairs of machines of different names that answer as one', () => {
-    const parts = personasOf(5_000, mixed);
-    const clones = parts.filter(({ persona }) => persona.name === 'cloned');
+  test('are pairs of machines that share an identity', () => {
+    const assigned = personasOf(5_000, mixed);
+    const clones = assigned.filter(({ persona }) => persona.name === 'cloned');
     expect(new Set(clones.map(({ machine }) => machine)).size).toBe(100);
     const machines = tally(clones.map(({ identity }) => identity));
     expect(Object.values(machines)).toEqual(Array(50).fill(2));
     for (const [index, { identity, machine }] of clones.entries()) {
       expect(identity).toBe(index % 2 === 0 ? machine : clones[index - 1]?.machine);
     }
-    expect(new Set(parts.map(({ identity }) => identity)).size).toBe(4_950);
+    expect(new Set(assigned.map(({ identity }) => identity)).size).toBe(4_950);
   });
 
-  test('have a partner: an odd one is something else', () => {
+  test('are always paired, and an odd one gets another persona', () => {
     expect(countsOf(50, mixed)).toMatchObject({ cloned: 0, lying: 1 });
     expect(countsOf(3, { cloned: 1, slow: 1e-9 })).toMatchObject({ cloned: 2, slow: 1 });
     expect(countsOf(4, { cloned: 1 })).toMatchObject({ cloned: 4 });
@@ -113,15 +113,15 @@ describe('clones', () => {
   });
 });
 
-test.each<[PersonaWeights]>([[{}], [{ slow: 0 }]])('without a weight there is no swarm: %j', (none) => {
+test.each<[PersonaWeights]>([[{}], [{ slow: 0 }]])('fails without a positive weight: %j', (none) => {
   expect(() => countsOf(5, none)).toThrow('no weight is above 0');
 });
 
-test('the kinds of a persona come in turn', () => {
+test('the variants of a persona are assigned round-robin', () => {
   const kindsOf = (name: PersonaName) =>
     tally(personasOf(80, { [name]: 1 }).map(({ persona }) => persona.kind));
   expect(kindsOf('dead')).toEqual({ refusing: 40, silent: 40 });
   expect(kindsOf('looping')).toEqual({ refusing: 40, returning: 40 });
-  expect(kindsOf('lying')).toEqual(Object.fromEntries(lies.map(({ kind }) => [kind, 10])));
+  expect(kindsOf('lying')).toEqual(Object.fromEntries(misbehaviours.map(({ kind }) => [kind, 10])));
   expect(kindsOf('slow')).toEqual({ '': 80 });
 });

@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { DeadConnections } from './dead-connections.js';
-import type { Connections } from './persona.js';
+import type { ConnectionHandling } from './persona.js';
 
-/** A connection to a node whose connections fare so; @returns both ends. */
+/** Opens a connection and offers it to `dead`. Returns the client socket and whether it was intercepted. */
 async function connectTo(
   dead: DeadConnections,
-  fare: Connections,
-): Promise<{ peer: Socket; taken: boolean }> {
+  handling: ConnectionHandling,
+): Promise<{ peer: Socket; intercepted: boolean }> {
   const server = createServer({ pauseOnConnect: true });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
@@ -19,37 +19,37 @@ async function connectTo(
   onTestFinished(() => void peer.destroy());
   const [socket] = (await accepted) as [Socket];
   onTestFinished(() => void socket.destroy());
-  return { peer, taken: dead.take(socket, fare) };
+  return { peer, intercepted: dead.intercept(socket, handling) };
 }
 
-test('a connection to a node that is not dead is left alone', async () => {
-  expect((await connectTo(new DeadConnections(), 'SERVED')).taken).toBe(false);
+test('does not intercept a connection to a live node', async () => {
+  expect((await connectTo(new DeadConnections(), 'SERVED')).intercepted).toBe(false);
 });
 
-test('one that is refused is reset', async () => {
-  const { peer, taken } = await connectTo(new DeadConnections(), 'RESET');
+test('resets a RESET connection', async () => {
+  const { peer, intercepted } = await connectTo(new DeadConnections(), 'RESET');
   const [error] = await once(peer, 'error');
-  expect([taken, error.code]).toEqual([true, 'ECONNRESET']);
+  expect([intercepted, error.code]).toEqual([true, 'ECONNRESET']);
 });
 
-test('one that is held is never answered, whatever is said on it, and let go when its peer goes', async () => {
+test('never responds on a SILENT connection, and releases it when the peer closes', async () => {
   const dead = new DeadConnections();
-  const { peer, taken } = await connectTo(dead, 'SILENT');
-  let heard = 0;
+  const { peer, intercepted } = await connectTo(dead, 'SILENT');
+  let bytesReceived = 0;
   peer.on('data', ({ length }) => {
-    heard += length;
+    bytesReceived += length;
   });
-  // More than the buffers between them hold.
+  // Larger than the socket buffers, so the write completes only if the data is read.
   await new Promise<void>((resolve) => peer.write(Buffer.alloc(8 << 20), () => resolve()));
-  expect([taken, dead.held, heard]).toEqual([true, 1, 0]);
+  expect([intercepted, dead.openCount, bytesReceived]).toEqual([true, 1, 0]);
   peer.resetAndDestroy();
-  await expect.poll(() => dead.held).toBe(0);
+  await expect.poll(() => dead.openCount).toBe(0);
 });
 
-test('at the end all are let go', async () => {
+test('close ends all open connections', async () => {
   const dead = new DeadConnections();
   const { peer } = await connectTo(dead, 'SILENT');
   dead.close();
   await once(peer, 'close');
-  expect(dead.held).toBe(0);
+  expect(dead.openCount).toBe(0);
 });

@@ -1,22 +1,24 @@
-// Connections to dead nodes: refused, or taken and never answered, not even to shake hands.
+// Handles connections to dead nodes: resets them, or keeps them open without responding, even to a handshake.
 
 import type { Socket } from 'node:net';
-import type { Connections } from './persona.js';
+import type { ConnectionHandling } from './persona.js';
 
 export class DeadConnections {
-  readonly #held = new Set<Socket>();
+  readonly #open = new Set<Socket>();
   #closed = false;
 
-  /** How many are held. */
-  get held(): number {
-    return this.#held.size;
+  /** The number of connections that are being kept open. */
+  get openCount(): number {
+    return this.#open.size;
   }
 
   /**
-   * @param socket paused, and nothing was read from it yet
-   * @returns whether it was taken: not where the node serves its connections
+   * Takes over a connection if its node is dead.
+   *
+   * @param socket paused and not yet read from
+   * @returns false if the node serves connections normally
    */
-  take(socket: Socket, connections: Connections): boolean {
+  intercept(socket: Socket, connections: ConnectionHandling): boolean {
     switch (connections) {
       case 'SERVED':
         return false;
@@ -24,23 +26,23 @@ export class DeadConnections {
         socket.resetAndDestroy();
         return true;
       case 'SILENT':
-        this.#hold(socket);
+        this.#keepOpen(socket);
         return true;
     }
   }
 
-  /** Lets go of all of them, and of those that come later as they come. */
+  /** Closes all open connections, and closes later ones as they arrive. */
   close(): void {
     this.#closed = true;
-    for (const socket of this.#held) socket.destroy();
+    for (const socket of this.#open) socket.destroy();
   }
 
-  #hold(socket: Socket): void {
-    this.#held.add(socket);
-    socket.once('close', () => this.#held.delete(socket));
-    // A peer that goes away does so as it likes.
+  #keepOpen(socket: Socket): void {
+    this.#open.add(socket);
+    socket.once('close', () => this.#open.delete(socket));
+    // The peer may reset the connection at any time.
     socket.on('error', () => {});
-    // What it sends is read and thrown away: else nobody would hear that it has closed.
+    // Discards incoming data. A paused socket would never emit `close`.
     socket.resume();
     if (this.#closed) socket.destroy();
   }

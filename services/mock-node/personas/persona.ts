@@ -1,11 +1,10 @@
-// What a persona is: how a node of it behaves, as data. Who has which is assignment.ts's matter; how a behaviour is
-// carried out is that of the part it concerns.
+// Defines each persona's behaviour as data.
 
 import type { Fault } from '../faults/fault.js';
 import { delays } from './delays.js';
-import { type Lie, lies } from './lie.js';
+import { type Misbehaviour, misbehaviours } from './misbehaviour.js';
 
-/** In the order in which they are told, and by which ties are settled. */
+/** The order is used in messages and to break ties. */
 export const personaNames = [
   'healthy',
   'slow',
@@ -19,36 +18,38 @@ export const personaNames = [
 
 export type PersonaName = (typeof personaNames)[number];
 
-/** What becomes of a connection to a node: it is reset at once, or taken and never answered. */
-export type Connections = 'SERVED' | 'RESET' | 'SILENT';
+/** How a node handles a connection: serves it, resets it immediately, or accepts it and never responds. */
+export type ConnectionHandling = 'SERVED' | 'RESET' | 'SILENT';
 
 /**
- * What the node makes of its configuration's word on provisioning mode. REFUSES: whatever it says, it enables it,
- * so that Restart is refused. COMES_BACK: the same, but that shows only at the next start.
+ * How a node treats the provisioning setting.
+ * - AS_CONFIGURED: honours it.
+ * - REFUSES: always commits it as enabled, so Restart is refused.
+ * - COMES_BACK: accepts Restart, but starts in provisioning mode again.
  */
 export type ProvisioningMode = 'AS_CONFIGURED' | 'REFUSES' | 'COMES_BACK';
 
 export interface Persona {
   readonly name: PersonaName;
-  /** Which kind of it, where there is more than one; else empty. */
+  /** The variant, if the persona has several. Otherwise empty. */
   readonly kind: string;
-  /** The release that the node boots with; undefined: that of all nodes. */
+  /** The node's initial version. If undefined, the swarm's setting applies. */
   readonly release: string | undefined;
-  /** Undefined: as all nodes. */
+  /** If undefined, the swarm's setting applies. */
   readonly upgradable: boolean | undefined;
-  readonly connections: Connections;
-  /** How long, on average, until a boot in provisioning mode crashes: milliseconds. Undefined: never. */
-  readonly crashesEveryMs: number | undefined;
+  readonly connections: ConnectionHandling;
+  /** The mean time until a boot in provisioning mode crashes. If undefined, the node never crashes. */
+  readonly meanTimeToCrashMs: number | undefined;
   readonly provisioningMode: ProvisioningMode;
-  /** Those of this node alone, whatever else is ordered. */
+  /** Faults for this node only, in addition to the configured ones. */
   readonly faults: readonly Fault[];
-  readonly lie: Lie | undefined;
+  readonly misbehaviour: Misbehaviour | undefined;
 }
 
-/** A release older than any that the nodes of this program have. */
+/** Older than any release of this program. */
 const oldRelease = '0.0.1-old';
 
-const crashesEveryMs = 5_000;
+const meanTimeToCrashMs = 5_000;
 
 const healthy: Persona = {
   name: 'healthy',
@@ -56,15 +57,15 @@ const healthy: Persona = {
   release: undefined,
   upgradable: undefined,
   connections: 'SERVED',
-  crashesEveryMs: undefined,
+  meanTimeToCrashMs: undefined,
   provisioningMode: 'AS_CONFIGURED',
   faults: [],
-  lie: undefined,
+  misbehaviour: undefined,
 };
 
 type Kind = Partial<Omit<Persona, 'name'>>;
 
-/** The kinds of each persona. Its nodes have them in turn. */
+/** The variants of each persona, which are assigned round-robin. */
 const kinds: Readonly<Record<PersonaName, readonly [Kind, ...Kind[]]>> = {
   healthy: [{}],
   slow: [{ faults: delays }],
@@ -72,24 +73,31 @@ const kinds: Readonly<Record<PersonaName, readonly [Kind, ...Kind[]]>> = {
     { kind: 'refusing', connections: 'RESET' },
     { kind: 'silent', connections: 'SILENT' },
   ],
-  flapping: [{ crashesEveryMs }],
+  flapping: [{ meanTimeToCrashMs }],
   looping: [
     { kind: 'refusing', provisioningMode: 'REFUSES' },
     { kind: 'returning', provisioningMode: 'COMES_BACK' },
   ],
   cloned: [{}],
-  lying: [kindOf(lies[0]), ...lies.slice(1).map(kindOf)],
+  lying: [kindOf(misbehaviours[0]), ...misbehaviours.slice(1).map(kindOf)],
   ageing: [{ release: oldRelease, upgradable: true }],
 };
 
-/** @param ordinal the how-manieth of its persona the node is, from 0 */
+/** @param ordinal the node's zero-based position among the nodes with this persona */
 export function personaOf(name: PersonaName, ordinal: number): Persona {
   const [first, ...others] = kinds[name];
   const kind = [first, ...others][ordinal % (others.length + 1)] ?? first;
   return { ...healthy, ...kind, name };
 }
 
-/** A liar that crashed does not come up configured: it would have got away with its lie. */
-function kindOf(lie: Lie): Kind {
-  return { kind: lie.kind, lie, faults: lie.faults, provisioningMode: 'COMES_BACK' };
+/**
+ * Uses COMES_BACK, because a lying node that crashed would otherwise start configured and escape detection.
+ */
+function kindOf(misbehaviour: Misbehaviour): Kind {
+  return {
+    kind: misbehaviour.kind,
+    misbehaviour,
+    faults: misbehaviour.faults,
+    provisioningMode: 'COMES_BACK',
+  };
 }

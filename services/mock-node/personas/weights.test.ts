@@ -5,14 +5,14 @@ test('weights are whole or decimal numbers', () => {
   expect(parseWeights('healthy=70,slow=0.5, dead = 0')).toEqual({ healthy: 70, slow: 0.5, dead: 0 });
 });
 
-describe('what is wrong is told', () => {
+describe('rejects invalid weights with a specific message', () => {
   test.each([
     [
       'heathy=1',
-      'heathy: there is no such persona, but healthy, slow, dead, flapping, looping, cloned, lying, ageing; did you mean healthy?',
+      'heathy: unknown persona; expected one of healthy, slow, dead, flapping, looping, cloned, lying, ageing; did you mean healthy?',
     ],
-    ['constructor=1', 'constructor: there is no such persona'],
-    ['slow', '"slow": expected NAME=WEIGHT, and more of them after commas'],
+    ['constructor=1', 'constructor: unknown persona'],
+    ['slow', '"slow": expected NAME=WEIGHT[,NAME=WEIGHT...]'],
     ['slow=1,', '"": expected NAME=WEIGHT'],
     ['', '"": expected NAME=WEIGHT'],
     ['slow=1=2', '"slow=1=2": expected NAME=WEIGHT'],

@@ -1,14 +1,14 @@
-// Reads --personas: names and weights.
+// Parses the value of --personas.
 
 import { suggestion } from '../../../shared/config/nearest.js';
 import type { PersonaWeights } from './assignment.js';
 import { type PersonaName, personaNames } from './persona.js';
 
-const form = 'expected NAME=WEIGHT, and more of them after commas';
+const form = 'expected NAME=WEIGHT[,NAME=WEIGHT...]';
 
 /**
- * @param text as in `healthy=70,slow=10`
- * @throws Error that names the part that is wrong
+ * @param text for example `healthy=70,slow=10`
+ * @throws Error that identifies the invalid part
  */
 export function parseWeights(text: string): PersonaWeights {
   const weights: Partial<Record<PersonaName, number>> = {};
@@ -20,7 +20,7 @@ export function parseWeights(text: string): PersonaWeights {
     const persona = personaNames.find((each) => each === name);
     if (persona === undefined) {
       const known = personaNames.join(', ');
-      throw new Error(`${name}: there is no such persona, but ${known}${suggestion(name, personaNames)}`);
+      throw new Error(`${name}: unknown persona; expected one of ${known}${suggestion(name, personaNames)}`);
     }
     if (weights[persona] !== undefined) throw new Error(`${name} is given twice`);
     if (!/^\d{1,9}(\.\d{1,9})?$/.test(weight)) {

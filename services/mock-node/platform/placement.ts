@@ -20,18 +20,20 @@ export class Placement {
   readonly #directory: string;
   readonly #files: Files;
 
-  /** @param directory the node's own */
+  /** @param directory the node's folder */
   constructor(directory: string, files: Files) {
     this.#directory = directory;
     this.#files = files;
   }
 
-  /** Puts the files of a committed configuration in place. A crash on the way repeats it at the next start. */
+  /**
+   * Moves a committed configuration's files into place. After a crash, the next start repeats this safely.
+   */
   async install({ staging, files }: CommittedConfiguration): Promise<void> {
-    // What an earlier start moved before it was cut short is in place already.
-    const waiting = new Set(await this.#files.list(stagingDirectory(this.#directory, staging)));
+    // A file that is no longer staged was already moved by an interrupted start.
+    const staged = new Set(await this.#files.list(stagingDirectory(this.#directory, staging)));
     // A new file may take the name of an old folder. Clear the old files unless a new one has been moved in.
-    if (waiting.has(String(files.findIndex(isHelperFile)))) {
+    if (staged.has(String(files.findIndex(isHelperFile)))) {
       await this.#files.remove(join(this.#directory, helperFilesFolder));
     }
     const folders = new Set([this.#directory]);
@@ -39,9 +41,9 @@ export class Placement {
       const to = join(this.#directory, path);
       if (!folders.has(dirname(to))) await this.#files.makeDirectory(dirname(to));
       folders.add(dirname(to));
-      if (!waiting.has(String(index))) continue;
+      if (!staged.has(String(index))) continue;
       if (isPrivateKey({ path })) {
-        // What is there was made for the key before.
+        // The existing certificate belongs to the previous key.
         await this.#files.remove(join(dirname(to), certificateName));
       }
       await this.#files.rename(stagedPath(this.#directory, staging, index), to);
@@ -50,10 +52,12 @@ export class Placement {
   }
 
   /**
-   * Removes what belongs to no configuration any more; the key of a certificate signing request stays.
+   * Removes the files of earlier and withdrawn configurations. Keeps the node's own CSR and its key, unless
+   * the new configuration contains a key.
    *
-   * @param configuration the one that stays, or is to be put in place; one that is withdrawn goes as well
-   * @param present what is in the node's folder
+   * @param configuration the installed or committed configuration; if it is withdrawn, its files are removed
+   *   too
+   * @param present the names in the node's folder
    */
   async removeAllBut(
     configuration: CommittedConfiguration | undefined,
@@ -61,11 +65,11 @@ export class Placement {
   ): Promise<void> {
     const { status, files = [], replaces = [] } = configuration ?? {};
     const kept = status === 'WITHDRAWN' ? [] : files.map(({ path }) => path);
-    if (!(status === 'COMMITTED' && bringsKey(files)) && (await this.#holdsRequest(present))) {
+    if (!(status === 'COMMITTED' && containsKey(files)) && (await this.#hasCsr(present))) {
       kept.push(csrKeyFile, csrFile);
     }
-    const keptNames = new Set(kept.flatMap((path) => [path, ...foldersAbove(path)]));
-    // Put there in their order, they go in reverse: a certificate before its key.
+    const keptNames = new Set(kept.flatMap((path) => [path, ...parentFolders(path)]));
+    // Removes in reverse order of installation, so that a certificate is removed before its key.
     for (const path of [...replaces, ...files.map((file) => file.path)].reverse()) {
       if (!keptNames.has(path)) await this.#files.remove(join(this.#directory, path));
     }
@@ -73,20 +77,20 @@ export class Placement {
       if (!present.includes(entry) || kept.includes(entry)) continue;
       const folder = join(this.#directory, entry);
       const names = await this.#files.list(folder);
-      // In this order, too.
+      // Sorting also puts certificate.pem before private.pem.
       const extra = names.filter((name) => !keptNames.has(`${entry}/${name}`)).sort();
       if (extra.length === names.length) await this.#files.remove(folder);
       else for (const name of extra) await this.#files.remove(join(folder, name));
     }
   }
 
-  async #holdsRequest(present: readonly string[]): Promise<boolean> {
+  async #hasCsr(present: readonly string[]): Promise<boolean> {
     if (!present.includes(sslFolder)) return false;
     return (await this.#files.list(join(this.#directory, sslFolder))).includes(basename(csrFile));
   }
 }
 
-function bringsKey(files: readonly ManifestFile[]): boolean {
+function containsKey(files: readonly ManifestFile[]): boolean {
   return files.some(isPrivateKey);
 }
 
@@ -94,8 +98,8 @@ function isPrivateKey(file: Pick<ManifestFile, 'path'>): boolean {
   return basename(file.path) === privateKeyName && !isHelperFile(file);
 }
 
-/** @returns the folders on the way to a path, without the node's own */
-function foldersAbove(path: string): string[] {
+/** Returns the parent folders of a relative path. */
+function parentFolders(path: string): string[] {
   const names = path.split('/').slice(0, -1);
   return names.map((_, depth) => names.slice(0, depth + 1).join('/'));
 }

@@ -3,7 +3,7 @@ import { findSslFolder } from './ssl-folder.js';
 
 const node = '/srv/nodes/web-1';
 
-describe('ssl_dir leads into the folder of the node', () => {
+describe("ssl_dir resolves inside the node's folder", () => {
   test.each([
     ['', 'ssl'],
     ['ssl', 'ssl'],
@@ -12,7 +12,7 @@ describe('ssl_dir leads into the folder of the node', () => {
     [node, ''],
     [`${node}/`, ''],
     ['/', ''],
-    // On the machine that the node plays.
+    // Paths on the simulated machine.
     ['/etc/site/ssl', 'etc/site/ssl'],
     ['../../etc', 'etc'],
     [`${node}/../web-2/ssl`, 'srv/nodes/web-2/ssl'],

@@ -1,5 +1,5 @@
-// Where ssl_dir leads on a node of this program. The node plays a machine whose root is its own folder: what is
-// outside of it on the machine that it runs on is out of its reach.
+// Resolves ssl_dir for a mock node. The node's folder acts as its root directory, so no path can lead outside
+// it.
 
 import { basename, posix } from 'node:path';
 import type { SslFolder } from '../../../shared/agent/core/platform.js';
@@ -16,11 +16,11 @@ import {
 } from '../../../shared/agent/state/layout.js';
 import { helperFilesFolder } from './helper-files.js';
 
-const longestPath = 1024;
-const longestName = 255;
+const maxPathLength = 1024;
+const maxNameBytes = 255;
 
-/** Here the agent keeps other things. */
-const taken = new Set<string>([
+/** Top-level names that the agent uses for other purposes. */
+const reservedNames = new Set<string>([
   'state',
   helperFilesFolder,
   settingsFile,
@@ -29,27 +29,27 @@ const taken = new Set<string>([
   ...configurationEntries.filter((entry) => entry !== sslFolder),
 ]);
 
-/** Files in such a folder: no folder can be where one of them may be. */
+/** The files of an SSL folder. No path component may have one of these names. */
 const fileNames = new Set<string>([privateKeyName, certificateName, caName, basename(csrFile)]);
 
 /**
- * @param sslDir as Configure has it: empty for the agent's own choice; below the node's folder; or a path on the
- *   machine that the node plays
- * @param nodeDirectory the node's folder, absolute
+ * @param sslDir from Configure: empty for the default, a path inside the node's folder, or a path on the
+ *   simulated machine
+ * @param nodeDirectory absolute path of the node's folder
  */
 export function findSslFolder(sslDir: string, nodeDirectory: string): SslFolder {
   if (sslDir === '') return { ok: true, folder: sslFolder };
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is refused
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the purpose is to find them
   if (/[\u0000-\u001f\u007f]/.test(sslDir)) return refused('a control character is not allowed');
   const path = posix.resolve('/', sslDir);
   const within = path === nodeDirectory || path.startsWith(`${nodeDirectory}/`);
   const folder = path.slice(within ? nodeDirectory.length + 1 : 1);
   const names = folder.split('/');
-  if (folder.length > longestPath || names.some((name) => Buffer.byteLength(name) > longestName)) {
+  if (folder.length > maxPathLength || names.some((name) => Buffer.byteLength(name) > maxNameBytes)) {
     return refused('is too long');
   }
-  if (taken.has(names[0] ?? '') || names.some((name) => fileNames.has(name)))
-    return refused('the agent keeps other files there');
+  if (reservedNames.has(names[0] ?? '') || names.some((name) => fileNames.has(name)))
+    return refused('conflicts with the files of the agent');
   return { ok: true, folder };
 }
 

@@ -33,7 +33,7 @@ describe.each([
     expect(await files.list(folder)).toEqual([]);
   });
 
-  test('files have the permissions that were asked for, whatever the umask', async () => {
+  test('files get the requested permissions regardless of the umask', async () => {
     const umask = process.umask(0o077);
     onTestFinished(() => void process.umask(umask));
     await files.write(join(folder, 'open'), 'x', 0o644);
@@ -44,20 +44,20 @@ describe.each([
     expect(await files.mode(join(folder, 'x'))).toBeUndefined();
   });
 
-  test('what is not there reads as nothing and is removed already', async () => {
+  test('a missing path reads as empty, can be removed, and cannot be renamed', async () => {
     expect(await files.read(join(folder, 'x'))).toBeUndefined();
     expect(await files.list(join(folder, 'x'))).toEqual([]);
     await files.remove(join(folder, 'x'));
     await expect(files.rename(join(folder, 'x'), join(folder, 'y'))).rejects.toThrow('ENOENT');
   });
 
-  test('nothing is below a file', async () => {
+  test('a path below a file reads as missing', async () => {
     await files.write(join(folder, 'x'), 'x', 0o600);
     expect(await files.read(join(folder, 'x/y'))).toBeUndefined();
   });
 });
 
-test('syncs of a folder that come while one is under way share the next', async () => {
+test('syncs that arrive during a running sync share the next one', async () => {
   const releases: (() => void)[] = [];
   const shared = coalesceSyncs(
     { ...diskFiles, sync: () => new Promise<void>((resolve) => releases.push(resolve)) },

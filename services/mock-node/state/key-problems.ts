@@ -1,4 +1,4 @@
-// Finds what of a node's keys and of what was made for them does not belong together, for read-node-state.ts.
+// Checks that the keys, server token and certificates on a node's disk match and have the right permissions.
 
 import { dirname, join } from 'node:path';
 import type { Files } from '../../../shared/agent/state/files.js';
@@ -18,26 +18,26 @@ import {
   sslFolder,
 } from '../../../shared/agent/state/layout.js';
 
-/** Gives the content of a file by its path in the node's folder; undefined where there is none. */
+/** Reads a file relative to the node's folder. Returns undefined if it does not exist. */
 export type ReadFile = (path: string) => Promise<string | undefined>;
 
-/** @param certificates paths of those that the node may have */
-export async function findMisfits(read: ReadFile, certificates: readonly string[]): Promise<string[]> {
+/** @param certificates the paths at which the node may have certificates */
+export async function findKeyMismatches(read: ReadFile, certificates: readonly string[]): Promise<string[]> {
   const problems: string[] = [];
   const seed = await read(seedFile);
   const token = await read(serverTokenFile);
   const publicKey = seed === undefined ? undefined : publicKeyOfSeed(seed);
-  if (seed !== undefined && publicKey === undefined) problems.push(`${seedFile} is no seed`);
+  if (seed !== undefined && publicKey === undefined) problems.push(`${seedFile} is not a valid seed`);
   if (token !== undefined && (publicKey === undefined || publicKeyOfToken(token) !== publicKey)) {
-    problems.push(`${serverTokenFile} is not for ${seedFile}`);
+    problems.push(`${serverTokenFile} does not match ${seedFile}`);
   }
   for (const path of new Set([...certificates, `${sslFolder}/${certificateName}`])) {
     const keyPath = join(dirname(path), privateKeyName);
     const [certificate, key] = [await read(path), await read(keyPath)];
     if (certificate === undefined || key === undefined) continue;
     const parsed = readCertificate(certificate);
-    if (parsed === undefined) problems.push(`${path} is no certificate`);
-    else if (!matchesPrivateKey(parsed, key)) problems.push(`${path} is not for ${keyPath}`);
+    if (parsed === undefined) problems.push(`${path} is not a valid certificate`);
+    else if (!matchesPrivateKey(parsed, key)) problems.push(`${path} does not match ${keyPath}`);
   }
   return problems;
 }
@@ -49,7 +49,7 @@ const keyModes = [
   [sslFolder, 0o700],
 ] as const;
 
-/** Looks at the permissions of the node's own keys. */
+/** Checks the permissions of the node's own keys. */
 export async function findWrongKeyModes(directory: string, files: Files): Promise<string[]> {
   const problems: string[] = [];
   for (const [path, expected] of keyModes) {
@@ -58,7 +58,7 @@ export async function findWrongKeyModes(directory: string, files: Files): Promis
   return problems;
 }
 
-/** @returns what is wrong with the permissions of a file; empty where nothing is, or there is none */
+/** Returns a problem if the file exists and has the wrong permissions. */
 export function modeProblem(path: string, expected: number, mode: number | undefined): string[] {
   if (mode === undefined || mode === expected) return [];
   return [`${path} has mode ${formatMode(mode)} instead of ${formatMode(expected)}`];

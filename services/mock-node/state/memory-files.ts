@@ -1,5 +1,5 @@
-// The disk of nodes that have no folder: it outlives their boots, and goes with the process. System calls would be a
-// large part of what a swarm costs.
+// An in-memory file system for nodes without --dir. It survives reboots but not the process. It avoids system
+// calls, which would be a large part of a swarm's cost.
 
 import { basename, dirname } from 'node:path';
 import type { Files } from '../../../shared/agent/state/files.js';
@@ -13,7 +13,7 @@ type Folder = Map<string, File | Folder>;
 
 const folderMode = 0o700;
 
-/** Paths are absolute and normalised. What cannot be done fails with ENOENT. */
+/** Paths must be absolute and normalized. All failures have the code ENOENT. */
 export class MemoryFiles implements Files {
   readonly #root: Folder = new Map();
 
@@ -79,5 +79,5 @@ function namesOf(path: string): string[] {
 }
 
 function missing(what: string, path: string): Error {
-  return Object.assign(new Error(`ENOENT: there is no ${what} ${path}`), { code: 'ENOENT' });
+  return Object.assign(new Error(`ENOENT: no such ${what}: ${path}`), { code: 'ENOENT' });
 }

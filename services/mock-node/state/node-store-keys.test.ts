@@ -18,7 +18,7 @@ const identity = parseIdentity('node-1.example.net') ?? expect.fail();
 const directory = '/nodes/node-1.example.net';
 const now = 1_900_000_000_000;
 
-/** Certificates with their keys: what is made for requests, and what helpers send. */
+/** Certificates with their keys, used both as the node's own keys and as keys from a helper. */
 let pairs: TestCertificate[];
 
 beforeAll(async () => {
@@ -55,33 +55,33 @@ async function makeSeed(store: MockNodeStore, index: number): Promise<void> {
   await store.replaceKeys([seed], ['server.jwt'], change, () => {});
 }
 
-async function makeRequest(store: MockNodeStore, index: number): Promise<void> {
+async function makeCsr(store: MockNodeStore, index: number): Promise<void> {
   const keys = [
     { path: 'ssl/private.pem', content: pair(index).keyPem, mode: 0o600 },
     { path: 'ssl/csr.pem', content: `request ${index}`, mode: 0o644 },
   ];
-  const madeForOldOnes = ['ssl/certificate.pem', 'ssl/csr.pem', 'ssl/private.pem'];
+  const obsoletePaths = ['ssl/certificate.pem', 'ssl/csr.pem', 'ssl/private.pem'];
   await store.replaceKeys(
     keys,
-    madeForOldOnes,
+    obsoletePaths,
     (state) => withStage(state, newRunId(), 'KEYED', now),
     () => {},
   );
 }
 
-interface Wish {
+interface ConfigurationSpec {
   readonly version: number;
-  /** Whether the node is in provisioning mode after a start with it. */
+  /** The value of plugin.choria.server.provision. */
   readonly provision: boolean;
   readonly token: boolean;
-  /** `own`: a certificate for the key of the request. `sent`: a key and its certificate. */
+  /** `own`: a certificate for the node's CSR key. `sent`: a key and its certificate from the helper. */
   readonly tls: 'none' | 'own' | 'sent';
   readonly folder: 'ssl' | 'etc/site/ssl' | '';
 }
 
-/** A configuration as an agent would take it: made for the keys that are there. */
-async function filesFor(store: MockNodeStore, wish: Wish): Promise<FileContent[]> {
-  const { version, provision, token, tls, folder } = wish;
+/** Returns the files of a configuration that matches the node's current keys. */
+async function filesFor(store: MockNodeStore, spec: ConfigurationSpec): Promise<FileContent[]> {
+  const { version, provision, token, tls, folder } = spec;
   const settings = `plugin.choria.server.provision = ${provision}\nversion = ${version}\n`;
   const files: FileContent[] = [{ path: 'server.conf', content: settings, mode: 0o600 }];
   const { seed, csrKeyPem } = await store.readOwnKeys();
@@ -100,28 +100,28 @@ async function filesFor(store: MockNodeStore, wish: Wish): Promise<FileContent[]
   return files;
 }
 
-async function configure(store: MockNodeStore, wish: Wish): Promise<void> {
-  const digest = wish.version.toString(16).padStart(64, '0');
-  await store.saveWithFiles(await filesFor(store, wish), (state, staged) =>
+async function configure(store: MockNodeStore, spec: ConfigurationSpec): Promise<void> {
+  const digest = spec.version.toString(16).padStart(64, '0');
+  await store.saveWithFiles(await filesFor(store, spec), (state, staged) =>
     commitConfiguration(state, newRunId(), { ...staged, digest }, now),
   );
 }
 
 type Step =
   | { readonly kind: 'seed' | 'request'; readonly index: number }
-  | { readonly kind: 'configure'; readonly wish: Wish }
+  | { readonly kind: 'configure'; readonly spec: ConfigurationSpec }
   | { readonly kind: 'start' | 'withdraw' };
 
-async function take(store: MockNodeStore, files: CrashingFiles, step: Step): Promise<MockNodeStore> {
+async function runStep(store: MockNodeStore, files: CrashingFiles, step: Step): Promise<MockNodeStore> {
   switch (step.kind) {
     case 'seed':
       await makeSeed(store, step.index);
       return store;
     case 'request':
-      await makeRequest(store, step.index);
+      await makeCsr(store, step.index);
       return store;
     case 'configure':
-      await configure(store, step.wish);
+      await configure(store, step.spec);
       return store;
     case 'withdraw':
       await store.save(withdrawConfiguration);
@@ -131,12 +131,12 @@ async function take(store: MockNodeStore, files: CrashingFiles, step: Step): Pro
   }
 }
 
-async function expectNoMisfit(files: CrashingFiles): Promise<void> {
+async function expectNoKeyMismatch(files: CrashingFiles): Promise<void> {
   const { problems } = await readNodeState(directory, files);
-  expect(problems.filter((problem) => / is (?:not for|no) /.test(problem))).toEqual([]);
+  expect(problems.filter((problem) => / (?:does not match|is not a valid) /.test(problem))).toEqual([]);
 }
 
-/** Takes the steps until the power is gone. @returns whether it was */
+/** Runs the work and returns true if it ended in a power loss. */
 async function crashes(work: () => Promise<unknown>): Promise<boolean> {
   return await work().then(
     () => false,
@@ -147,61 +147,61 @@ async function crashes(work: () => Promise<unknown>): Promise<boolean> {
   );
 }
 
-const sent: Wish = { version: 1, provision: true, token: true, tls: 'sent', folder: 'ssl' };
-const own: Wish = { ...sent, tls: 'own' };
+const sent: ConfigurationSpec = { version: 1, provision: true, token: true, tls: 'sent', folder: 'ssl' };
+const own: ConfigurationSpec = { ...sent, tls: 'own' };
 
 const histories: Readonly<Record<string, readonly Step[]>> = {
-  'a new seed over a token that is in place': [
+  'a new seed while a token is installed': [
     { kind: 'seed', index: 0 },
-    { kind: 'configure', wish: { ...sent, tls: 'none' } },
+    { kind: 'configure', spec: { ...sent, tls: 'none' } },
     { kind: 'start' },
     { kind: 'seed', index: 1 },
     { kind: 'start' },
   ],
-  'a new seed over a token that waits': [
+  'a new seed while a token is committed': [
     { kind: 'seed', index: 0 },
-    { kind: 'configure', wish: { ...sent, tls: 'none' } },
+    { kind: 'configure', spec: { ...sent, tls: 'none' } },
     { kind: 'seed', index: 1 },
     { kind: 'start' },
   ],
-  'a new request over a certificate that is in place': [
+  'a new CSR while a certificate is installed': [
     { kind: 'request', index: 0 },
-    { kind: 'configure', wish: own },
+    { kind: 'configure', spec: own },
     { kind: 'start' },
     { kind: 'request', index: 1 },
-    { kind: 'configure', wish: { ...own, version: 2 } },
+    { kind: 'configure', spec: { ...own, version: 2 } },
     { kind: 'start' },
   ],
-  'a key that is sent over that of a request': [
+  "a helper's key replaces the CSR key": [
     { kind: 'request', index: 0 },
-    { kind: 'configure', wish: own },
+    { kind: 'configure', spec: own },
     { kind: 'start' },
-    { kind: 'configure', wish: { ...sent, version: 2 } },
+    { kind: 'configure', spec: { ...sent, version: 2 } },
     { kind: 'start' },
   ],
-  'a request over a key that was sent': [
-    { kind: 'configure', wish: sent },
+  "a CSR key replaces a helper's key": [
+    { kind: 'configure', spec: sent },
     { kind: 'start' },
     { kind: 'request', index: 3 },
     { kind: 'start' },
-    { kind: 'configure', wish: { ...own, version: 2 } },
+    { kind: 'configure', spec: { ...own, version: 2 } },
     { kind: 'start' },
   ],
-  'a sent key over another, elsewhere, and none': [
-    { kind: 'configure', wish: sent },
+  "a helper's key is replaced, moved and removed": [
+    { kind: 'configure', spec: sent },
     { kind: 'start' },
-    { kind: 'configure', wish: { ...sent, version: 2 } },
+    { kind: 'configure', spec: { ...sent, version: 2 } },
     { kind: 'start' },
-    { kind: 'configure', wish: { ...sent, version: 3, folder: 'etc/site/ssl' } },
+    { kind: 'configure', spec: { ...sent, version: 3, folder: 'etc/site/ssl' } },
     { kind: 'start' },
-    { kind: 'configure', wish: { ...sent, version: 4, tls: 'none' } },
+    { kind: 'configure', spec: { ...sent, version: 4, tls: 'none' } },
     { kind: 'start' },
     { kind: 'withdraw' },
     { kind: 'start' },
   ],
 };
 
-describe('a crash within any operation leaves nothing beside a key that it was not made for', {
+describe('a crash during any operation never leaves a credential beside the wrong key', {
   timeout: 60_000,
 }, () => {
   test.each(Object.entries(histories))('%s', async (_what, history) => {
@@ -212,22 +212,22 @@ describe('a crash within any operation leaves nothing beside a key that it was n
         let store = await start(files);
         files.crashAt(operation);
         crashed = await crashes(async () => {
-          for (const step of history) store = await take(store, files, step);
+          for (const step of history) store = await runStep(store, files, step);
         });
         files.reboot(kept);
-        await expectNoMisfit(files);
-        // The start after it is cut short as well.
+        await expectNoKeyMismatch(files);
+        // Crash again during the next start.
         files.crashAt(1 + (operation % 7));
         await crashes(() => start(files));
         files.reboot(kept);
-        await expectNoMisfit(files);
+        await expectNoKeyMismatch(files);
         await start(files);
         expect((await readNodeState(directory, files)).problems).toEqual([]);
       }
     }
   });
 
-  const wishes: fc.Arbitrary<Wish> = fc.record({
+  const specs: fc.Arbitrary<ConfigurationSpec> = fc.record({
     version: fc.nat(5),
     provision: fc.boolean(),
     token: fc.boolean(),
@@ -236,12 +236,12 @@ describe('a crash within any operation leaves nothing beside a key that it was n
   });
   const steps: fc.Arbitrary<Step> = fc.oneof(
     { weight: 3, arbitrary: fc.record({ kind: fc.constantFrom('seed', 'request'), index: fc.nat(5) }) },
-    { weight: 3, arbitrary: fc.record({ kind: fc.constant('configure'), wish: wishes }) },
+    { weight: 3, arbitrary: fc.record({ kind: fc.constant('configure'), spec: specs }) },
     { weight: 2, arbitrary: fc.constant<Step>({ kind: 'start' }) },
     { weight: 1, arbitrary: fc.constant<Step>({ kind: 'withdraw' }) },
   );
 
-  test('whatever the history', async () => {
+  test('for any sequence of steps', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(steps, { minLength: 1, maxLength: 8 }),
@@ -253,14 +253,14 @@ describe('a crash within any operation leaves nothing beside a key that it was n
           let store = await start(files);
           files.crashAt(1 + (crashAt % 100));
           await crashes(async () => {
-            for (const step of history) store = await take(store, files, step);
+            for (const step of history) store = await runStep(store, files, step);
           });
           files.reboot((unsynced) => kept % (unsynced + 1));
-          await expectNoMisfit(files);
+          await expectNoKeyMismatch(files);
           files.crashAt(1 + (crashAgainAt % 12));
           await crashes(() => start(files));
           files.reboot((unsynced) => (kept * 7) % (unsynced + 1));
-          await expectNoMisfit(files);
+          await expectNoKeyMismatch(files);
           await start(files);
           expect((await readNodeState(directory, files)).problems).toEqual([]);
           expect(await files.list(`${directory}/state`)).not.toContainEqual(
@@ -273,8 +273,8 @@ describe('a crash within any operation leaves nothing beside a key that it was n
   });
 });
 
-describe('keys that were made', () => {
-  test('withdraw a configuration that waits, and the next start is in provisioning mode', async () => {
+describe('generated keys', () => {
+  test('withdraw a committed configuration, so the next start is in provisioning mode', async () => {
     const files = new CrashingFiles();
     const store = await start(files);
     await makeSeed(store, 0);
@@ -286,11 +286,11 @@ describe('keys that were made', () => {
     expect((await files.list(directory)).sort()).toEqual(['server.seed', 'state']);
   });
 
-  test('outlive configurations, and their removal', async () => {
+  test('survive the installation and removal of a configuration', async () => {
     const files = new CrashingFiles();
     let store = await start(files);
     await makeSeed(store, 2);
-    await makeRequest(store, 2);
+    await makeCsr(store, 2);
     await configure(store, { ...own, provision: false });
     store = await start(files);
     expect((await files.list(`${directory}/ssl`)).sort()).toEqual([
@@ -309,7 +309,7 @@ describe('keys that were made', () => {
     });
   });
 
-  test('are not made where what was made for the ones before cannot be removed', async () => {
+  test('are not replaced if the dependent files cannot be removed', async () => {
     const files = new CrashingFiles();
     let store = await start(files);
     await makeSeed(store, 0);
@@ -321,26 +321,26 @@ describe('keys that were made', () => {
     expect((await store.readOwnKeys()).seed).toBe(seedOf(0));
   });
 
-  test('are not made where the caller gave up', async () => {
+  test('are not written if beforeCommit throws', async () => {
     const files = new CrashingFiles();
     const store = await start(files);
     await configure(store, sent);
-    const giveUp = () => {
-      throw new Error('gave up');
+    const cancel = () => {
+      throw new Error('cancelled');
     };
     const seed = { path: 'server.seed', content: seedOf(1), mode: 0o600 };
-    await expect(store.replaceKeys([seed], ['server.jwt'], (state) => state, giveUp)).rejects.toThrow(
-      'gave up',
+    await expect(store.replaceKeys([seed], ['server.jwt'], (state) => state, cancel)).rejects.toThrow(
+      'cancelled',
     );
     expect(store.state.configuration?.status).toBe('COMMITTED');
     expect(await store.readOwnKeys()).toEqual({ seed: undefined, csrKeyPem: undefined });
   });
 });
 
-test('a key that is sent takes the place of a request and its key', async () => {
+test("a helper's key replaces the CSR and its key", async () => {
   const files = new CrashingFiles();
   let store = await start(files);
-  await makeRequest(store, 0);
+  await makeCsr(store, 0);
   await configure(store, { ...sent, version: 1, folder: 'etc/site/ssl' });
   store = await start(files);
   expect(await files.list(directory)).not.toContain('ssl');

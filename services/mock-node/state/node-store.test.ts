@@ -27,7 +27,7 @@ function newStore(files: CrashingFiles): MockNodeStore {
   return new MockNodeStore({ identity, directory, files, disk: new Semaphore(4) });
 }
 
-/** A configuration of which every file says which one it is. */
+/** Returns a configuration in which every file contains `version`. */
 function contents(version: number, provision = false): FileContent[] {
   const settings = `plugin.choria.server.provision = ${provision}\nversion = ${version}\n`;
   const files: FileContent[] = [{ path: 'server.conf', content: settings, mode: 0o600 }];
@@ -59,13 +59,13 @@ async function configure(
 }
 
 describe('a start', () => {
-  test('of an untouched node is in provisioning mode and writes nothing', async () => {
+  test('of a new node is in provisioning mode and writes nothing', async () => {
     const files = new CrashingFiles();
     expect(await newStore(files).start(false, now)).toEqual({ provisioning: true, upgraded: false });
     expect(files.operations).toBe(0);
   });
 
-  test('installs what was committed and confirms its run', async () => {
+  test('installs the committed configuration and confirms its run', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
     await store.start(false, now);
@@ -98,7 +98,7 @@ describe('a start', () => {
     expect((await readNodeState(directory, files)).confirmed).toBe(false);
   });
 
-  test('goes by the default where the configuration does not say', async () => {
+  test('uses the default mode if the configuration does not set one', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
     await store.start(false, now);
@@ -123,22 +123,22 @@ describe('a start', () => {
     expect(next.state).toMatchObject({ configurations: 1, configuration: undefined });
   });
 
-  test('keeps the hold until the node is configured', async () => {
+  test('keeps the lock holder until the node is configured', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
-    const hold = { site: 'default', fence: 2n ** 60n, runId: newRunId(), lastCallAt: now };
-    await store.save((state) => ({ ...state, lockHolder: hold }));
+    const holder = { site: 'default', fence: 2n ** 60n, runId: newRunId(), lastCallAt: now };
+    await store.save((state) => ({ ...state, lockHolder: holder }));
     const second = newStore(files);
     await second.start(false, now);
-    expect(second.state.lockHolder).toEqual(hold);
-    await configure(second, hold.runId, 1);
+    expect(second.state.lockHolder).toEqual(holder);
+    await configure(second, holder.runId, 1);
     const third = newStore(files);
     await third.start(false, now);
     expect(third.state.lockHolder).toBeUndefined();
   });
 });
 
-test('the same content twice is one configuration, of the later run', async () => {
+test('committing the same content twice counts once and assigns it to the later run', async () => {
   const files = new CrashingFiles();
   const store = newStore(files);
   await configure(store, newRunId(), 1);
@@ -149,24 +149,24 @@ test('the same content twice is one configuration, of the later run', async () =
   expect(store.state.configurations).toBe(2);
 });
 
-test('what is thrown before the commit leaves everything as it was', async () => {
+test('an error from beforeCommit leaves the state unchanged', async () => {
   const files = new CrashingFiles();
   const store = newStore(files);
   const commit = store.saveWithFiles(
     contents(1),
     (state, staged) => commitConfiguration(state, newRunId(), { ...staged, digest: digestOf(1) }, now),
     () => {
-      throw new Error('gave up');
+      throw new Error('cancelled');
     },
   );
-  await expect(commit).rejects.toThrow('gave up');
+  await expect(commit).rejects.toThrow('cancelled');
   expect(store.state.configuration).toBeUndefined();
   expect(await files.list(`${directory}/state`)).not.toContainEqual(expect.stringContaining('staging-'));
   files.reboot((all) => all);
   expect(await newStore(files).start(false, now)).toEqual({ provisioning: true, upgraded: false });
 });
 
-test('only the latest runs are remembered', async () => {
+test('only the most recent runs are kept', async () => {
   const files = new CrashingFiles();
   const store = newStore(files);
   const runs = Array.from({ length: 20 }, newRunId);
@@ -174,7 +174,7 @@ test('only the latest runs are remembered', async () => {
   expect(store.state.runs.map((run) => run.runId)).toEqual(runs.slice(-16));
 });
 
-test('a configuration is confirmed with its digest also where its run was forgotten meanwhile', async () => {
+test('a configuration is confirmed with its digest even if its run record was evicted', async () => {
   const files = new CrashingFiles();
   const store = newStore(files);
   const runId = newRunId();
@@ -185,7 +185,7 @@ test('a configuration is confirmed with its digest also where its run was forgot
   expect(findRun(next.state, runId)).toMatchObject({ stage: 'CONFIRMED', configurationDigest: digestOf(1) });
 });
 
-test('a manifest that cannot be understood is an error, not an untouched node', async () => {
+test('an invalid manifest is an error and is not treated as a new node', async () => {
   const files = new CrashingFiles();
   await files.makeDirectory(`${directory}/state`);
   await files.write(`${directory}/state/manifest.json`, '{"format":2}', 0o600);
@@ -196,7 +196,7 @@ type Step =
   | { readonly kind: 'configure'; readonly version: number }
   | { readonly kind: 'withdraw' | 'start' };
 
-/** What a step leaves behind once the node has started after it. */
+/** Returns the version that the node has if it starts after this step. */
 function outcome(before: number | undefined, step: Step): number | undefined {
   switch (step.kind) {
     case 'configure':
@@ -230,7 +230,7 @@ async function run(store: MockNodeStore, files: CrashingFiles, step: Step): Prom
   }
 }
 
-/** Starts after a crash and tells which configuration the node has, having seen that it is of a piece. */
+/** Starts the store, verifies that its files are consistent, and returns the installed version. */
 async function versionAfterStart(files: CrashingFiles): Promise<number | undefined> {
   const store = newStore(files);
   const { provisioning } = await store.start(false, now);
@@ -244,7 +244,7 @@ async function versionAfterStart(files: CrashingFiles): Promise<number | undefin
   return text === undefined ? undefined : Number(text);
 }
 
-test('a crash within any operation leaves all of the old or all of the new', async () => {
+test('a crash during any operation leaves either the old or the new configuration', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(steps, { minLength: 1, maxLength: 6 }),
@@ -269,7 +269,7 @@ test('a crash within any operation leaves all of the old or all of the new', asy
           if (!(error instanceof PowerLossError)) throw error;
         }
         files.reboot((unsynced) => kept % (unsynced + 1));
-        // The start after it is cut short as well.
+        // Crash again during the next start.
         files.crashAt(1 + (crashAgainAt % 12));
         await newStore(files)
           .start(false, now)
@@ -284,7 +284,7 @@ test('a crash within any operation leaves all of the old or all of the new', asy
   );
 });
 
-test('a crash within every single operation of one replacement leaves one of the two whole', async () => {
+test('a crash at each operation of a replacement leaves one complete configuration', async () => {
   for (const kept of [(n: number) => n, () => 0, (n: number) => n >> 1]) {
     let crashed = true;
     for (let operation = 1; crashed; operation++) {

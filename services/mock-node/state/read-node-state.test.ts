@@ -21,7 +21,7 @@ beforeAll(async () => {
   [own, other] = await Promise.all([makeCertificate(), makeCertificate()]);
 });
 
-/** A node that came up with a token, a key and a certificate that fit one another. */
+/** Installs a token, a key and a certificate that all match. */
 beforeEach(async () => {
   files = new CrashingFiles();
   const store = await start();
@@ -66,26 +66,29 @@ function write(path: string, content: string, mode: number): Promise<void> {
   return files.write(`${directory}/${path}`, content, mode);
 }
 
-describe('a problem is', () => {
+describe('reports as a problem', () => {
   test('a token for another seed', async () => {
     await write('server.seed', '02'.repeat(32), 0o600);
-    expect(await problems()).toEqual(['server.jwt is not for server.seed']);
+    expect(await problems()).toEqual(['server.jwt does not match server.seed']);
   });
 
-  test('a seed that is none', async () => {
+  test('a malformed seed', async () => {
     await write('server.seed', `${seed}\n`, 0o600);
-    expect(await problems()).toEqual(['server.seed is no seed', 'server.jwt is not for server.seed']);
+    expect(await problems()).toEqual([
+      'server.seed is not a valid seed',
+      'server.jwt does not match server.seed',
+    ]);
   });
 
   test('a certificate for another key', async () => {
     await write('ssl/private.pem', other.keyPem, 0o600);
     expect(await problems()).toEqual([
       'ssl/private.pem differs',
-      'ssl/certificate.pem is not for ssl/private.pem',
+      'ssl/certificate.pem does not match ssl/private.pem',
     ]);
   });
 
-  test('a file with other permissions', async () => {
+  test('a file with wrong permissions', async () => {
     await write('server.seed', seed, 0o644);
     await write('ssl/certificate.pem', own.certificatePem, 0o600);
     expect(await problems()).toEqual([
@@ -94,7 +97,7 @@ describe('a problem is', () => {
     ]);
   });
 
-  test('a request beside a key that was sent', async () => {
+  test("a CSR beside a helper's key", async () => {
     await write('ssl/csr.pem', 'request', 0o644);
     expect(await problems()).toEqual(['ssl/csr.pem is left over']);
   });
@@ -105,7 +108,7 @@ describe('a problem is', () => {
   });
 });
 
-test('a start that puts files in place while they are looked at is no problem', async () => {
+test('reports no problem if a start moves files during the read', async () => {
   const store = await start();
   const contents = [
     { path: 'server.conf', content: 'a = 2\n', mode: 0o600 },

@@ -1,4 +1,5 @@
-// What a node has on disk, for tests and for people: readable while the node runs, and after it was killed.
+// Reads and verifies a mock node's on-disk state, for tests and debugging. It is safe to use while the node
+// runs and after it was killed.
 
 import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
@@ -17,31 +18,31 @@ import { decodeManifest } from '../../../shared/agent/state/manifest.js';
 import type { CommittedConfiguration, RunRecord } from '../../../shared/agent/state/node-state.js';
 import { parseSettings, type Settings } from '../../../shared/agent/state/settings.js';
 import { isHelperFile } from '../platform/helper-files.js';
-import { findMisfits, findWrongKeyModes, modeProblem, type ReadFile } from './key-problems.js';
+import { findKeyMismatches, findWrongKeyModes, modeProblem, type ReadFile } from './key-problems.js';
 
 export interface NodeOnDisk {
   readonly identity: string;
-  /** How many configurations were committed in the node's life; a repeat of the same content is not counted. */
+  /** The number of configurations ever committed. A repeat of the same content does not count. */
   readonly configurations: number;
-  /** Run of the configuration that was committed last; empty where there is none. */
+  /** The run of the last committed configuration. Empty if there is none. */
   readonly runId: string;
-  /** Hex digest of that configuration; empty where there is none. */
+  /** The hex digest of that configuration. Empty if there is none. */
   readonly digest: string;
-  /** COMMITTED: the node has not started with it yet. NONE: there is none, or it was withdrawn. */
+  /** COMMITTED until the node starts with it. NONE if there is none, or after a withdrawn one was removed. */
   readonly status: CommittedConfiguration['status'] | 'NONE';
-  /** Stage of that run; NONE where there is none. */
+  /** The stage of that run. NONE if there is none. */
   readonly stage: RunRecord['stage'] | 'NONE';
-  /** Version that the last upgrade brought; undefined where the node has the one that it was made with. */
+  /** The version that the last upgrade installed. Undefined if the node has never been upgraded. */
   readonly release: string | undefined;
-  /** True where the node came up with that configuration, out of provisioning mode. */
+  /** True if the node started with that configuration and left provisioning mode. */
   readonly confirmed: boolean;
-  /** All runs that the node remembers, the last updated last. */
+  /** All recorded runs, in order of their last update. */
   readonly runs: readonly RunRecord[];
-  /** Settings that the node started with; empty where it started with none. */
+  /** The installed settings. Empty if there are none. */
   readonly settings: Settings;
   /**
-   * What is not as the one configuration has it: files missing, changed, left over, or with other permissions; and
-   * what was made for other keys than the node has. Empty: all is of a piece.
+   * Inconsistencies: files that are missing, changed, left over or have wrong permissions, and credentials
+   * that do not match the node's keys. Empty if the state is consistent.
    */
   readonly problems: readonly string[];
 }
@@ -49,8 +50,8 @@ export interface NodeOnDisk {
 /**
  * Reads the state of one node.
  *
- * @param directory the node's folder, --dir/IDENTITY; one that does not exist is an untouched node
- * @throws ManifestError where the manifest cannot be understood
+ * @param directory the node's folder, --dir/IDENTITY; a missing folder reads as a new node
+ * @throws ManifestError if the manifest is invalid
  */
 export async function readNodeState(directory: string, files: Files = diskFiles): Promise<NodeOnDisk> {
   const manifest = manifestPath(directory);
@@ -58,7 +59,7 @@ export async function readNodeState(directory: string, files: Files = diskFiles)
     const before = await files.read(manifest);
     const read = await readOnce(directory, before, files);
     const after = await files.read(manifest);
-    // A start that went on meanwhile moves files: only what stood still is told.
+    // A concurrent start moves files, so retry if the manifest changed during the read.
     if (before?.toString() === after?.toString()) return read;
   }
 }
@@ -99,14 +100,14 @@ async function findProblems(
     let at = join(directory, path);
     let content: Buffer | undefined;
     if (configuration?.status === 'COMMITTED') {
-      const waiting = stagedPath(directory, configuration.staging, index);
-      content = await files.read(waiting);
+      const stagedFile = stagedPath(directory, configuration.staging, index);
+      content = await files.read(stagedFile);
       if (content !== undefined) {
         staged.set(path, content.toString());
-        at = waiting;
+        at = stagedFile;
       }
     }
-    // Read once: a start may move it from here to there at any moment.
+    // Reuses the staged content if it was found, because a start may move the file at any moment.
     content ??= await files.read(at);
     if (content === undefined) problems.push(`${path} is missing`);
     else if (createHash('sha256').update(content).digest('hex') !== sha256) problems.push(`${path} differs`);
@@ -115,16 +116,16 @@ async function findProblems(
   const certificates = [...listed].filter(
     (path) => basename(path) === certificateName && !isHelperFile({ path }),
   );
-  problems.push(...(await findMisfits(inPlace, certificates)));
+  problems.push(...(await findKeyMismatches(inPlace, certificates)));
   const ownKeys = new Set([seedFile, ...(listed.has(csrKeyFile) ? [] : [csrKeyFile, csrFile])]);
   if (staged.size > 0) {
     const afterStart: ReadFile = async (path) => {
       return staged.get(path) ?? (listed.has(path) || ownKeys.has(path) ? inPlace(path) : undefined);
     };
-    problems.push(...(await findMisfits(afterStart, certificates)));
+    problems.push(...(await findKeyMismatches(afterStart, certificates)));
   }
   problems.push(...(await findWrongKeyModes(directory, files)));
-  // Before the start that installs or removes, what is in place is of an earlier configuration.
+  // While a configuration is committed or withdrawn, the installed files belong to an earlier one.
   if (configuration?.status === 'INSTALLED' || configuration === undefined) {
     for (const path of await filesInPlace(directory, files)) {
       if (!listed.has(path) && !ownKeys.has(path)) problems.push(`${path} is left over`);

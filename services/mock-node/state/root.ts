@@ -1,4 +1,4 @@
-// Where the nodes' folders are: in the one that is given, or in memory.
+// Opens the parent directory of the nodes' folders, on disk or in memory.
 
 import { mkdir } from 'node:fs/promises';
 import { coalesceSyncs, diskFiles, type Files } from '../../../shared/agent/state/files.js';
@@ -9,12 +9,12 @@ export interface StateRoot {
   readonly files: Files;
 }
 
-/** Where nodes say that their files are, when these are in memory. */
+/** The directory that nodes report when their files are in memory. */
 const memoryDirectory = '/var/lib/slipway-node';
 
 /**
- * @param directory undefined: nothing is written to a disk
- * @throws errors of the file system
+ * @param directory undefined keeps all state in memory
+ * @throws file system errors
  */
 export async function openStateRoot(directory: string | undefined): Promise<StateRoot> {
   if (directory === undefined) return { directory: memoryDirectory, files: new MemoryFiles() };

@@ -24,7 +24,7 @@ function configure(store: MockNodeStore, by: RunId, provision: boolean): Promise
 }
 
 describe('an upgrade', () => {
-  test('takes a configuration that waits with it', async () => {
+  test('withdraws a committed configuration', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
     await configure(store, runId, false);
@@ -33,7 +33,7 @@ describe('an upgrade', () => {
     expect(await readNodeState(directory, files)).toMatchObject({ status: 'NONE', problems: [] });
   });
 
-  test('leaves a configuration that the node has started with', async () => {
+  test('keeps an installed configuration', async () => {
     const files = new CrashingFiles();
     await configure(newStore(files), runId, true);
     const store = newStore(files);
@@ -42,7 +42,7 @@ describe('an upgrade', () => {
     expect(store.state.configuration?.status).toBe('INSTALLED');
   });
 
-  test('that is done is told by the first start after it, and only by that', async () => {
+  test('is reported only by the first start after it', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
     await store.save((state) => beginUpgrade(state, runId, now));
@@ -56,7 +56,7 @@ describe('an upgrade', () => {
     expect(later.state.release).toBe('2.0');
   });
 
-  test('that was cut off has failed, with the release before it', async () => {
+  test('that was interrupted is marked as failed and keeps the previous release', async () => {
     const files = new CrashingFiles();
     const store = newStore(files);
     await store.save((state) => beginUpgrade(state, runId, now));
@@ -67,7 +67,7 @@ describe('an upgrade', () => {
     expect((await readNodeState(directory, files)).runs).toMatchObject([{ stage: 'FAILED' }]);
   });
 
-  test('that failed leaves the release before it, whatever was written meanwhile', async () => {
+  test('that fails restores the previous release, even if the new one was written', async () => {
     const store = newStore(new CrashingFiles());
     await store.save((state) => completeUpgrade(state, newRunId(), '2.0', now));
     await store.save((state) => completeUpgrade(state, runId, '3.0', now));
@@ -77,7 +77,7 @@ describe('an upgrade', () => {
   });
 });
 
-test('a manifest of a program that knew no upgrades is read', async () => {
+test('a manifest without the upgrade fields is still readable', async () => {
   const files = new CrashingFiles();
   await files.makeDirectory(`${directory}/state`);
   const manifest = { format: 1, identity, configurations: 3, runs: [] };
@@ -92,7 +92,7 @@ test('a manifest of a program that knew no upgrades is read', async () => {
   });
 });
 
-test('a configured node that was told to restart once more has come up with its configuration', async () => {
+test('a run is confirmed again after it restarts a configured node', async () => {
   const files = new CrashingFiles();
   await configure(newStore(files), runId, false);
   const configured = newStore(files);

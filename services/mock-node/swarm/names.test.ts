@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { identityOf, loopbackHost, loopbackIndex, mostLoopbackNodes } from './names.js';
+import { identityOf, loopbackHost, loopbackIndex, maxLoopbackNodes } from './names.js';
 
 test('loopback addresses start at 127.1.0.1 and leave out .0 and .255', () => {
   expect([0, 253, 254, 254 * 256 - 1, 254 * 256].map(loopbackHost)).toEqual([
@@ -9,11 +9,11 @@ test('loopback addresses start at 127.1.0.1 and leave out .0 and .255', () => {
     '127.1.255.254',
     '127.2.0.1',
   ]);
-  expect(loopbackHost(mostLoopbackNodes - 1)).toBe('127.255.255.254');
+  expect(loopbackHost(maxLoopbackNodes - 1)).toBe('127.255.255.254');
 });
 
-test('each address leads back to its node, any other to none', () => {
-  for (const index of [0, 1, 253, 254, 1_999, 65_024, mostLoopbackNodes - 1]) {
+test('each node address maps back to its index, and other addresses map to none', () => {
+  for (const index of [0, 1, 253, 254, 1_999, 65_024, maxLoopbackNodes - 1]) {
     expect(loopbackIndex(loopbackHost(index))).toBe(index);
   }
   for (const host of ['127.0.0.1', '127.1.0.0', '127.1.0.255', '127.01.0.1', '128.1.0.1', 'localhost', '']) {

@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 
 describe('a crash', () => {
-  test('is not reported, cuts the connections, and the next boot comes up from what is on the disk', async () => {
+  test('sends no report, closes the connections, and the next boot uses the stored state', async () => {
     const node = bench.newNode();
     await node.start();
     await bench.clock.advance(0);
@@ -31,7 +31,7 @@ describe('a crash', () => {
     expect(bench.registry.types).toEqual(['STARTUP', 'PROVISIONED']);
   });
 
-  test('overtakes a stop that is pending: the node boots again, also where it was to stop for good', async () => {
+  test('overrides a pending Shutdown, so the node boots again', async () => {
     const node = bench.newNode();
     await node.start();
     const runId = newRunId();
@@ -42,7 +42,7 @@ describe('a crash', () => {
     expect(node.phase).toBe('PROVISIONING');
   });
 
-  test('of a node that is down changes nothing, and a node that crashed can be ended', async () => {
+  test('has no effect while the node is down, and a crashed node can be ended', async () => {
     const node = bench.newNode();
     node.crash();
     expect(node.phase).toBe('STOPPED');
@@ -82,23 +82,23 @@ test('a stop that is accepted while the node crashes is not announced by the boo
   expect(node.phase).toBe('PROVISIONING');
 });
 
-describe('the next boot has the disk only when the one that crashed has let go of it:', () => {
+describe('the next boot waits until the crashed boot has released the disk', () => {
   const release = { repository: 'https://releases.example.net', version: '2.0' };
 
-  /** Crashes once something there is to be written or synced, which goes on long after the next boot was due. */
+  /** Crashes the node during a matching write or sync, and blocks that operation past the next boot time. */
   async function crashAt(
-    isThere: (path: string) => boolean,
+    matches: (path: string) => boolean,
     act: (node: Node) => Promise<unknown>,
   ): Promise<Node> {
     const node = bench.newNode();
     await node.start();
     let resume = () => {};
-    const held = new Promise<void>((resolve) => (resume = resolve));
+    const blocked = new Promise<void>((resolve) => (resume = resolve));
     const reached = new Promise<void>((resolve) => {
       bench.files.beforeWrite = bench.files.beforeSync = (path) => {
-        if (!isThere(path)) return Promise.resolve();
+        if (!matches(path)) return Promise.resolve();
         resolve();
-        return held;
+        return blocked;
       };
     });
     const acting = act(node).catch((error) => error);
@@ -122,28 +122,29 @@ describe('the next boot has the disk only when the one that crashed has let go o
   ] as const)('while it %s a configuration', async (_what, at, phase) => {
     const node = await crashAt(
       (path) => at.test(path),
-      (of) => bench.configure(of, newRunId()),
+      (target) => bench.configure(target, newRunId()),
     );
     expect(node.phase).toBe(phase);
   });
 
-  test('while it writes that an upgrade is done', async () => {
+  test('while it records a completed upgrade', async () => {
     let writes = 0;
     const secondWrite = (path: string) => path.endsWith('.new') && ++writes === 2;
-    const upgrade = (of: Node) => agentOf(of).updateRelease(bench.callTo(of, newRunId()), release);
+    const upgrade = (target: Node) =>
+      agentOf(target).updateRelease(bench.callTo(target, newRunId()), release);
     const node = await crashAt(secondWrite, upgrade);
     expect(agentOf(node).identify()).toMatchObject({ version: '2.0', provisioning: true });
     expect(bench.registry.last).toMatchObject({ type: 'UPGRADED', version: '2.0' });
   });
 });
 
-describe('a node that flaps', () => {
+describe('a flapping node', () => {
   const mean = 5_000;
-  /** Crashes when the time that it has on average is over. */
+  /** Makes each delay equal to the mean. */
   const random = () => 1 - Math.exp(-1);
 
-  test('crashes without a word and boots again, until it came up configured', async () => {
-    const node = bench.newNode({ crashesEveryMs: mean, random, downMs: 0 });
+  test('crashes and reboots without reporting SHUTDOWN until it is configured', async () => {
+    const node = bench.newNode({ meanTimeToCrashMs: mean, random, downMs: 0 });
     await node.start();
     await bench.clock.advance(0);
     const boots = new Set([agentOf(node).identify().bootId]);
@@ -163,10 +164,10 @@ describe('a node that flaps', () => {
     expect(bench.cuts).toHaveLength(4);
   });
 
-  test('has a span of its own in each boot', async () => {
+  test('draws a new crash delay for each boot', async () => {
     const draws = [0.1, 0.5, 0.9];
     const node = bench.newNode({
-      crashesEveryMs: mean,
+      meanTimeToCrashMs: mean,
       downMs: 0,
       random: () => draws[bench.cuts.length] ?? 0.999,
     });

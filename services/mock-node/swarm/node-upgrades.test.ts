@@ -11,7 +11,7 @@ beforeEach(() => {
 describe('an upgrade', () => {
   const release = { repository: 'https://releases.example.net', version: '2.0' };
 
-  test('is announced at once, and the next boot reports that it is done', async () => {
+  test('is announced immediately, and the next boot reports UPGRADED', async () => {
     const node = bench.newNode();
     await node.start();
     await bench.clock.advance(0);
@@ -34,7 +34,7 @@ describe('an upgrade', () => {
     expect(bench.registry.last).toMatchObject({ type: 'STARTUP', version: '2.0' });
   });
 
-  test('that fails leaves the node waiting, and discovery hears of it again', async () => {
+  test('that fails leaves the node in provisioning mode, and reporting resumes', async () => {
     const node = bench.newNode();
     await node.start();
     await bench.clock.advance(0);
@@ -54,7 +54,7 @@ describe('an upgrade', () => {
     expect(bench.registry.types.at(-1)).toBe('ALIVE');
   });
 
-  test('that a crash cuts off has failed, and the node says nothing of it', async () => {
+  test('that a crash interrupts is marked as failed, and UPGRADED is not reported', async () => {
     const node = bench.newNode();
     await node.start();
     await bench.clock.advance(0);

@@ -10,7 +10,7 @@ beforeEach(() => {
   bench = new NodeBench();
 });
 
-test('a restart is announced at once, and the next boot comes up configured and says so', async () => {
+test('a restart is announced immediately, and the next boot reports PROVISIONED', async () => {
   const node = bench.newNode();
   await node.start();
   await bench.clock.advance(0);
@@ -35,7 +35,7 @@ test('a restart is announced at once, and the next boot comes up configured and 
   expect(bench.phases).toEqual(['DOWN', 'PROVISIONING', 'STOPPING', 'DOWN', 'CONFIGURED']);
 });
 
-test('a boot that is over lets go of its credentials, and the next one gets others', async () => {
+test('a finished boot releases its credentials, and the next boot gets new ones', async () => {
   const node = bench.newNode();
   await node.start();
   const runId = newRunId();
@@ -45,13 +45,13 @@ test('a boot that is over lets go of its credentials, and the next one gets othe
   expect([node.agent, bench.released]).toEqual([undefined, 1]);
   bench.credentials = { ...bench.credentials, provisioningByDefault: true };
   await bench.clock.advance(200);
-  // The settings do not say: what the boot's token says counts.
+  // The settings do not set the mode, so the new token's default applies.
   expect(node.phase).toBe('PROVISIONING');
   await node.end(1_000);
   expect(bench.released).toBe(2);
 });
 
-test('a node that was shut down stays silent', async () => {
+test('a node sends no more reports after Shutdown', async () => {
   const node = bench.newNode();
   await node.start();
   await bench.clock.advance(0);
@@ -63,7 +63,7 @@ test('a node that was shut down stays silent', async () => {
   expect(bench.clock.pendingTimers).toBe(0);
 });
 
-test('a node that discovery cannot hear restarts all the same', async () => {
+test('a node restarts even if discovery is unavailable', async () => {
   bench.registry.answer = () => {
     throw new RpcError(status.UNAVAILABLE, 'away');
   };
@@ -76,7 +76,7 @@ test('a node that discovery cannot hear restarts all the same', async () => {
   expect(node.phase).toBe('CONFIGURED');
 });
 
-test('a report that hangs delays going down by a second at most', async () => {
+test('a hanging report delays a stop by at most a second', async () => {
   const node = bench.newNode();
   await node.start();
   await bench.clock.advance(0);
@@ -89,7 +89,7 @@ test('a report that hangs delays going down by a second at most', async () => {
   expect(node.phase).toBe('CONFIGURED');
 });
 
-test('a disk that fails at boot is tried again', async () => {
+test('a failed boot is retried', async () => {
   await bench.files.makeDirectory(`${bench.directory}/state`);
   await bench.files.write(`${bench.directory}/state/manifest.json`, 'junk', 0o600);
   const node = bench.newNode();
@@ -103,8 +103,8 @@ test('a disk that fails at boot is tried again', async () => {
   expect(bench.released).toBe(bench.opened - 1);
 });
 
-describe('the end of the process', () => {
-  test('is reported, and leaves the state for the next one', async () => {
+describe('ending a node', () => {
+  test('reports SHUTDOWN and keeps the state for the next process', async () => {
     const node = bench.newNode();
     await node.start();
     await bench.clock.advance(0);
@@ -116,7 +116,7 @@ describe('the end of the process', () => {
     expect(next.phase).toBe('CONFIGURED');
   });
 
-  test('while the node is down keeps it down', async () => {
+  test('between two boots prevents the next boot', async () => {
     const node = bench.newNode();
     await node.start();
     const runId = newRunId();

@@ -1,4 +1,4 @@
-// One machine: boots its agent from disk, reports it, takes it down when a stop is due, and boots it again.
+// Simulates one machine: boots its agent, stops it when a stop is due or on a crash, and boots it again.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
 import { type Boot, type BootOptions, endBoot, startBoot } from '../../../shared/agent/boot.js';
@@ -11,26 +11,26 @@ import type { Identity } from '../../../shared/identity.js';
 import type { Logger } from '../../../shared/logger.js';
 import type { MockBootCredentials } from '../boot/boot-credentials.js';
 
-/** DOWN: between two boots. STOPPED: shut down for good, or not started yet. */
+/** DOWN: between two boots. STOPPED: shut down permanently, or not started yet. */
 export type Phase = 'STOPPED' | 'DOWN' | 'PROVISIONING' | 'CONFIGURED' | 'STOPPING';
 
 export interface NodeOptions extends BootOptions {
   readonly newCredentials: () => Promise<MockBootCredentials>;
   /** Decorates the agent with a persona. Default: no decoration. */
-  readonly disguise?: (agent: Agent) => ServedAgent;
-  /** Bounds how many nodes boot at once. */
+  readonly decorate?: (agent: Agent) => ServedAgent;
+  /** Limits how many nodes boot concurrently. */
   readonly boots: Semaphore;
-  /** How long the node is down between two boots, before jitter: milliseconds. */
+  /** The mean downtime between two boots. */
   readonly downMs: number;
   readonly onPhase: (from: Phase, to: Phase) => void;
-  /** How long, on average, until a boot in provisioning mode crashes: milliseconds. Undefined: never. */
-  readonly crashesEveryMs?: number | undefined;
-  /** Closes the connections that are open to the node now, after `graceMs`. */
+  /** The mean time until a boot in provisioning mode crashes. If undefined, the node never crashes. */
+  readonly meanTimeToCrashMs?: number | undefined;
+  /** Closes the node's currently open connections after `graceMs`. */
   readonly cutConnections: (graceMs: number) => void;
 }
 
-/** How long a report of SHUTDOWN under way may delay the going down: milliseconds. */
-const lastWordsMs = 1_000;
+/** How long an in-flight SHUTDOWN report may delay a stop. */
+const shutdownReportGraceMs = 1_000;
 
 const bootBackoff = { initialMs: 1_000, maxMs: 30_000 };
 
@@ -40,21 +40,21 @@ interface MockBoot extends Boot {
   readonly credentials: MockBootCredentials;
 }
 
-interface Departure {
-  /** Whether it boots again. */
+interface StopOptions {
+  /** True if the node boots again. */
   readonly again: boolean;
-  /** How long a report under way may take to get through: milliseconds. */
-  readonly lastWordsMs: number;
+  /** How long an in-flight report may take. */
+  readonly reportGraceMs: number;
 }
 
 export class Node {
   readonly #options: NodeOptions;
   readonly #log: Logger;
-  readonly #end = new AbortController();
+  readonly #lifetime = new AbortController();
   #phase: Phase = 'STOPPED';
   #boot: MockBoot | undefined;
-  /** The coming up, or the going down and what follows it, that is under way. */
-  #turning: Promise<void> = Promise.resolve();
+  /** The start, stop or restart that is in progress. */
+  #transition: Promise<void> = Promise.resolve();
 
   constructor(options: NodeOptions) {
     this.#options = options;
@@ -69,55 +69,57 @@ export class Node {
     return this.#phase;
   }
 
-  /** The agent that answers now; undefined while the node is down. */
+  /** The current agent, or undefined while the node is down. */
   get agent(): Agent | undefined {
     return this.#boot?.agent;
   }
 
-  /** The same, as callers meet it. */
+  /** The current agent with its persona applied. */
   get served(): ServedAgent | undefined {
     return this.#boot?.served;
   }
 
-  /** What the boot that is up serves with; undefined while the node is down, and without TLS. */
+  /** The current boot's TLS credentials. Undefined while the node is down, and without TLS. */
   get serverCredentials(): ServerCredentials | undefined {
     return this.#boot?.credentials.serverCredentials;
   }
 
-  /** Boots. Resolves when the agent answers; a disk that fails is tried again until {@link end}. */
+  /**
+   * Boots the node. Resolves when the agent is serving. Retries a failed boot until {@link end} is called.
+   */
   start(): Promise<void> {
-    this.#turning = this.#comeUp();
-    return this.#turning;
+    this.#transition = this.#bootWithRetry();
+    return this.#transition;
   }
 
-  /** The process ends: the node reports SHUTDOWN, within `graceMs`, and is gone. Its state stays on disk. */
+  /** Stops the node at process exit, allowing `graceMs` for its SHUTDOWN report. Its state stays on disk. */
   async end(graceMs: number): Promise<void> {
-    this.#end.abort();
+    this.#lifetime.abort();
     const boot = this.#takeBoot();
     if (boot !== undefined) {
-      // Where a stop is pending it was announced already.
+      // A pending stop has already been announced.
       if (this.#phase !== 'STOPPING') boot.reporter?.announceStop();
       await endMockBoot(boot, graceMs);
     }
-    await this.#turning;
+    await this.#transition;
     this.#enter('STOPPED');
   }
 
   /**
-   * The machine goes down without a word and boots again from what is on its disk, as after any stop. Nothing where
-   * it is down. What an agent was committing at this moment, it commits.
+   * Stops the node without a report, then boots it again from its disk. A commit that is in progress
+   * completes. Does nothing if the node is down.
    *
-   * @param graceMs how long what was answered already has to get through; nothing is answered any more
+   * @param graceMs how long replies that are already sent have to arrive
    */
   crash(graceMs = 0): void {
     const boot = this.#takeBoot();
     if (boot === undefined) return;
     this.#options.cutConnections(graceMs);
-    this.#turn(this.#goDown(boot, { again: true, lastWordsMs: 0 }));
+    this.#trackTransition(this.#stopBoot(boot, { again: true, reportGraceMs: 0 }));
   }
 
-  async #comeUp(): Promise<void> {
-    const { signal } = this.#end;
+  async #bootWithRetry(): Promise<void> {
+    const { signal } = this.#lifetime;
     if (signal.aborted) return;
     this.#enter('DOWN');
     for (let attempt = 1; !signal.aborted; attempt++) {
@@ -125,7 +127,7 @@ export class Node {
         await this.#options.boots.use(() => this.#bootOnce());
         return;
       } catch (error) {
-        this.#log.error({ err: error }, 'the node cannot start from what is on its disk');
+        this.#log.error({ err: error }, 'the node failed to boot from its stored state; retrying');
         const { clock, random } = this.#options;
         await sleep(clock, backoffMs(attempt, bootBackoff, random), signal).catch(() => {});
       }
@@ -133,75 +135,77 @@ export class Node {
   }
 
   async #bootOnce(): Promise<void> {
-    if (this.#end.signal.aborted) return;
-    // What was being committed when the node went down is told after it.
-    const whileUp = (act: () => void) => {
-      if (this.#boot === boot) act();
+    if (this.#lifetime.signal.aborted) return;
+    // A commit that was in progress during a crash still calls its callback afterwards. Ignore that call.
+    const ifCurrent = (action: () => void) => {
+      if (this.#boot === boot) action();
     };
-    const { newCredentials, disguise = (agent) => agent } = this.#options;
+    const { newCredentials, decorate = (agent) => agent } = this.#options;
     const credentials = await newCredentials();
     const started = await startBoot({ ...this.#options, log: this.#log }, credentials, {
-      onStopAccepted: (stop) => whileUp(() => this.#onStopAccepted(boot, stop)),
-      onUpgradeAccepted: () => whileUp(() => this.#expectStop(boot)),
-      onUpgradeFailed: () => whileUp(() => this.#expectNoStop(boot)),
+      onStopAccepted: (stop) => ifCurrent(() => this.#onStopAccepted(boot, stop)),
+      onUpgradeAccepted: () => ifCurrent(() => this.#announceStop(boot)),
+      onUpgradeFailed: () => ifCurrent(() => this.#cancelStop(boot)),
     }).catch((error: unknown) => {
       credentials.release();
       throw error;
     });
-    const boot: MockBoot = { served: disguise(started.agent), credentials, ...started };
-    if (this.#end.signal.aborted) return await endMockBoot(boot, 0);
+    const boot: MockBoot = { served: decorate(started.agent), credentials, ...started };
+    if (this.#lifetime.signal.aborted) return await endMockBoot(boot, 0);
     this.#boot = boot;
     this.#enter(boot.provisioning ? 'PROVISIONING' : 'CONFIGURED');
     boot.reporter?.start();
-    if (boot.provisioning) this.#crashInAWhile(boot);
+    if (boot.provisioning) this.#scheduleCrash(boot);
   }
 
-  /** At a random moment, as likely at any as at any other (the spans are exponential). */
-  #crashInAWhile(boot: MockBoot): void {
-    const { crashesEveryMs, clock, random } = this.#options;
-    if (crashesEveryMs === undefined) return;
-    clock.setTimer(-Math.log(1 - random()) * crashesEveryMs, () => {
+  /** Schedules a crash after an exponentially distributed delay. */
+  #scheduleCrash(boot: MockBoot): void {
+    const { meanTimeToCrashMs, clock, random } = this.#options;
+    if (meanTimeToCrashMs === undefined) return;
+    clock.setTimer(-Math.log(1 - random()) * meanTimeToCrashMs, () => {
       if (this.#boot === boot) this.crash();
     });
   }
 
   #onStopAccepted(boot: MockBoot, { rpc, at }: PendingStop): void {
     const { clock } = this.#options;
-    this.#expectStop(boot);
+    this.#announceStop(boot);
     clock.setTimer(at - clock.monotonic(), () => {
       if (this.#boot !== boot) return;
       this.#takeBoot();
-      this.#turn(this.#goDown(boot, { again: rpc !== 'Shutdown', lastWordsMs }));
+      this.#trackTransition(
+        this.#stopBoot(boot, { again: rpc !== 'Shutdown', reportGraceMs: shutdownReportGraceMs }),
+      );
     });
   }
 
-  #turn(going: Promise<void>): void {
-    this.#turning = going.catch((error) => {
-      this.#log.error({ err: error }, 'the node went down for good');
+  #trackTransition(transition: Promise<void>): void {
+    this.#transition = transition.catch((error) => {
+      this.#log.error({ err: error }, 'the node failed to stop or restart, and stays down');
     });
   }
 
-  /** The node is let alone from here on: whoever discovers nodes is told at once. */
-  #expectStop(boot: MockBoot): void {
+  /** Reports SHUTDOWN immediately, so that no new run starts on the node. */
+  #announceStop(boot: MockBoot): void {
     if (this.#phase === 'STOPPING') return;
     this.#enter('STOPPING');
     boot.reporter?.announceStop();
   }
 
-  #expectNoStop(boot: MockBoot): void {
+  #cancelStop(boot: MockBoot): void {
     this.#enter('PROVISIONING');
     boot.reporter?.resume();
   }
 
-  async #goDown(boot: MockBoot, { again, lastWordsMs: wordsMs }: Departure): Promise<void> {
+  async #stopBoot(boot: MockBoot, { again, reportGraceMs }: StopOptions): Promise<void> {
     const { clock, random, downMs } = this.#options;
     this.#log.debug({ again }, 'going down');
-    const down = endMockBoot(boot, wordsMs);
+    const down = endMockBoot(boot, reportGraceMs);
     if (again) {
       this.#enter('DOWN');
-      await sleep(clock, downMs * (0.5 + random()), this.#end.signal).catch(() => {});
+      await sleep(clock, downMs * (0.5 + random()), this.#lifetime.signal).catch(() => {});
       await down;
-      await this.#comeUp();
+      await this.#bootWithRetry();
     } else {
       await down;
       this.#enter('STOPPED');

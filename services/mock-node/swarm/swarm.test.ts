@@ -20,7 +20,7 @@ describe('a swarm', () => {
       newNode: (_index, onPhase) => bench.newNode({ onPhase, boots }),
     });
 
-  test('boots its nodes spread over the time given', async () => {
+  test('spreads the first boots over the given time', async () => {
     const swarm = newSwarm(10);
     const started = swarm.start(1_000);
     await bench.clock.advance(450);
@@ -32,7 +32,7 @@ describe('a swarm', () => {
     expect(swarm.started).toBe(true);
   });
 
-  test('boots its nodes only as there is room for boots', async () => {
+  test('respects the limit on concurrent boots', async () => {
     const boots = new Semaphore(1);
     const release = await boots.acquire();
     const swarm = newSwarm(3, boots);
@@ -44,7 +44,7 @@ describe('a swarm', () => {
     expect(swarm.counts.PROVISIONING).toBe(3);
   });
 
-  test('is done when the last of its nodes was shut down', async () => {
+  test('resolves allShutDown when its last node has shut down', async () => {
     const swarm = newSwarm(2);
     await swarm.start(0);
     let done = false;
@@ -60,7 +60,7 @@ describe('a swarm', () => {
     expect(done).toBe(true);
   });
 
-  test('that ends is not done', async () => {
+  test('does not resolve allShutDown when it is ended', async () => {
     const swarm = newSwarm(1);
     await swarm.start(0);
     let done = false;

@@ -1,5 +1,4 @@
-// All the nodes of this process: starts them spread over a while, counts them by phase, knows when the last
-// one was shut down, and ends them together.
+// Manages all nodes of the process: staggers their first boots, counts them by phase and stops them together.
 
 import { type Clock, sleep } from '../../../shared/clock.js';
 import type { Logger } from '../../../shared/logger.js';
@@ -15,14 +14,14 @@ export const phases = [
 
 export interface SwarmOptions {
   readonly count: number;
-  /** @param onPhase to be told of each change of the node's phase */
+  /** @param onPhase must be called on each phase change of the node */
   readonly newNode: (index: number, onPhase: (from: Phase, to: Phase) => void) => Node;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
-/** The longest that is slept between two starts: milliseconds. Several start at once where there are many. */
-const shortestPauseMs = 5;
+/** Shorter pauses between starts are skipped, so a large swarm starts its nodes in batches. */
+const minPauseMs = 5;
 
 export class Swarm {
   readonly #nodes: readonly Node[];
@@ -46,22 +45,22 @@ export class Swarm {
     this.#nodes = Array.from({ length: options.count }, (_, index) => options.newNode(index, onPhase));
   }
 
-  /** @returns the node of this index, from 0; undefined where there is none */
+  /** Returns the node at a zero-based index. */
   node(index: number): Node | undefined {
     return this.#nodes[index];
   }
 
-  /** How many nodes are in each phase now. */
+  /** The current number of nodes in each phase. */
   get counts(): Readonly<Record<Phase, number>> {
     return this.#counts;
   }
 
-  /** True once every node was booted for the first time. */
+  /** True once every node has booted for the first time. */
   get started(): boolean {
     return this.#started;
   }
 
-  /** Resolves when every node was told to shut down and did. */
+  /** Resolves when every node has been stopped by a Shutdown call. */
   get allShutDown(): Promise<void> {
     return this.#allShutDown;
   }
@@ -69,11 +68,11 @@ export class Swarm {
   /** Boots all nodes, spread evenly over `withinMs`. Resolves when all have booted, or the swarm ends. */
   async start(withinMs: number): Promise<void> {
     const { signal } = this.#ending;
-    const began = this.#clock.monotonic();
+    const startedAt = this.#clock.monotonic();
     const boots: Promise<void>[] = [];
     for (const [index, node] of this.#nodes.entries()) {
-      const dueIn = began + (withinMs * index) / this.#nodes.length - this.#clock.monotonic();
-      if (dueIn >= shortestPauseMs) await sleep(this.#clock, dueIn, signal).catch(() => {});
+      const dueIn = startedAt + (withinMs * index) / this.#nodes.length - this.#clock.monotonic();
+      if (dueIn >= minPauseMs) await sleep(this.#clock, dueIn, signal).catch(() => {});
       if (signal.aborted) return;
       boots.push(node.start());
     }
@@ -83,7 +82,7 @@ export class Swarm {
       this.#log.info({ nodes: this.#nodes.length, ...lowerCase(this.#counts) }, 'all nodes are up');
   }
 
-  /** Ends all nodes: each reports SHUTDOWN as far as `graceMs` allows. What is on disk stays. */
+  /** Stops all nodes, allowing `graceMs` for their SHUTDOWN reports. Their state stays on disk. */
   async end(graceMs: number): Promise<void> {
     this.#ending.abort();
     await Promise.all(this.#nodes.map((node) => node.end(graceMs)));

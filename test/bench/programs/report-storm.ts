@@ -3,7 +3,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import { readHeld } from '../../../services/mock-node/boot/held.js';
+import { readNodeSecrets } from '../../../services/mock-node/boot/credential-files.js';
 import { Registries } from '../../../services/mock-node/boot/registries.js';
 import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.js';
 import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
@@ -31,8 +31,8 @@ async function start({ discovery, nodes, name, tls, tokenFile }: StormPlan): Pro
     ...{ address: discovery, tls, caPem: undefined, lingerMs: 60_000 },
     ...{ clock: systemClock, warn },
   });
-  const held = await readHeld({ tokenFile, secretFile: undefined }, systemClock, silentLogger());
-  const token = await held.tokenFile?.current();
+  const secrets = await readNodeSecrets({ tokenFile, secretFile: undefined }, systemClock, silentLogger());
+  const token = await secrets.tokenFile?.current();
   const certificate = tls ? await newBootCertificate('storm', Date.now()) : undefined;
   const registry = registries.open({ certificate, token: token?.text, caSha256: token?.caSha256 ?? '' });
   if (registry === undefined) throw new Error('the nodes do not know discovery');

@@ -1,12 +1,12 @@
 // What is to be true of each machine when all has come to rest. What is missing may still come; what is wrong is wrong
 // for ever.
 
-import type { LieKind } from '../../../services/mock-node/personas/lie.js';
+import type { MisbehaviourKind } from '../../../services/mock-node/personas/misbehaviour.js';
 import type { History, Told } from './history.js';
 import { isClone, isToSettle, type Machine } from './machine.js';
 
 /** What gives a liar away (docs/configuration.md, "Personas"), where tokens and keys are asked for, and no CSR. */
-const reasonOfLie: Readonly<Record<LieKind, string>> = {
+const reasonOfLie: Readonly<Record<MisbehaviourKind, string>> = {
   'wrong-signature': 'KEY_PROOF_INVALID',
   'short-key': 'REPLY_INVALID',
   garbage: 'REPLY_INVALID',
@@ -39,7 +39,7 @@ function missingOn(machine: Machine, told: Told, machines: readonly Machine[]): 
     case 'looping':
       return told.loops > 0 ? '' : 'is no PROVISION_LOOP';
     case 'lying': {
-      const reason = reasonOfLie[persona.lie?.kind ?? 'garbage'];
+      const reason = reasonOfLie[persona.misbehaviour?.kind ?? 'garbage'];
       return told.reasons.has(reason) ? '' : `lies (${persona.kind}), and nobody has said ${reason}`;
     }
     case 'cloned': {

@@ -1,7 +1,6 @@
-// Where the nodes are reached. One listener serves a single node, or a swarm whose nodes are dialled at
-// loopback addresses of their own: the authority of a call then says which node is meant. Otherwise each node
-// has a port of its own. With TLS each connection is served with the certificate of the boot that is up where it came
-// to, and is closed a while after that boot is over.
+// Starts the gRPC listeners for the nodes. Either each node has its own port, or all share one listener and
+// the dialled loopback address selects the node. With TLS, each connection uses the certificate of its node's
+// current boot and is closed shortly after that boot ends.
 
 import type { Socket } from 'node:net';
 import type { ServerCredentials } from '@grpc/grpc-js';
@@ -11,34 +10,34 @@ import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/nod
 import { type RunningServer, startServer } from '../../../shared/grpc/server.js';
 import type { Logger } from '../../../shared/logger.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
-import { agentAccess } from '../api/access.js';
-import { createDispatcher, type DispatcherOptions } from '../api/dispatcher.js';
-import { GarbledReplies } from '../api/garbled.js';
 import type { Effect, FaultedRpc } from '../faults/fault.js';
-import type { Injection, Victim } from '../faults/injection.js';
+import type { FaultInjector, FaultTarget } from '../faults/injection.js';
 import { DeadConnections } from '../personas/dead-connections.js';
-import type { Connections } from '../personas/persona.js';
-import { loopbackIndex } from './names.js';
+import type { ConnectionHandling } from '../personas/persona.js';
+import { loopbackIndex } from '../swarm/names.js';
+import { agentAccess } from './access.js';
+import { createDispatcher, type DispatcherOptions } from './dispatcher.js';
+import { GarbledReplies } from './garbled.js';
 
-/** SINGLE: one node, at any address. */
+/** SINGLE: one node at any address. LOOPBACK: one address per node. PORTS: one port per node. */
 export type Addressing = 'SINGLE' | 'LOOPBACK' | 'PORTS';
 
 export interface ListenersOptions {
   readonly addressing: Addressing;
-  /** host:port; with PORTS, the first of consecutive ports, or 0 for any that are free. */
+  /** A host:port. With PORTS, the port is the first of a consecutive range, or 0 to pick free ports. */
   readonly listen: string;
   readonly nodes: number;
-  /** @returns the agent of the node of this index; undefined where it is down */
+  /** Returns a node's agent, or undefined if the node is down. */
   readonly agentOf: (index: number) => ServedAgent | undefined;
   readonly tls: boolean;
-  /** @returns what the node of this index serves with; undefined where it is down */
+  /** Returns a node's TLS credentials, or undefined if the node is down. */
   readonly credentialsOf: (index: number) => ServerCredentials | undefined;
-  readonly injection: Injection;
-  /** Called once for each call to the node of this index. @returns what befalls it */
-  readonly strike: (index: number, rpc: FaultedRpc) => readonly Effect[];
-  /** @returns what becomes of connections to the node of this index */
-  readonly connectionsOf: (index: number) => Connections;
-  /** Crashes the node of this index; what it has answered has `graceMs` to get through. */
+  readonly injector: FaultInjector;
+  /** Returns the fault effects for a call to a node. Called exactly once per call. */
+  readonly selectEffects: (index: number, rpc: FaultedRpc) => readonly Effect[];
+  /** Returns how a node handles connections. */
+  readonly connectionHandlingOf: (index: number) => ConnectionHandling;
+  /** Crashes a node. Replies that are already sent have `graceMs` to arrive. */
   readonly crash: (index: number, graceMs: number) => void;
   readonly onCall: DispatcherOptions['onCall'];
   readonly onProofRefused: DispatcherOptions['onProofRefused'];
@@ -46,27 +45,26 @@ export interface ListenersOptions {
 }
 
 export interface Listeners {
-  /** Of the only listener, or the first. */
+  /** The address of the first listener. */
   readonly address: string;
-  /** @returns the port at which the node of this index is reached */
   portOf(index: number): number;
-  /** Closes the connections that are open to the node of this index now, after `graceMs`. */
+  /** Closes a node's currently open connections after `graceMs`. */
   cut(index: number, graceMs: number): void;
-  /** Credentials are of no more use: calls on connections that were made with them have a while to finish. */
+  /** Closes the connections that use these credentials, after a grace period for running calls. */
   release(credentials: ServerCredentials): void;
   stop(graceMs: number): Promise<void>;
 }
 
-/** How long calls of a boot that is over have to finish: milliseconds. */
-const lastCallsMs = 1_000;
+/** How long calls may continue after their boot has ended. */
+const callGraceMs = 1_000;
 
-/** How many listeners are opened at once. */
-const openedAtOnce = 64;
+/** How many listeners are opened concurrently. */
+const listenBatchSize = 64;
 
 /**
- * Starts to listen. Nothing is left open where it fails.
+ * Starts the listeners. If one fails, closes the others.
  *
- * @throws ListenError where an address cannot be listened on
+ * @throws ListenError
  */
 export async function startListeners(options: ListenersOptions): Promise<Listeners> {
   const dead = new DeadConnections();
@@ -74,16 +72,16 @@ export async function startListeners(options: ListenersOptions): Promise<Listene
     options.addressing === 'PORTS' ? await listenOnPorts(options, dead) : [await listenOnOne(options, dead)];
   const nodeAt = options.addressing === 'LOOPBACK' ? loopbackIndex : undefined;
   const [first] = servers;
-  if (first === undefined) throw new Error('there is no node to listen for');
+  if (first === undefined) throw new Error('cannot start listeners for zero nodes');
   return {
     address: first.address,
     portOf: (index) => (servers[index] ?? first).port,
     cut: (index, graceMs) => {
-      const isOpenTo = (socket: Socket) => nodeAt === undefined || nodeAt(ownHostOf(socket)) === index;
+      const isOpenTo = (socket: Socket) => nodeAt === undefined || nodeAt(localHostOf(socket)) === index;
       (servers[index] ?? first).cut(isOpenTo, graceMs);
     },
     release: (credentials) => {
-      for (const server of servers) server.release(credentials, lastCallsMs);
+      for (const server of servers) server.release(credentials, callGraceMs);
     },
     stop: async (graceMs) => {
       dead.close();
@@ -92,7 +90,7 @@ export async function startListeners(options: ListenersOptions): Promise<Listene
   };
 }
 
-/** Which node is meant where several share a listener; undefined where none is. */
+/** Maps a dialled host to a node index. Returns undefined if no node has that address. */
 type NodeAt = (host: string) => number | undefined;
 
 function listenOnOne(options: ListenersOptions, dead: DeadConnections): Promise<RunningServer> {
@@ -102,12 +100,12 @@ function listenOnOne(options: ListenersOptions, dead: DeadConnections): Promise<
 
 async function listenOnPorts(options: ListenersOptions, dead: DeadConnections): Promise<RunningServer[]> {
   const { host, port } = parseHostPort(options.listen);
-  // Thousands of listeners need not each say that they listen.
+  // Avoids one log line for each of possibly thousands of listeners.
   const log = options.log.child({}, { level: 'warn' });
   const servers: RunningServer[] = [];
   try {
-    for (let next = 0; next < options.nodes; next += openedAtOnce) {
-      const count = Math.min(openedAtOnce, options.nodes - next);
+    for (let next = 0; next < options.nodes; next += listenBatchSize) {
+      const count = Math.min(listenBatchSize, options.nodes - next);
       const opened = await Promise.allSettled(
         Array.from({ length: count }, (_, offset) => {
           const index = next + offset;
@@ -133,44 +131,45 @@ async function serve(
   log: Logger,
 ): Promise<RunningServer> {
   const { agentOf, credentialsOf, tls } = options;
-  const agentAt = (authority: string) => at(hostOf(authority), agentOf);
-  const credentialsFor = (socket: Socket) => at(ownHostOf(socket), credentialsOf);
+  const agentAt = (authority: string) => forHost(hostOf(authority), agentOf);
+  const credentialsFor = (socket: Socket) => forHost(localHostOf(socket), credentialsOf);
   const garbled = new GarbledReplies();
   const garble = (reply: object) => garbled.add(reply);
   const server: RunningServer = await startServer({
     listen,
     services: [
       {
-        definition: garbled.servedAs(NodeAgentServiceService),
+        definition: garbled.wrap(NodeAgentServiceService),
         implementation: createNodeAgentApi(
-          createDispatcher({ ...options, agentAt, victimOf, garble }),
+          createDispatcher({ ...options, agentAt, targetOf, garble }),
           options.log,
         ),
         access: agentAccess,
       },
     ],
     ...(tls && { credentialsFor }),
-    takesAway: (socket) => dead.take(socket, at(ownHostOf(socket), options.connectionsOf) ?? 'SERVED'),
+    takesAway: (socket) =>
+      dead.intercept(socket, forHost(localHostOf(socket), options.connectionHandlingOf) ?? 'SERVED'),
     log,
     options: { 'grpc.max_receive_message_length': maxRequestBytes },
   });
   return server;
 
-  /** A port of a peer may be in use for connections to several nodes. */
-  function victimOf(authority: string, peer: string): Victim {
+  /** Matches the node as well as the peer, because one peer port can be connected to several nodes. */
+  function targetOf(authority: string, peer: string): FaultTarget {
     const host = hostOf(authority);
-    const isItsOwn = (socket: Socket) =>
-      peerOf(socket) === peer && nodeAt(ownHostOf(socket)) === nodeAt(host);
+    const isCallSocket = (socket: Socket) =>
+      peerOf(socket) === peer && nodeAt(localHostOf(socket)) === nodeAt(host);
     return {
-      strike: (rpc) => at(host, (index) => options.strike(index, rpc)) ?? [],
-      reset: () => server.reset(isItsOwn),
-      crash: (graceMs) => at(host, (index) => options.crash(index, graceMs)),
+      selectEffects: (rpc) => forHost(host, (index) => options.selectEffects(index, rpc)) ?? [],
+      reset: () => server.reset(isCallSocket),
+      crash: (graceMs) => forHost(host, (index) => options.crash(index, graceMs)),
     };
   }
 
-  function at<T>(host: string, of: (index: number) => T | undefined): T | undefined {
+  function forHost<T>(host: string, get: (index: number) => T | undefined): T | undefined {
     const index = nodeAt(host);
-    return index === undefined ? undefined : of(index);
+    return index === undefined ? undefined : get(index);
   }
 }
 
@@ -178,12 +177,12 @@ function hostOf(authority: string): string {
   return authority.slice(0, authority.lastIndexOf(':'));
 }
 
-/** The address of this machine that a connection has come to. */
-function ownHostOf({ localAddress = '' }: Socket): string {
+/** Returns the local IP address of a connection. */
+function localHostOf({ localAddress = '' }: Socket): string {
   return unmapIp(localAddress);
 }
 
-/** The other end of a connection, as a call has it. */
+/** Returns the remote host:port in the format of a call's peer. */
 function peerOf({ remoteAddress = '', remotePort = 0 }: Socket): string {
   return formatHostPort(unmapIp(remoteAddress), remotePort);
 }

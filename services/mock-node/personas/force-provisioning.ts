@@ -1,4 +1,4 @@
-// For nodes that loop: whatever they are configured with, provisioning mode stays on.
+// Keeps provisioning enabled regardless of the configuration, for the looping and lying personas.
 
 import { basename } from 'node:path';
 import type { Files } from '../../../shared/agent/state/files.js';
@@ -7,10 +7,10 @@ import { settingsFile } from '../../../shared/agent/state/layout.js';
 const key = 'plugin.choria.server.provision';
 
 /**
- * @param configurationJson an object of strings
- * @returns the same with provisioning enabled; what is no object is left as it is, for the agent to refuse
+ * Enables provisioning in a JSON object of settings. Returns invalid or empty settings unchanged, so that the
+ * agent still validates them.
  */
-export function enabling(configurationJson: string): string {
+export function enableProvisioning(configurationJson: string): string {
   try {
     const settings: unknown = JSON.parse(configurationJson);
     if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
@@ -22,8 +22,8 @@ export function enabling(configurationJson: string): string {
   }
 }
 
-/** @returns a disk on which a node's settings, whatever was written, are read with provisioning enabled */
-export function enablingWhenRead(files: Files): Files {
+/** Returns a file system on which server.conf always reads back with provisioning enabled. */
+export function withProvisioningForced(files: Files): Files {
   return {
     list: (path) => files.list(path),
     mode: (path) => files.mode(path),
@@ -35,7 +35,7 @@ export function enablingWhenRead(files: Files): Files {
     read: async (path) => {
       const content = await files.read(path);
       if (content === undefined || basename(path) !== settingsFile) return content;
-      // The last of a key wins.
+      // The last value of a key wins.
       return Buffer.from(`${content.toString()}\n${key} = true\n`);
     },
   };

@@ -1,20 +1,22 @@
-// What nodes hold beside their disks, as the files that the flags name have it.
+// Reads the credential files that --jwt-file, --secret-file and --ca specify.
 
 import { X509Certificate } from 'node:crypto';
 import type { Clock } from '../../../shared/clock.js';
 import type { Logger } from '../../../shared/logger.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { Secret } from '../../../shared/secret.js';
-import type { MockNodeConfig } from '../config.js';
 import { readText, TokenFile } from './token-file.js';
 
 /**
- * What the nodes hold: token, secret, both or neither.
+ * Reads the nodes' provisioning token and secret. Both are optional.
  *
- * @throws StartError where a file cannot be used
+ * @throws StartError if a file is unreadable or invalid
  */
-export function readHeld(
-  { tokenFile, secretFile }: Pick<MockNodeConfig, 'tokenFile' | 'secretFile'>,
+export function readNodeSecrets(
+  {
+    tokenFile,
+    secretFile,
+  }: { readonly tokenFile: string | undefined; readonly secretFile: string | undefined },
   clock: Clock,
   log: Logger,
 ): { readonly tokenFile: TokenFile | undefined; readonly secret: Secret | undefined } {
@@ -28,13 +30,17 @@ export function readHeld(
   return { tokenFile: file, secret };
 }
 
-/** @returns PEM. @throws StartError where the file holds no certificate */
+/**
+ * Returns the CA certificate in PEM.
+ *
+ * @throws StartError if the file does not contain a certificate
+ */
 export function readCa(file: string): string {
   const pem = readText('ca', file);
   try {
     new X509Certificate(pem);
   } catch {
-    throw new StartError(`--ca ${file} holds no certificate; expected the CA's certificate, in PEM`);
+    throw new StartError(`--ca ${file} does not contain a certificate; expected the CA certificate in PEM`);
   }
   return `${pem}\n`;
 }

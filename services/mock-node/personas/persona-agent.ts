@@ -1,39 +1,37 @@
-// The agent as the world meets it: an honest one behind what its persona makes of its calls. What is a fault, like a
-// delay or garbage, is the matter of faults/; what a node says of itself when it came up follows from what it has
-// committed.
+// Decorates an agent with the changes that its persona makes to requests and replies.
 
 import { createHash, generateKeyPairSync, sign } from 'node:crypto';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
 import { Secret } from '../../../shared/secret.js';
 import { overrideCalls } from '../faults/override-calls.js';
-import { enabling } from './lasting-provisioning.js';
+import { enableProvisioning } from './force-provisioning.js';
 import type { Persona } from './persona.js';
 
-/** @returns the agent itself where the persona changes nothing of what it answers */
-export function disguised(agent: ServedAgent, persona: Persona): ServedAgent {
-  const { lie, provisioningMode } = persona;
+/** Returns the decorated agent, or the agent itself if the persona changes nothing. */
+export function withPersona(agent: ServedAgent, persona: Persona): ServedAgent {
+  const { misbehaviour, provisioningMode } = persona;
   let served = agent;
   if (provisioningMode === 'REFUSES') {
-    served = committing(served, (configuration) => ({
+    served = withAlteredConfiguration(served, (configuration) => ({
       ...configuration,
-      configurationJson: enabling(configuration.configurationJson),
+      configurationJson: enableProvisioning(configuration.configurationJson),
     }));
   }
-  if (lie?.misplaces) {
-    served = committing(served, (configuration) => ({
+  if (misbehaviour?.commitsWrongDigest) {
+    served = withAlteredConfiguration(served, (configuration) => ({
       ...configuration,
-      digest: anotherDigest(configuration.digest),
+      digest: wrongDigest(configuration.digest),
     }));
   }
-  return lie === undefined ? served : lying(served, persona);
+  return misbehaviour === undefined ? served : withMisbehaviour(served, persona);
 }
 
-function lying(agent: ServedAgent, { lie }: Persona): ServedAgent {
-  switch (lie?.kind) {
+function withMisbehaviour(agent: ServedAgent, { misbehaviour }: Persona): ServedAgent {
+  switch (misbehaviour?.kind) {
     case 'wrong-signature':
       return overrideCalls(agent, {
-        generateEd25519Key: (call, nonce) => agent.generateEd25519Key(call, anotherNonce(nonce)),
+        generateEd25519Key: (call, nonce) => agent.generateEd25519Key(call, wrongNonce(nonce)),
       });
     case 'short-key':
       return overrideCalls(agent, {
@@ -46,17 +44,17 @@ function lying(agent: ServedAgent, { lie }: Persona): ServedAgent {
       return overrideCalls(agent, {
         getJwt: async (call) => {
           const answer = await agent.getJwt(call);
-          return { ...answer, token: signedByStranger(answer.token) };
+          return { ...answer, token: signWithUnknownKey(answer.token) };
         },
       });
     case 'foreign-request':
       return overrideCalls(agent, {
-        generateCsr: (call, subject) => agent.generateCsr(call, { ...subject, commonName: anotherName }),
+        generateCsr: (call, subject) => agent.generateCsr(call, { ...subject, commonName: wrongCommonName }),
       });
     case 'no-restart':
       return overrideCalls(agent, {
         restart: async (call, splayMs) => {
-          // Whoever may not call is refused, as by an honest node.
+          // Runs the admission checks, so that invalid callers are still refused.
           await agent.getRunStatus(call, call.caller.run);
           return splayMs;
         },
@@ -69,24 +67,27 @@ function lying(agent: ServedAgent, { lie }: Persona): ServedAgent {
   }
 }
 
-/** The agent, with another configuration in place of the one that it is sent. */
-function committing(agent: ServedAgent, change: (sent: Configuration) => Configuration): ServedAgent {
+/** Returns an agent that alters each configuration before committing it. */
+function withAlteredConfiguration(
+  agent: ServedAgent,
+  change: (sent: Configuration) => Configuration,
+): ServedAgent {
   return overrideCalls(agent, { configure: (call, sent) => agent.configure(call, change(sent)) });
 }
 
-const anotherName = 'somebody-else';
+const wrongCommonName = 'other-node';
 
-function anotherNonce(nonce: Uint8Array): Uint8Array {
+function wrongNonce(nonce: Uint8Array): Uint8Array {
   return nonce.length === 32 ? createHash('sha256').update(nonce).digest() : nonce;
 }
 
 /** @param digest hex */
-function anotherDigest(digest: string): string {
+function wrongDigest(digest: string): string {
   return createHash('sha256').update(digest).digest('hex');
 }
 
-/** The same claims, signed with a key that nobody knows. */
-function signedByStranger(token: Secret): Secret {
+/** Returns a token with the same claims, signed with a throwaway key. */
+function signWithUnknownKey(token: Secret): Secret {
   const [, claims = ''] = token.reveal().split('.');
   const header = Buffer.from('{"alg":"EdDSA","typ":"JWT"}').toString('base64url');
   const { privateKey } = generateKeyPairSync('ed25519');

@@ -7,34 +7,34 @@ import { verifyChallenge } from '../../../shared/trust/challenge.js';
 import { AgentBench, configuration, reasonOf } from '../../../test/fakes/agent-bench.js';
 import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
 import { SiteKeys } from '../../../test/fakes/site-keys.js';
-import { disguised } from './disguise.js';
-import { enabling, enablingWhenRead } from './lasting-provisioning.js';
-import { type LieKind, lies } from './lie.js';
+import { enableProvisioning, withProvisioningForced } from './force-provisioning.js';
+import { type MisbehaviourKind, misbehaviours } from './misbehaviour.js';
 import { type PersonaName, personaOf } from './persona.js';
+import { withPersona } from './persona-agent.js';
 
 const provisioned = { 'plugin.choria.server.provision': 'false' };
 const nonce = randomBytes(32);
 
 let bench: AgentBench;
-let honest: Agent;
+let plainAgent: Agent;
 
 beforeEach(async () => {
   bench = new AgentBench();
-  honest = await bench.boot();
+  plainAgent = await bench.boot();
 });
 
-function as(name: PersonaName, ordinal = 0): ServedAgent {
-  return disguised(honest, personaOf(name, ordinal));
+function agentWith(name: PersonaName, ordinal = 0): ServedAgent {
+  return withPersona(plainAgent, personaOf(name, ordinal));
 }
 
-function liar(kind: LieKind): ServedAgent {
-  return as(
+function lyingAgent(kind: MisbehaviourKind): ServedAgent {
+  return agentWith(
     'lying',
-    lies.findIndex((lie) => lie.kind === kind),
+    misbehaviours.findIndex((misbehaviour) => misbehaviour.kind === kind),
   );
 }
 
-/** The digest of the configuration that waits for a start on the disk, and that of what was sent. */
+/** Configures the agent. Returns the committed digest and the digest that was sent. */
 async function committedAndSent(agent: ServedAgent): Promise<[string | undefined, string]> {
   const run = bench.newRun();
   const sent = configuration(1, provisioned);
@@ -44,24 +44,24 @@ async function committedAndSent(agent: ServedAgent): Promise<[string | undefined
   return [record?.configurationDigest, sent.digest];
 }
 
-test('honest nodes are met as they are', () => {
+test('does not decorate personas that leave calls unchanged', () => {
   for (const name of ['healthy', 'slow', 'dead', 'flapping', 'cloned', 'ageing'] as const) {
-    expect(as(name)).toBe(honest);
+    expect(agentWith(name)).toBe(plainAgent);
   }
 });
 
-test('what a liar does not lie about it does as the others', async () => {
-  const agent = liar('short-key');
-  expect(agent.identify()).toEqual(honest.identify());
+test('a lying node behaves normally apart from its misbehaviour', async () => {
+  const agent = lyingAgent('short-key');
+  expect(agent.identify()).toEqual(plainAgent.identify());
   expect(await agent.getInventory(bench.callOf(bench.newRun()))).toMatchObject({ version: '1.0' });
-  const stranger = bench.callOf(bench.newRun(), { identity: 'other' });
-  expect(await reasonOf(agent.generateEd25519Key(stranger, nonce))).toBe('IDENTITY_MISMATCH');
+  const misaddressed = bench.callOf(bench.newRun(), { identity: 'other' });
+  expect(await reasonOf(agent.generateEd25519Key(misaddressed, nonce))).toBe('IDENTITY_MISMATCH');
 });
 
-describe('a liar', () => {
-  test('signs another challenge than that of its key', async () => {
+describe('a lying node', () => {
+  test('signs the wrong challenge', async () => {
     const run = bench.newRun();
-    const { publicKey, signature } = await liar('wrong-signature').generateEd25519Key(
+    const { publicKey, signature } = await lyingAgent('wrong-signature').generateEd25519Key(
       bench.callOf(run),
       nonce,
     );
@@ -70,32 +70,35 @@ describe('a liar', () => {
     expect(verifyChallenge(challenge, publicKey, signature)).toBe(false);
   });
 
-  test('shows a key that is too short', async () => {
-    const { publicKey } = await liar('short-key').generateEd25519Key(bench.callOf(bench.newRun()), nonce);
+  test('returns a key that is too short', async () => {
+    const { publicKey } = await lyingAgent('short-key').generateEd25519Key(
+      bench.callOf(bench.newRun()),
+      nonce,
+    );
     expect(publicKey).toHaveLength(31);
   });
 
-  test('shows a token of the same claims that the site did not sign', async () => {
+  test('returns a token with the same claims but an invalid signature', async () => {
     const keys = new SiteKeys();
     const now = Math.floor(Date.now() / 1000);
     const text = await keys.token(now);
-    honest = await bench.boot(undefined, { token: new Secret(text) });
-    const { token } = await liar('foreign-token').getJwt(bench.callOf(bench.newRun()));
+    plainAgent = await bench.boot(undefined, { token: new Secret(text) });
+    const { token } = await lyingAgent('foreign-token').getJwt(bench.callOf(bench.newRun()));
     expect(token.reveal().split('.')[1]).toBe(text.split('.')[1]);
     await expect(keys.verifier().verify(text, now)).resolves.toBeDefined();
     await expect(keys.verifier().verify(token.reveal(), now)).rejects.toMatchObject({ name: 'TrustError' });
   });
 
-  test('asks for a certificate in the name of another', async () => {
+  test('requests a certificate for a different name', async () => {
     const names = { country: '', locality: '', organization: '', organizationalUnit: '', province: '' };
     const subject = { commonName: bench.identity, ...names };
-    const { csrPem } = await liar('foreign-request').generateCsr(bench.callOf(bench.newRun()), subject);
+    const { csrPem } = await lyingAgent('foreign-request').generateCsr(bench.callOf(bench.newRun()), subject);
     const der = Buffer.from(csrPem.replaceAll(/-----.*-----/g, ''), 'base64').toString('latin1');
-    expect([der.includes('somebody-else'), der.includes(bench.identity)]).toEqual([true, false]);
+    expect([der.includes('other-node'), der.includes(bench.identity)]).toEqual([true, false]);
   });
 
-  test('accepts a restart that never comes, and goes on as if it had not been told', async () => {
-    const agent = liar('no-restart');
+  test('accepts Restart but keeps running', async () => {
+    const agent = lyingAgent('no-restart');
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1, provisioned));
     expect(await agent.restart(bench.callOf(run), 1_000)).toBe(1_000);
@@ -104,45 +107,45 @@ describe('a liar', () => {
     expect(await reasonOf(agent.restart(bench.callOf(run, { boot: 'another' }), 0))).toBe('REBOOTED');
   });
 
-  const misplacing = ['wrong-digest', 'wrong-signature', 'short-key', 'foreign-request'] as const;
-  test.each(misplacing)('of the kind %s commits something else than it was sent', async (kind) => {
-    const [committed, sent] = await committedAndSent(liar(kind));
+  const withWrongDigest = ['wrong-digest', 'wrong-signature', 'short-key', 'foreign-request'] as const;
+  test.each(withWrongDigest)('with %s commits a wrong digest', async (kind) => {
+    const [committed, sent] = await committedAndSent(lyingAgent(kind));
     expect(committed).not.toBe(sent);
     expect((await bench.onDisk()).status).toBe('COMMITTED');
   });
 
-  test.each(['garbage', 'no-restart'] as const)('of the kind %s commits what it was sent', async (kind) => {
-    const [committed, sent] = await committedAndSent(liar(kind));
+  test.each(['garbage', 'no-restart'] as const)('with %s commits the correct digest', async (kind) => {
+    const [committed, sent] = await committedAndSent(lyingAgent(kind));
     expect(committed).toBe(sent);
   });
 });
 
-describe('a node that loops', () => {
-  test('refuses to restart, whatever it was configured with', async () => {
-    const agent = as('looping', 0);
+describe('a looping node', () => {
+  test('refuses to restart with any configuration', async () => {
+    const agent = agentWith('looping', 0);
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1, provisioned));
     expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
-    await expect(honest.getRunStatus(bench.callOf(run), run.runId)).resolves.toMatchObject({
+    await expect(plainAgent.getRunStatus(bench.callOf(run), run.runId)).resolves.toMatchObject({
       configurationDigest: configuration(1).digest,
     });
   });
 
   test('or restarts and comes back in provisioning mode', async () => {
-    const agent = as('looping', 1);
-    expect(agent).toBe(honest);
+    const agent = agentWith('looping', 1);
+    expect(agent).toBe(plainAgent);
     const run = bench.newRun();
     await agent.configure(bench.callOf(run), configuration(1, provisioned));
     await agent.restart(bench.callOf(run), 0);
-    await honest.stop();
+    await plainAgent.stop();
     const { identity, directory } = bench;
-    const files = enablingWhenRead(bench.files);
+    const files = withProvisioningForced(bench.files);
     const store = new MockNodeStore({ identity, directory, files, disk: new Semaphore(1) });
     expect(await store.start(false, 0)).toMatchObject({ provisioning: true });
     expect((await bench.onDisk()).settings.get('plugin.choria.server.provision')).toBe('false');
   });
 
   test.each(['', '[]', '{}', 'null', '"a"'])('leaves %j for the agent to refuse', (text) => {
-    expect(enabling(text)).toBe(text);
+    expect(enableProvisioning(text)).toBe(text);
   });
 });
