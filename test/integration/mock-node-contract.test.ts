@@ -1,4 +1,4 @@
-// The node contract over the wire, by clients made from the .proto file.
+// Tests the node contract over gRPC, with clients that are loaded from the .proto file.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ import {
 
 const identity = 'web-1.example.net';
 
-test('a node is identified, configured, restarted and comes up with its configuration', async () => {
+test('a node is identified, configured and restarted, and then runs its configuration', async () => {
   const directory = temporaryFolder();
   const registry = await startRegistry();
   const app = await startMockNode({ flags: ['--dir', directory, '--discovery', registry.address] });
@@ -67,7 +67,7 @@ test('a node is identified, configured, restarted and comes up with its configur
     run_id: run.runId,
     configuration_digest: digest,
   });
-  // Alone, a node closes its channel after each report.
+  // A single node closes its channel after each report.
   expect(registry.peers.size).toBe(3);
   expect(await readNodeState(join(directory, identity))).toMatchObject({
     configurations: 1,
@@ -77,7 +77,7 @@ test('a node is identified, configured, restarted and comes up with its configur
   });
 });
 
-test('a node is upgraded, withdraws what it was configured with, and is configured with its new release', async () => {
+test('an upgrade withdraws the committed configuration, and the new release can be configured', async () => {
   const directory = temporaryFolder();
   const registry = await startRegistry();
   const flags = ['--dir', directory, '--discovery', registry.address, '--release=1.0', '--upgrade-time=1s'];
@@ -123,7 +123,7 @@ test('a node is upgraded, withdraws what it was configured with, and is configur
   expect(await node.identify()).toMatchObject({ provisioning: false, version: '1.1' });
 });
 
-test('a node that is reprovisioned comes back with nothing of its configuration and takes another', async () => {
+test('a reprovisioned node loses its configuration and accepts a new one', async () => {
   const directory = temporaryFolder();
   const registry = await startRegistry();
   const secretFile = join(temporaryFolder(), 'secret');
@@ -154,7 +154,7 @@ test('a node that is reprovisioned comes back with nothing of its configuration 
   await expect
     .poll(() => registry.reports.slice(-2).map(({ type }) => type), patience)
     .toEqual(['REPORT_TYPE_SHUTDOWN', 'REPORT_TYPE_STARTUP']);
-  // Runs before the one that reprovisioned it are over.
+  // Runs older than the reprovisioning run are fenced off.
   expect(await node.refusal(first, 'Configure', configureRequest())).toMatchObject({ reason: 'STALE_FENCE' });
 
   const second = newRun();
@@ -169,7 +169,7 @@ test('a node that is reprovisioned comes back with nothing of its configuration 
   });
 });
 
-test('a stop that is pending is told again to its own run, and refuses others', async () => {
+test('a pending stop is idempotent for its own run, and other runs are refused', async () => {
   const app = await startMockNode();
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   const run = newRun();
@@ -186,7 +186,7 @@ test('a stop that is pending is told again to its own run, and refuses others', 
   });
 });
 
-test('the last node that was shut down ends the process', async () => {
+test('the app finishes when its last node has shut down', async () => {
   const app = await startMockNode();
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   const run = newRun();
@@ -205,7 +205,7 @@ test('a configuration of nearly 20 MiB is taken, a larger message is not', async
   expect(error.code).toBe(status.RESOURCE_EXHAUSTED);
 });
 
-test('what is on disk survives the process', async () => {
+test('the state on disk survives a restart of the process', async () => {
   const directory = temporaryFolder();
   const first = await startMockNode({ flags: ['--dir', directory] });
   const run = newRun();

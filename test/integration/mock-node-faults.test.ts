@@ -1,4 +1,4 @@
-// Faults to order, over real connections: what the caller sees of each, and what the node did.
+// Tests each kind of injected fault over real connections: the caller's result and the node's state.
 
 import { join } from 'node:path';
 import { Metadata, status } from '@grpc/grpc-js';
@@ -17,10 +17,10 @@ import {
 
 const identity = 'web-1.example.net';
 
-/** A configuration that the next start comes up with, out of provisioning mode. */
+/** A configuration that disables provisioning. */
 const request = configureRequest({ 'plugin.choria.server.provision': 'false' });
 
-/** Of that request, as the node is to compute it. */
+/** The digest that the node must compute for that request. */
 const digest = digestOf(request);
 
 describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
@@ -28,7 +28,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     const directory = temporaryFolder();
     const flags = [`--tls-mode=${mode}`, '--dir', directory, ...faults.flatMap((list) => ['--fault', list])];
     const app = await startMockNode({ flags });
-    /** A client that takes the certificate of the boot that is up for the node's. */
+    /** Returns a client that pins the certificate of the current boot. */
     const newClient = () => new NodeClient(`127.0.0.1:${app.port}`, '', { tls: mode === 'required' });
     const onDisk = (): Promise<NodeOnDisk> => readNodeState(join(directory, identity));
     return { app, node: newClient(), newClient, run: newRun(), onDisk };
@@ -38,7 +38,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
   const done = { configurations: 1, status: 'COMMITTED', digest: digest.toString('hex'), problems: [] };
   const installed = { configurations: 1, status: 'INSTALLED', confirmed: true, problems: [] };
 
-  test('delay: the call is answered so much later', async () => {
+  test('delay: the reply arrives after the sum of the delays', async () => {
     const { node, run, onDisk } = await setUp('configure:delay:300ms,configure:delay:100ms');
     const authority = await node.authority(run);
     const began = performance.now();
@@ -47,18 +47,18 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('delay: nothing is done where the caller has given up before', async () => {
+  test('delay: the call is not executed if its deadline passes first', async () => {
     const { node, run, onDisk } = await setUp('configure:delay:400ms');
     const authority = await node.authority(run);
     await expect(node.call('Configure', request, authority, 100)).rejects.toMatchObject({
       code: status.DEADLINE_EXCEEDED,
     });
-    // By then the delay of the first call is over.
+    // The first call's delay ends before this call returns.
     await node.call('Configure', configureRequest(), authority);
     expect(await onDisk()).toMatchObject({ configurations: 1 });
   });
 
-  test('error: the call fails with the code, and nothing is done', async () => {
+  test('error: the call fails with the code and is not executed', async () => {
     const { node, run, onDisk } = await setUp('configure:error:RESOURCE_EXHAUSTED:x1');
     expect(await node.refusal(run, 'Configure', request)).toMatchObject({
       code: status.RESOURCE_EXHAUSTED,
@@ -70,19 +70,19 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('drop-request: the connection is lost, with all that is open on it, and nothing is done', async () => {
+  test('drop-request: the connection and all its calls fail, and the call is not executed', async () => {
     const { node, run, onDisk } = await setUp('configure:drop-request:x1,csr:hang');
     const authority = await node.authority(run);
     const neighbour = node.call('GenerateCsr', { common_name: identity }, authority).catch((error) => error);
-    const struck = await node.call('Configure', request, authority).catch((error) => error);
-    expect(struck).toMatchObject({ code: status.UNAVAILABLE, message: expect.stringMatching(/ECONNRESET/) });
+    const dropped = await node.call('Configure', request, authority).catch((error) => error);
+    expect(dropped).toMatchObject({ code: status.UNAVAILABLE, message: expect.stringMatching(/ECONNRESET/) });
     expect(await neighbour).toMatchObject({ code: status.UNAVAILABLE });
     expect(await onDisk()).toMatchObject(nothingDone);
     await node.as(run, 'Configure', request);
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('drop-request: the connections of others stay', async () => {
+  test('drop-request: other clients\' connections stay open', async () => {
     const { node, newClient, run } = await setUp('configure:drop-request,jwt:hang');
     const other = newClient();
     const hanging = other.call('GetJwt', {}, await other.authority(run), 1_000).catch((error) => error);
@@ -90,7 +90,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await hanging).toMatchObject({ code: status.DEADLINE_EXCEEDED });
   });
 
-  test('drop-reply: the connection is lost once all is done, and the node can say so', async () => {
+  test('drop-reply: the connection is reset after the commit, which GetRunStatus shows', async () => {
     const { node, run, onDisk } = await setUp('configure:drop-reply');
     const { boot_id } = await node.identify();
     const lost = await node.as(run, 'Configure', request).catch((error) => error);
@@ -103,14 +103,14 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     });
   });
 
-  test('hang: nothing is done or answered', async () => {
+  test('hang: the call is neither executed nor answered', async () => {
     const { node, run, onDisk } = await setUp('configure:hang');
     const hanging = node.call('Configure', request, await node.authority(run), 200);
     await expect(hanging).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
     expect(await onDisk()).toMatchObject(nothingDone);
   });
 
-  test('hang: the process ends none the less', async () => {
+  test('hang: a hanging call does not block shutdown', async () => {
     const { app, node, run } = await setUp('jwt:hang,key:delay:1h');
     const authority = await node.authority(run);
     const hanging = [node.call('GetJwt', {}, authority), node.call('GenerateEd25519Key', {}, authority)];
@@ -122,14 +122,14 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await ended).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }]);
   });
 
-  test('hang-after: all is done and nothing answered', async () => {
+  test('hang-after: the call is executed but not answered', async () => {
     const { node, run, onDisk } = await setUp('configure:hang-after');
     const hanging = node.call('Configure', request, await node.authority(run), 1_000);
     await expect(hanging).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('garbage: all is done, and the reply is no message', async () => {
+  test('garbage: the call is executed, and its reply cannot be decoded', async () => {
     const { node, run, onDisk } = await setUp('*:garbage:x2');
     await expect(node.identify()).rejects.toMatchObject({ code: status.INTERNAL });
     await expect(node.identify()).rejects.toMatchObject({ code: status.INTERNAL });
@@ -142,7 +142,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     await node.as(run, 'Configure', request);
   });
 
-  test('wrong-identity: another node answers, and refuses what is for this one', async () => {
+  test('wrong-identity: Identify returns another identity, and other calls are refused', async () => {
     const { app, node, run, onDisk } = await setUp('identify:wrong-identity');
     expect(await node.identify()).toMatchObject({ identity: 'xeb-1.example.net' });
     app.faults.set(parseFaults('configure:wrong-identity').faults);
@@ -153,7 +153,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await onDisk()).toMatchObject(nothingDone);
   });
 
-  test('duplicate: the request is handled twice, and the second answer is given', async () => {
+  test('duplicate: the call is executed twice and returns the second result', async () => {
     const { app, node, run, onDisk } = await setUp('key:duplicate,configure:duplicate');
     const agent = app.swarm.node(0)?.agent ?? expect.fail('the node is down');
     const [key, configure] = [vi.spyOn(agent, 'generateEd25519Key'), vi.spyOn(agent, 'configure')];
@@ -165,28 +165,28 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('crash-before: nothing is done, and the next boot comes up from the disk', async () => {
+  test('crash-before: the call is not executed, and the node reboots', async () => {
     const { app, node, newClient, run, onDisk } = await setUp('configure:crash-before:x1');
     const { boot_id } = await node.identify();
     await expect(node.as(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
     await expect.poll(() => app.swarm.counts.PROVISIONING, patience).toBe(1);
     expect(await onDisk()).toMatchObject(nothingDone);
     const next = newClient();
-    const presence = await next.identify();
-    expect(presence).toMatchObject({ identity, provisioning: true });
-    expect(presence.boot_id).not.toBe(boot_id);
+    const info = await next.identify();
+    expect(info).toMatchObject({ identity, provisioning: true });
+    expect(info.boot_id).not.toBe(boot_id);
     await next.as(run, 'Configure', request);
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('crash-after: the next boot comes up with what was done', async () => {
+  test('crash-after: the node reboots with the committed configuration', async () => {
     const { app, node, run, onDisk } = await setUp('configure:crash-after');
     await expect(node.as(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
     await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
     expect(await onDisk()).toMatchObject(installed);
   });
 
-  test('reboot: the call is answered, and the next boot comes up', async () => {
+  test('reboot: the call is answered, and then the node reboots', async () => {
     const { app, node, run, onDisk } = await setUp('configure:reboot');
     const { configuration_digest } = await node.as(run, 'Configure', request);
     expect(configuration_digest).toEqual(digest);
@@ -194,7 +194,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await onDisk()).toMatchObject(installed);
   });
 
-  test('reboot: a refusal is answered as well', async () => {
+  test('reboot: a refusal also reaches the caller', async () => {
     const { app, node, newClient, run } = await setUp('restart:reboot');
     const { boot_id } = await node.identify();
     expect(await node.refusal(run, 'Restart')).toMatchObject({ reason: 'PROVISIONING_ENABLED' });
@@ -202,7 +202,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect((await newClient().identify()).boot_id).not.toBe(boot_id);
   });
 
-  test('no-effect: the node restarts, and is at the release at which it was', async () => {
+  test('no-effect: the node restarts with its previous version', async () => {
     const { app, newClient, run, onDisk } = await setUp('update:no-effect:x1');
     const upgraded = async () => {
       const node = newClient();
@@ -217,7 +217,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await upgraded()).toMatchObject({ version: '99.9-1' });
   });
 
-  test('wrong-digest: the configuration is committed, and another digest is told', async () => {
+  test('wrong-digest: the configuration is committed, but the reply has a different digest', async () => {
     const { node, run, onDisk } = await setUp('configure:wrong-digest');
     const { configuration_digest } = await node.as(run, 'Configure', request);
     expect(configuration_digest).toHaveLength(32);
@@ -225,7 +225,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('every RPC can be struck', async () => {
+  test('faults apply to every RPC', async () => {
     const { node } = await setUp('*:error:DATA_LOSS');
     const rpcs = ['Identify', 'GetJwt', 'GenerateEd25519Key', 'GetInventory', 'GenerateCsr', 'UpdateRelease'];
     const others = ['Configure', 'Restart', 'Shutdown', 'Reprovision', 'GetRunStatus'];

@@ -1,5 +1,5 @@
-// The keys of a node over the wire: what it makes, what it takes, and what is on its disk afterwards, looked at with
-// OpenSSL's command line.
+// Tests key generation and delivery over gRPC, and verifies the resulting files with the OpenSSL command
+// line.
 
 import { execFileSync } from 'node:child_process';
 import { createPublicKey, randomBytes, verify } from 'node:crypto';
@@ -37,7 +37,7 @@ function openssl(args: readonly string[], input?: string): string {
   return execFileSync('openssl', args, { input, encoding: 'utf8', stdio: ['pipe', 'pipe', 'pipe'] });
 }
 
-/** A CA of OpenSSL's, in a folder. */
+/** A CA that OpenSSL creates in a temporary folder. */
 class OpensslCa {
   readonly folder = temporaryFolder();
   readonly certificate: string;
@@ -57,7 +57,7 @@ class OpensslCa {
 
 interface Started {
   readonly node: NodeClient;
-  /** The node's own. */
+  /** The node's folder. */
   readonly folder: string;
   restart(run: Run): Promise<void>;
 }
@@ -85,7 +85,7 @@ function modeOf(path: string): string {
   return (statSync(path).mode & 0o7777).toString(8);
 }
 
-/** The tests' server tokens are for this site, and of now. */
+/** Issues a server token that the test site signs and that is valid now. */
 async function serverToken(publicKey: Buffer): Promise<string> {
   const now = Math.floor(Date.now() / 1000);
   const claims = { identity, ou: 'choria', collectives: ['choria'], expiresAt: now + 3600 };
@@ -93,7 +93,7 @@ async function serverToken(publicKey: Buffer): Promise<string> {
   return await issuer.mint({ ...claims, publicKey: publicKey.toString('hex') }, now);
 }
 
-test('a request is signed by a CA, and its certificate fits the key on the disk', async () => {
+test('a CA signs the CSR, and the certificate matches the key on disk', async () => {
   const { node, folder, restart } = await start();
   const run = newRun();
   const subject = { common_name: identity, country: 'MT', organization: 'Ops & "Co", Ltd', province: 'Gozö' };
@@ -133,7 +133,7 @@ test('a request is signed by a CA, and its certificate fits the key on the disk'
   expect(await readNodeState(folder)).toMatchObject({ confirmed: true, problems: [] });
 });
 
-test('a server token is for the seed on the disk', async () => {
+test('the server token matches the seed on disk', async () => {
   const { node, folder, restart } = await start();
   const run = newRun();
   const nonce = randomBytes(32);
@@ -145,7 +145,7 @@ test('a server token is for the seed on the disk', async () => {
   expect(verify(null, Buffer.from(challenge), key, reply.signature as Buffer)).toBe(true);
   expect(reply.directory).toBe(folder);
 
-  // The seed as OpenSSL reads it.
+  // Derive the public key from the seed with OpenSSL.
   const seed = readFileSync(join(folder, 'server.seed'), 'utf8');
   expect(seed).toMatch(/^[0-9a-f]{64}$/);
   const der = Buffer.from(`302e020100300506032b657004220420${seed}`, 'hex').toString('base64');
@@ -161,8 +161,8 @@ test('a server token is for the seed on the disk', async () => {
 });
 
 describe('a key from the helper', () => {
-  /** What a provisioner makes of a key of OpenSSL's, for the node's exchange key. */
-  function sent(ecdhPublic: Buffer, folder: string): { readonly pem: string; readonly request: Reply } {
+  /** Generates a key with OpenSSL and encrypts it for the node's ECDH key, as a provisioner does. */
+  function helperKey(ecdhPublic: Buffer, folder: string): { readonly pem: string; readonly request: Reply } {
     const pem = openssl(['genrsa', '-traditional', '2048']);
     const path = join(folder, 'sent.key');
     writeFileSync(path, pem);
@@ -180,13 +180,13 @@ describe('a key from the helper', () => {
     };
   }
 
-  test('is decrypted and takes the place of the one that the node made', async () => {
+  test('is decrypted and replaces the node\'s own key', async () => {
     const { node, folder, restart } = await start();
     const run = newRun();
     const reply = await node.as(run, 'GetJwt');
     expect(reply.jwt).toBe(token);
     await node.as(run, 'GenerateCsr', { common_name: identity });
-    const { pem, request } = sent(reply.ecdh_public as Buffer, temporaryFolder());
+    const { pem, request } = helperKey(reply.ecdh_public as Buffer, temporaryFolder());
     await node.as(run, 'Configure', { ...configureRequest(), ...request });
     await restart(run);
     const ssl = join(folder, 'ssl');
@@ -201,22 +201,22 @@ describe('a key from the helper', () => {
     expect(await readNodeState(folder)).toMatchObject({ confirmed: true, problems: [] });
   });
 
-  test('goes where the helper says, on the machine that the node plays', async () => {
+  test('is installed in the helper\'s ssl_dir, inside the node\'s folder', async () => {
     const { node, folder, restart } = await start();
     const run = newRun();
     const reply = await node.as(run, 'GetJwt');
-    const { pem, request } = sent(reply.ecdh_public as Buffer, temporaryFolder());
+    const { pem, request } = helperKey(reply.ecdh_public as Buffer, temporaryFolder());
     await node.as(run, 'Configure', { ...configureRequest(), ...request, ssl_dir: '/etc/site/ssl' });
     await restart(run);
     expect(readFileSync(join(folder, 'etc/site/ssl/private.pem'), 'utf8')).toBe(pem);
     expect(await readNodeState(folder)).toMatchObject({ confirmed: true, problems: [] });
   });
 
-  test('is refused with the key pair of an earlier call, and without encryption', async () => {
+  test('is refused if it uses an earlier ECDH key or is not encrypted', async () => {
     const { node } = await start();
     const run = newRun();
     const early = await node.as(run, 'GetJwt');
-    const { pem, request } = sent(early.ecdh_public as Buffer, temporaryFolder());
+    const { pem, request } = helperKey(early.ecdh_public as Buffer, temporaryFolder());
     const { ecdh_public } = await node.as(run, 'GetJwt');
     const refused = (changes: object) =>
       node.refusal(run, 'Configure', { ...configureRequest(), ...request, ...changes });
@@ -238,7 +238,7 @@ describe('a key from the helper', () => {
   });
 });
 
-test('what was made for other keys than the node has is refused', async () => {
+test('credentials for previous keys are refused', async () => {
   const { node, folder } = await start();
   const run = newRun();
   const { public_key } = await node.as(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
@@ -246,7 +246,7 @@ test('what was made for other keys than the node has is refused', async () => {
   const server_jwt = await serverToken(public_key as Buffer);
   const certificate_pem = new OpensslCa().sign(String(csr_pem));
   await node.as(run, 'Configure', { ...configureRequest(), server_jwt, certificate_pem });
-  // Made anew, they withdraw what was made for those before.
+  // Generating new keys withdraws the configuration for the previous ones.
   await node.as(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
   await node.as(run, 'GenerateCsr', { common_name: identity });
   for (const request of [{ server_jwt }, { certificate_pem }]) {
@@ -259,7 +259,7 @@ test('what was made for other keys than the node has is refused', async () => {
   expect(await readNodeState(folder)).toMatchObject({ status: 'WITHDRAWN', problems: [] });
 });
 
-test('nothing that is logged holds a token, a key or a secret', async () => {
+test('the log contains no token, key or secret', async () => {
   const stream = new PassThrough();
   let logged = '';
   stream.on('data', (chunk) => {

@@ -1,4 +1,4 @@
-// The process of a swarm killed with SIGKILL and started again on the same folder.
+// Kills a swarm's process with SIGKILL and starts it again with the same state directory.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -38,7 +38,7 @@ function ended(child: ChildProcess): Promise<[number | null, NodeJS.Signals | nu
   return new Promise((resolve) => child.once('exit', (code, signal) => resolve([code, signal])));
 }
 
-test('every node comes back whole, as what was committed before the kill', { timeout: 90_000 }, async () => {
+test('every node recovers the state that it committed before the kill', { timeout: 90_000 }, async () => {
   const nodes = 60;
   const directory = temporaryFolder();
   const flags = [`--nodes=${nodes}`, '--dir', directory];
@@ -73,22 +73,22 @@ test('every node comes back whole, as what was committed before the kill', { tim
   expect(await stopped).toEqual([0, null]);
 });
 
-test('no node comes back with a token for another seed than it has', { timeout: 90_000 }, async () => {
+test('no node recovers a token that does not match its seed', { timeout: 90_000 }, async () => {
   const nodes = 20;
   const directory = temporaryFolder();
   const flags = [`--nodes=${nodes}`, '--dir', directory];
   const first = await startProcess(...flags);
-  let made = 0;
+  let configured = 0;
   const calls = Array.from({ length: nodes }, async (_, index) => {
     const node = new NodeClient(`${loopbackHost(index)}:${first.port}`);
     const run = newRun();
-    // Nodes that are at it when they are killed: with a key, with a token for it that waits, with the next key.
+    // The kill finds the nodes at different points of this cycle.
     for (let pass = 0; pass < 10; pass++) {
       const { public_key } = await node.as(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
       const server_jwt = tokenFor(public_key as Buffer);
       await node.as(run, 'Configure', { ...configureRequest(), server_jwt });
-      made++;
-      if (made === 2 * nodes) first.child.kill('SIGKILL');
+      configured++;
+      if (configured === 2 * nodes) first.child.kill('SIGKILL');
     }
   });
   const killed = ended(first.child);
@@ -106,13 +106,13 @@ test('no node comes back with a token for another seed than it has', { timeout: 
   expect([...statuses]).toContain('INSTALLED');
 });
 
-/** A token as a node looks at it: for this key, whoever signed it. */
+/** Returns an unsigned token for the key. The node does not verify its signature. */
 function tokenFor(publicKey: Buffer): string {
   const part = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
   return `${part({ alg: 'EdDSA' })}.${part({ public_key: publicKey.toString('hex') })}.AA`;
 }
 
-test('a node that is shut down ends its process with 0', async () => {
+test('the process exits with 0 after its only node has shut down', async () => {
   const { child, port } = await startProcess('--identity=web-1');
   const stopped = ended(child);
   await new NodeClient(`127.0.0.1:${port}`).as(newRun(), 'Shutdown');

@@ -1,4 +1,4 @@
-// A swarm of every persona, as a client meets its nodes.
+// Tests the behaviour of each persona over gRPC.
 
 import { PassThrough } from 'node:stream';
 import { Metadata, status } from '@grpc/grpc-js';
@@ -16,12 +16,12 @@ import {
   startRegistry,
 } from './mock-node-support.js';
 
-const everyone = 'healthy=3,slow=1,dead=2,flapping=1,looping=2,cloned=2,lying=8,ageing=1';
+const allPersonas = 'healthy=3,slow=1,dead=2,flapping=1,looping=2,cloned=2,lying=8,ageing=1';
 const provisioned = configureRequest({ 'plugin.choria.server.provision': 'false' });
 
 interface Swarm {
   readonly app: MockNodeApp;
-  /** Clients of all nodes of a persona, or of those of one kind of it. */
+  /** Returns clients for all nodes with a persona, optionally of one variant. */
   clients(name: string, kind?: string): NodeClient[];
   client(name: string, kind?: string): NodeClient;
 }
@@ -42,7 +42,7 @@ async function startSwarm(nodes: number, personas: string, options: AppOptions =
   return { app, clients, client: (name, kind) => clients(name, kind)[0] ?? expect.fail(`no ${name}`) };
 }
 
-test('all of them report, under names that say what they are, and the log says how many there are', async () => {
+test('all nodes report with the persona in their name, and the log shows the counts', async () => {
   const lines = new PassThrough();
   let logged = '';
   lines.on('data', (chunk) => {
@@ -50,9 +50,9 @@ test('all of them report, under names that say what they are, and the log says h
   });
   const log = loggerTo(lines, { service: 'mock-node', site: 'default', level: 'info' });
   const registry = await startRegistry();
-  await startSwarm(20, everyone, { log, flags: ['--discovery', registry.address] });
-  const told = '"healthy":3,"slow":1,"dead":2,"flapping":1,"looping":2,"cloned":2,"lying":8,"ageing":1';
-  expect(logged).toContain(told);
+  await startSwarm(20, allPersonas, { log, flags: ['--discovery', registry.address] });
+  const counts = '"healthy":3,"slow":1,"dead":2,"flapping":1,"looping":2,"cloned":2,"lying":8,"ageing":1';
+  expect(logged).toContain(counts);
   const names = () => new Set(registry.reports.map(({ identity }) => identity));
   await expect.poll(() => names().size, patience).toBe(19);
   expect([...names()].filter((name) => /^node-000\d\d-dead\.swarm\.local$/.test(name))).toHaveLength(2);
@@ -66,8 +66,8 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     await expect(swarm.client('dead', 'refusing').identify()).rejects.toMatchObject({
       code: status.UNAVAILABLE,
     });
-    const asked = swarm.client('dead', 'silent').call('Identify', {}, new Metadata(), 500);
-    await expect(asked).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
+    const call = swarm.client('dead', 'silent').call('Identify', {}, new Metadata(), 500);
+    await expect(call).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
     expect(await swarm.client('healthy').identify()).toMatchObject({ provisioning: true });
     const began = performance.now();
     await swarm.app.stop();
@@ -75,7 +75,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
   });
 });
 
-test('a slow node takes its time for everything', async () => {
+test('a slow node delays every call', async () => {
   const slow = (await startSwarm(1, 'slow=1', { random: () => 0.6 })).client('slow');
   const began = performance.now();
   expect(await slow.identify()).toMatchObject({ provisioning: true });
@@ -86,19 +86,19 @@ test('a slow node takes its time for everything', async () => {
   expect(performance.now() - began - identified).toBeGreaterThanOrEqual(398);
 });
 
-test('a flapping node is another boot now and then, until it came up configured', async () => {
-  // Each boot lasts 5 s on average; so little of it as this is 50 ms.
+test('a flapping node keeps rebooting until it is configured', async () => {
+  // With this random value, each boot lasts 50 ms instead of the mean of 5 s.
   const swarm = await startSwarm(1, 'flapping=1', { random: () => 0.01 });
   const flapping = swarm.client('flapping');
   const boots = new Set<unknown>();
-  const look = async () => {
+  const countBoots = async () => {
     await flapping.identify().then(
       ({ boot_id }) => boots.add(boot_id),
       () => {},
     );
     return boots.size;
   };
-  await expect.poll(look, patience).toBeGreaterThan(2);
+  await expect.poll(countBoots, patience).toBeGreaterThan(2);
   const configured = async () => {
     const run = newRun();
     await flapping.as(run, 'Configure', provisioned).catch(() => {});
@@ -121,7 +121,7 @@ test('looping nodes refuse to restart, or come back in provisioning mode', async
   expect(await returning.identify()).toMatchObject({ provisioning: true });
 });
 
-test('clones are two machines, each with a disk of its own, under one name', async () => {
+test('clones share an identity but have separate disks', async () => {
   const swarm = await startSwarm(2, 'cloned=1');
   const [one, other] = swarm.clients('cloned');
   if (one === undefined || other === undefined) expect.fail('no pair');
@@ -145,37 +145,37 @@ test('an ageing node has an old release, and can be upgraded', async () => {
   expect(await ageing.as(newRun(), 'GetInventory')).toMatchObject({ ...old, upgradable: true });
 });
 
-test('liars lie, each in its way', async () => {
+test('lying nodes show the misbehaviour of their variant', async () => {
   const swarm = await startSwarm(8, 'lying=1');
-  const liar = (kind: string) => swarm.client('lying', kind);
+  const lyingNode = (kind: string) => swarm.client('lying', kind);
   const run = newRun();
-  await expect(liar('garbage').as(run, 'GetInventory')).rejects.toMatchObject({ code: status.INTERNAL });
-  const { identity } = await liar('wrong-identity').identify();
+  await expect(lyingNode('garbage').as(run, 'GetInventory')).rejects.toMatchObject({ code: status.INTERNAL });
+  const { identity } = await lyingNode('wrong-identity').identify();
   expect(identity).not.toBe('node-00005-lying.swarm.local');
 
-  const honest = await liar('garbage').as(run, 'Configure', provisioned);
+  const honest = await lyingNode('garbage').as(run, 'Configure', provisioned);
   for (const kind of ['wrong-digest', 'wrong-signature']) {
-    const { configuration_digest: told } = await liar(kind).as(run, 'Configure', provisioned);
-    expect(told, kind).not.toEqual(honest.configuration_digest);
+    const { configuration_digest: digest } = await lyingNode(kind).as(run, 'Configure', provisioned);
+    expect(digest, kind).not.toEqual(honest.configuration_digest);
   }
-  const record = await liar('wrong-digest').as(run, 'GetRunStatus', { run_id: run.runId });
+  const record = await lyingNode('wrong-digest').as(run, 'GetRunStatus', { run_id: run.runId });
   expect(record.configuration_digest).not.toEqual(honest.configuration_digest);
 
-  const still = liar('no-restart');
-  await still.as(run, 'Configure', provisioned);
-  await still.as(run, 'Restart');
-  expect(await still.identify()).toMatchObject({ provisioning: true });
-  await still.as(run, 'GetInventory');
+  const notRestarting = lyingNode('no-restart');
+  await notRestarting.as(run, 'Configure', provisioned);
+  await notRestarting.as(run, 'Restart');
+  expect(await notRestarting.identify()).toMatchObject({ provisioning: true });
+  await notRestarting.as(run, 'GetInventory');
   const nonce = Buffer.alloc(32, 1);
-  expect(await liar('short-key').as(run, 'GenerateEd25519Key', { nonce })).toMatchObject({
+  expect(await lyingNode('short-key').as(run, 'GenerateEd25519Key', { nonce })).toMatchObject({
     public_key: expect.objectContaining({ length: 31 }),
   });
 });
 
-test('what is ordered comes before what a node does of itself', async () => {
+test('configured faults take precedence over a persona\'s faults', async () => {
   const flags = ['--fault', 'inventory:error:ABORTED:x1', '--fault', 'inventory:drop-reply:x1'];
-  const liar = (await startSwarm(8, 'lying=1', { flags })).client('lying', 'garbage');
+  const lyingNode = (await startSwarm(8, 'lying=1', { flags })).client('lying', 'garbage');
   for (const code of [status.ABORTED, status.UNAVAILABLE, status.INTERNAL]) {
-    await expect(liar.as(newRun(), 'GetInventory')).rejects.toMatchObject({ code });
+    await expect(lyingNode.as(newRun(), 'GetInventory')).rejects.toMatchObject({ code });
   }
 });

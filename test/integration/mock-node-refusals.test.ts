@@ -1,4 +1,4 @@
-// What an agent refuses, over the wire: status codes and reasons, by clients made from the .proto file.
+// Tests the status codes and reasons of an agent's refusals over gRPC.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,14 +13,14 @@ import {
   temporaryFolder,
 } from './mock-node-support.js';
 
-describe('a refusal on the wire', () => {
+describe('a refusal', () => {
   test.each<[string, Record<string, string>, status, string]>([
-    ['of another identity', { 'slipway-identity': 'other' }, status.FAILED_PRECONDITION, 'IDENTITY_MISMATCH'],
-    ['of no identity', { 'slipway-identity': '' }, status.FAILED_PRECONDITION, 'IDENTITY_MISMATCH'],
-    ['of another boot', { 'slipway-boot': newRun().runId }, status.FAILED_PRECONDITION, 'REBOOTED'],
-    ['of a wrong proof', { 'slipway-proof': 'ab'.repeat(32) }, status.UNAUTHENTICATED, 'PROOF_INVALID'],
-    ['of no proof', { 'slipway-proof': '' }, status.UNAUTHENTICATED, 'PROOF_INVALID'],
-    ['of no fence', { 'slipway-fence': '' }, status.INVALID_ARGUMENT, 'ARGUMENT_INVALID'],
+    ['for a different identity', { 'slipway-identity': 'other' }, status.FAILED_PRECONDITION, 'IDENTITY_MISMATCH'],
+    ['for a missing identity', { 'slipway-identity': '' }, status.FAILED_PRECONDITION, 'IDENTITY_MISMATCH'],
+    ['for a different boot', { 'slipway-boot': newRun().runId }, status.FAILED_PRECONDITION, 'REBOOTED'],
+    ['for a wrong proof', { 'slipway-proof': 'ab'.repeat(32) }, status.UNAUTHENTICATED, 'PROOF_INVALID'],
+    ['for a missing proof', { 'slipway-proof': '' }, status.UNAUTHENTICATED, 'PROOF_INVALID'],
+    ['for a missing fence', { 'slipway-fence': '' }, status.INVALID_ARGUMENT, 'ARGUMENT_INVALID'],
   ])('%s', async (_what, changes, code, reason) => {
     const secretFile = join(temporaryFolder(), 'secret');
     writeFileSync(secretFile, 's3cret\n');
@@ -32,7 +32,7 @@ describe('a refusal on the wire', () => {
     await node.as(run, 'GetInventory');
   });
 
-  test('of a stale fence names the one seen and how long it has been idle', async () => {
+  test('for a stale fence contains the current fence and its idle time', async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     const [early, late] = [newRun(), newRun()];
@@ -44,7 +44,7 @@ describe('a refusal on the wire', () => {
     });
   });
 
-  test('of another site says when to try again', async () => {
+  test('for a node that another site has locked contains a retry delay', async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     await node.as(newRun(), 'GetInventory');
@@ -54,7 +54,7 @@ describe('a refusal on the wire', () => {
     expect(error.retryAfterMs).toBeGreaterThan(110_000);
   });
 
-  test('of bad arguments names every field', async () => {
+  test('for invalid arguments lists every field', async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     const request = { configuration_json: '{"a":1}', action_policies: { '../a.policy': '' } };
@@ -69,7 +69,7 @@ describe('a refusal on the wire', () => {
     });
   });
 
-  test('by the mode of the node', async () => {
+  test('depends on the node\'s mode', async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     const run = newRun();
@@ -89,7 +89,7 @@ describe('a refusal on the wire', () => {
   test.each<[string, string, readonly string[]]>([
     ['GetJwt', 'without a token', []],
     ['UpdateRelease', 'that is not upgradable', ['--upgradable=no']],
-  ])('of %s, which a node %s does not serve', async (rpc, _why, flags) => {
+  ])('of %s by a node %s is UNIMPLEMENTED', async (rpc, _why, flags) => {
     const app = await startMockNode({ flags });
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     expect(await node.refusal(newRun(), rpc)).toMatchObject({ code: status.UNIMPLEMENTED });
@@ -98,7 +98,7 @@ describe('a refusal on the wire', () => {
     });
   });
 
-  test('of an upgrade to no release names the fields', async () => {
+  test('for an invalid release lists the fields', async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     expect(await node.refusal(newRun(), 'UpdateRelease', { version: '2.0\n' })).toMatchObject({

@@ -1,5 +1,5 @@
-// What the tests of the mock node have in common: its app on free ports, clients made from the .proto files,
-// and a registry that keeps what was reported. All are gone when the test is.
+// Shared fixtures for the mock node's tests: the app on a free port, clients loaded from the .proto files,
+// and a registry that records reports. Each is cleaned up when the test finishes.
 
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -37,13 +37,13 @@ interface Packages {
 
 const { slipway } = protos as unknown as Packages;
 
-/** How long a test waits for something that happens by itself. */
+/** Options for `expect.poll`, with a generous timeout. */
 export const patience = { interval: 10, timeout: 20_000 };
 
-/** A reply as the .proto file spells it. */
+/** A reply with the field names of the .proto file. */
 export type Reply = Record<string, unknown>;
 
-/** A folder that is gone when the test is. */
+/** Creates a folder that is removed when the test finishes. */
 export function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-test-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -56,21 +56,21 @@ export interface AppOptions {
   readonly random?: Random;
 }
 
-/** Starts the mock node on a free port, without TLS but where flags say so, briefly down; its nodes are up. */
+/** Starts the mock node on a free port and waits for its nodes. TLS is off unless `flags` enables it. */
 export async function startMockNode({
   flags = [],
   log = silentLogger(),
   random,
 }: AppOptions = {}): Promise<MockNodeApp & { readonly port: number }> {
-  const usual = ['--tls-mode=insecure', '--listen=0.0.0.0:0', '--start-within=0s', '--down-time=20ms'];
-  const config = parseFlags([...usual, ...flags], 'web-1.example.net') ?? expect.fail('help was asked for');
+  const defaults = ['--tls-mode=insecure', '--listen=0.0.0.0:0', '--start-within=0s', '--down-time=20ms'];
+  const config = parseFlags([...defaults, ...flags], 'web-1.example.net') ?? expect.fail('unexpected --help');
   const app = await createApp(config, log, random && { random });
   onTestFinished(() => app.stop());
   await expect.poll(() => app.swarm.started, patience).toBe(true);
   return { ...app, port: Number(app.addresses.nodes?.split(':').at(-1)) };
 }
 
-/** The authority that calls of one run carry. */
+/** The run ID and fence that a run's calls carry. */
 export interface Run {
   readonly runId: string;
   readonly fence: bigint;
@@ -83,11 +83,11 @@ export function newRun(): Run {
   return { runId: newRunId(), fence: lastFence };
 }
 
-/** A provisioner's side of one node, in whatever state that is. */
+/** A client that calls one node as a provisioner does. */
 export class NodeClient {
   readonly #client: grpc.Client;
   readonly #secret: string;
-  /** Of the certificate that the node showed last, hex; empty without TLS. */
+  /** Hex SHA-256 of the certificate that the node last presented. Empty without TLS. */
   certificateSha256 = '';
 
   constructor(address: string, secret = '', { tls = false } = {}) {
@@ -110,7 +110,7 @@ export class NodeClient {
     return this.call('Identify', {}, new grpc.Metadata());
   }
 
-  /** Asks who is there and gives the metadata that a call of the run carries. */
+  /** Calls Identify and returns the metadata for a call from the run. */
   async authority(run: Run, changes: Readonly<Record<string, string>> = {}): Promise<grpc.Metadata> {
     const { identity, boot_id, challenge } = await this.identify();
     const metadata = new grpc.Metadata();
@@ -151,30 +151,30 @@ export class NodeClient {
     });
   }
 
-  /** Makes the call of a run against the boot that answers now. */
+  /** Makes a call from the run to the node's current boot. */
   async as(run: Run, rpc: string, request: object = {}): Promise<Reply> {
     return await this.call(rpc, request, await this.authority(run));
   }
 
-  /** @returns the error with which a call of the run is refused */
+  /** Makes a call that must be refused, and returns its error. */
   async refusal(run: Run, rpc: string, request: object = {}): Promise<RpcError> {
-    const made = this.as(run, rpc, request);
-    return await made.then(
+    const call = this.as(run, rpc, request);
+    return await call.then(
       () => expect.fail(`${rpc} was not refused`),
       (error: RpcError) => error,
     );
   }
 }
 
-/** A report as the .proto file spells it. */
+/** A report with the field names of the .proto file. */
 export type NodeReport = Reply & { readonly type: string; readonly identity: string };
 
-/** A report as it was sent, and its bearer. */
+/** A report's envelope as received, with its bearer token. */
 export interface SentReport {
   readonly report: Buffer;
   readonly certificate: Buffer;
   readonly signature: Buffer;
-  /** The metadata `authorization`; empty without it. */
+  /** The `authorization` metadata. Empty if there is none. */
   readonly authorization: string;
 }
 
@@ -182,11 +182,11 @@ export interface TestRegistry {
   readonly address: string;
   readonly reports: readonly NodeReport[];
   readonly sent: readonly SentReport[];
-  /** Identities of connections' peers, host:port. */
+  /** The host:port of each connection that sent a report. */
   readonly peers: ReadonlySet<string>;
 }
 
-/** Serves NodeRegistryService, answering with this pace. */
+/** Starts a NodeRegistryService that requests the given report interval. */
 export async function startRegistry(
   nextReportInMs = 10_000,
   credentials = grpc.ServerCredentials.createInsecure(),
@@ -213,11 +213,11 @@ export async function startRegistry(
       sent.push({ ...call.request, authorization: String(call.metadata.get('authorization')[0] ?? '') });
       reports.push(nodeReport.deserialize(call.request.report));
       peers.add(call.getPeer());
-      const span = (ms: number) => ({
+      const toDuration = (ms: number) => ({
         seconds: String(Math.floor(ms / 1000)),
         nanos: (ms % 1000) * 1e6,
       });
-      callback(null, { lease_ttl: span(30_000), next_report_in: span(nextReportInMs) });
+      callback(null, { lease_ttl: toDuration(30_000), next_report_in: toDuration(nextReportInMs) });
     },
   });
   const port = await new Promise<number>((resolve, reject) => {
@@ -229,7 +229,7 @@ export async function startRegistry(
   return { address: `127.0.0.1:${port}`, reports, sent, peers };
 }
 
-/** A request of Configure that commits these settings; every call makes another content. */
+/** Returns a Configure request with these settings. Each request has unique content. */
 export function configureRequest(settings: Readonly<Record<string, string>> = {}): Reply {
   return {
     configuration_json: JSON.stringify({ stamp: randomUUID(), ...settings }),
@@ -237,7 +237,7 @@ export function configureRequest(settings: Readonly<Record<string, string>> = {}
   };
 }
 
-/** The digest of what {@link configureRequest} makes, as the contract has it. */
+/** Returns the expected digest of a request from {@link configureRequest}. */
 export function digestOf(request: Reply): Buffer {
   return configurationDigest({
     configurationJson: String(request.configuration_json),

@@ -1,4 +1,4 @@
-// Many nodes in one process, each reached at an address of its own.
+// Tests many nodes in one process, each with its own address.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,7 @@ import {
   temporaryFolder,
 } from './mock-node-support.js';
 
-test('one listener answers for every node at its loopback address', async () => {
+test('one listener serves every node at its loopback address', async () => {
   const registry = await startRegistry();
   const app = await startMockNode({ flags: ['--nodes=300', '--discovery', registry.address] });
   await expect.poll(() => registry.reports.length, patience).toBe(300);
@@ -37,7 +37,7 @@ test('one listener answers for every node at its loopback address', async () => 
   }
 });
 
-test('the nodes of a swarm are configured and restarted each by itself', async () => {
+test('the nodes of a swarm are configured and restarted independently', async () => {
   const app = await startMockNode({ flags: ['--nodes=3', '--dir', temporaryFolder()] });
   const [first, second] = [0, 1].map((index) => new NodeClient(`${loopbackHost(index)}:${app.port}`));
   if (first === undefined || second === undefined) expect.fail('no clients');
@@ -50,7 +50,7 @@ test('the nodes of a swarm are configured and restarted each by itself', async (
   expect(await second.identify()).toMatchObject({ provisioning: true });
 });
 
-test('a node of a swarm that is down is unavailable, and its neighbours are not', async () => {
+test('a stopped node is unavailable while the other nodes keep serving', async () => {
   const app = await startMockNode({ flags: ['--nodes=2'] });
   const [first, second] = [0, 1].map((index) => new NodeClient(`${loopbackHost(index)}:${app.port}`));
   if (first === undefined || second === undefined) expect.fail('no clients');
@@ -60,7 +60,7 @@ test('a node of a swarm that is down is unavailable, and its neighbours are not'
   expect(await second.identify()).toMatchObject({ provisioning: true });
 });
 
-test('nodes may have a port each instead', async () => {
+test('each node can have its own port', async () => {
   const registry = await startRegistry();
   const flags = ['--nodes=20', '--addresses=ports', '--advertise-host=localhost'];
   await startMockNode({ flags: [...flags, '--discovery', registry.address] });
@@ -72,7 +72,7 @@ test('nodes may have a port each instead', async () => {
   }
 });
 
-test('the monitor counts nodes by what they do, and configurations', async () => {
+test('the monitor reports nodes by mode, configurations and calls', async () => {
   const { monitor } = await freePorts(['monitor']);
   const app = await startMockNode({
     flags: ['--nodes=3', '--monitor-host=127.0.0.1', `--monitor-port=${monitor}`],
@@ -91,7 +91,7 @@ test('the monitor counts nodes by what they do, and configurations', async () =>
   expect(metrics).toContain('slipway_mock_node_calls_total{rpc="Configure",code="OK",site="default"} 1');
 });
 
-test('nothing that is logged holds a secret or a value of a configuration', async () => {
+test('the log contains no secret or configuration value', async () => {
   const lines = new PassThrough();
   let logged = '';
   lines.on('data', (chunk) => {

@@ -1,5 +1,4 @@
-// Nodes with TLS: the certificate of a boot, what it signs and what proofs are bound to, and whom a node trusts with
-// its token.
+// Tests nodes with TLS: per-boot certificates, signed reports, proof binding, and verification of discovery.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,27 +33,27 @@ beforeAll(async () => {
   site = await TestSite.create();
 });
 
-/** Discovery's listener for nodes, of this site. */
-async function startDiscovery(of: TestSite = site): Promise<TestRegistry> {
-  const { files } = await of.hold({ ...ofService('discovery'), ips: ['127.0.0.1'] });
+/** Starts a node registry with a discovery certificate from the given site. */
+async function startDiscovery(issuer: TestSite = site): Promise<TestRegistry> {
+  const { files } = await issuer.hold({ ...ofService('discovery'), ips: ['127.0.0.1'] });
   return await startRegistry(10_000, anchoredServerCredentials(files));
 }
 
-async function tokenFile(wish: Partial<NewProvisioningToken> = {}): Promise<{ path: string; token: string }> {
-  const token = await keys.token(Date.now() / 1000, wish);
+async function tokenFile(claims: Partial<NewProvisioningToken> = {}): Promise<{ path: string; token: string }> {
+  const token = await keys.token(Date.now() / 1000, claims);
   const path = join(temporaryFolder(), 'token.jwt');
   writeFileSync(path, token);
   return { path, token };
 }
 
-function caFile(of: TestSite = site): string {
+function caFile(issuer: TestSite = site): string {
   const path = join(temporaryFolder(), 'ca.pem');
-  writeFileSync(path, of.ca.certificatePem);
+  writeFileSync(path, issuer.ca.certificatePem);
   return path;
 }
 
-/** A log, and what was written to it. */
-function recorded(): [log: Logger, logged: () => string] {
+/** Returns a logger and a function that returns its output. */
+function captureLog(): [log: Logger, logged: () => string] {
   const lines = new PassThrough();
   let logged = '';
   lines.on('data', (chunk) => {
@@ -63,18 +62,18 @@ function recorded(): [log: Logger, logged: () => string] {
   return [loggerTo(lines, { service: 'mock-node', site: 'default', level: 'info' }), () => logged];
 }
 
-function encrypted(address: string, secret = ''): NodeClient {
+function tlsClient(address: string, secret = ''): NodeClient {
   return new NodeClient(address, secret, { tls: true });
 }
 
 describe('a node', () => {
-  test('serves with the certificate of its boot, and reports under its token with the same', async () => {
+  test('uses its boot\'s certificate both to serve and to sign reports', async () => {
     const discovery = await startDiscovery();
     const { path, token } = await tokenFile({ caSha256: site.ca.sha256 });
     const app = await startMockNode({
       flags: [tls, '--jwt-file', path, '--discovery', discovery.address],
     });
-    const node = encrypted(`127.0.0.1:${app.port}`, 's3cret');
+    const node = tlsClient(`127.0.0.1:${app.port}`, 's3cret');
     expect(await node.identify()).toMatchObject({
       features: { jwt: true, ed25519: true, pki: true, upgrades: true },
     });
@@ -84,14 +83,14 @@ describe('a node', () => {
     await node.as(run, 'Restart');
     await expect.poll(() => discovery.reports.map(({ type }) => type), patience).toHaveLength(3);
 
-    // The connection to the boot before is gone, and its certificate with it.
+    // The previous boot's connection is closed, and its pinned certificate is no longer served.
     const failure = () =>
       node.identify().then(
         () => 'none',
         (error: Error) => error.message,
       );
     await expect.poll(failure, patience).toContain(pinMismatch);
-    const next = encrypted(`127.0.0.1:${app.port}`, 's3cret');
+    const next = tlsClient(`127.0.0.1:${app.port}`, 's3cret');
     expect(await next.identify()).toMatchObject({ provisioning: false });
     expect(next.certificateSha256).not.toBe(firstBoot);
     const boots = [firstBoot, firstBoot, next.certificateSha256];
@@ -101,14 +100,14 @@ describe('a node', () => {
     }
   });
 
-  test('takes a proof for its own certificate alone, and says that it refused others', async () => {
+  test('accepts only proofs for its own certificate, and logs the refusals', async () => {
     const { path } = await tokenFile();
-    const [log, logged] = recorded();
+    const [log, logged] = captureLog();
     const app = await startMockNode({ log, flags: [tls, '--jwt-file', path] });
-    const node = encrypted(`127.0.0.1:${app.port}`, 's3cret');
+    const node = tlsClient(`127.0.0.1:${app.port}`, 's3cret');
     const run = newRun();
     await node.as(run, 'GetInventory');
-    // As somebody in between would see it, who has a certificate of his own.
+    // A man in the middle would present a different certificate.
     node.certificateSha256 = 'ab'.repeat(32);
     const relayed = await node.authority(run);
     for (let times = 0; times < 3; times++) {
@@ -118,54 +117,54 @@ describe('a node', () => {
     expect(logged()).not.toContain('s3cret');
   });
 
-  test('closes the connections of a boot that is over', async () => {
+  test('closes the connections of a finished boot', async () => {
     const app = await startMockNode({ flags: [tls, '--down-time=60s'] });
-    const node = encrypted(`127.0.0.1:${app.port}`);
+    const node = tlsClient(`127.0.0.1:${app.port}`);
     const run = newRun();
     await node.as(run, 'Configure', configureRequest());
     await node.as(run, 'Restart');
     await expect.poll(() => app.swarm.counts.DOWN, patience).toBe(1);
     await expect(node.identify()).rejects.toMatchObject({ code: status.UNAVAILABLE });
-    await expect(encrypted(`127.0.0.1:${app.port}`).identify()).rejects.toMatchObject({
+    await expect(tlsClient(`127.0.0.1:${app.port}`).identify()).rejects.toMatchObject({
       code: status.UNAVAILABLE,
     });
   });
 
-  test('answers nobody without TLS', async () => {
+  test('does not serve plaintext clients', async () => {
     const app = await startMockNode({ flags: [tls] });
     await expect(new NodeClient(`127.0.0.1:${app.port}`).identify()).rejects.toMatchObject({
       code: status.UNAVAILABLE,
     });
   });
 
-  test('reads its token anew at each boot', async () => {
+  test('reloads its token at each boot', async () => {
     const discovery = await startDiscovery();
     const { path } = await tokenFile();
     const flags = [tls, '--jwt-file', path, '--ca', caFile(), '--discovery', discovery.address];
     const app = await startMockNode({ flags });
     const next = await tokenFile({ provisioningByDefault: true });
     writeFileSync(path, next.token);
-    const node = encrypted(`127.0.0.1:${app.port}`, 's3cret');
+    const node = tlsClient(`127.0.0.1:${app.port}`, 's3cret');
     const run = newRun();
     await node.as(run, 'Configure', configureRequest());
     await node.as(run, 'Restart');
     await expect.poll(() => discovery.sent.at(-1)?.authorization, patience).toBe(`Bearer ${next.token}`);
-    // It says that settings which do not say are for provisioning.
+    // The new token enables provisioning by default, so the node reports STARTUP.
     expect(discovery.reports.at(-1)).toMatchObject({ type: 'REPORT_TYPE_STARTUP' });
   });
 });
 
-describe('the token goes to discovery alone', () => {
-  /** Whoever answers at discovery's address, with a certificate of the issuer's. */
-  async function startImpostor(of: TestSite, uri: string) {
+describe('the token is not sent', () => {
+  /** Starts a TLS server that poses as discovery, with a certificate from the given site. */
+  async function startImpostor(issuer: TestSite, uri: string) {
     const seen = { connections: 0, bytes: 0 };
-    const { certificatePem, keyPem } = await of.issue({
+    const { certificatePem, keyPem } = await issuer.issue({
       usages: ['serverAuth'],
       uris: [uri],
       ips: ['127.0.0.1'],
     });
     const server = createServer(
-      { cert: certificatePem + of.ca.certificatePem, key: keyPem, ALPNProtocols: ['h2'] },
+      { cert: certificatePem + issuer.ca.certificatePem, key: keyPem, ALPNProtocols: ['h2'] },
       (socket) => {
         socket.on('data', (data) => {
           seen.bytes += data.length;
@@ -189,36 +188,36 @@ describe('the token goes to discovery alone', () => {
 
   test.each<[string, () => Promise<[TestSite, string, string[]]>]>([
     [
-      'and not to one of another CA, where the token names the CA',
+      'to a server from another CA, if the token identifies the CA',
       async () => {
         const { path } = await tokenFile({ caSha256: site.ca.sha256 });
         return [await TestSite.create(), 'slipway:role:discovery', ['--jwt-file', path]];
       },
     ],
     [
-      'and not to one of another CA, where a file has the CA',
+      'to a server from another CA, if --ca identifies the CA',
       async () => {
         const { path } = await tokenFile();
         return [await TestSite.create(), 'slipway:role:discovery', ['--jwt-file', path, '--ca', caFile()]];
       },
     ],
     [
-      'and not to another service of the site',
+      'to another service of the site',
       async () => {
         const { path } = await tokenFile({ caSha256: site.ca.sha256 });
         return [site, 'slipway:role:provisioner', ['--jwt-file', path]];
       },
     ],
   ])('%s', async (_what, given) => {
-    const [of, uri, flags] = await given();
-    const { address, seen } = await startImpostor(of, uri);
+    const [issuer, uri, flags] = await given();
+    const { address, seen } = await startImpostor(issuer, uri);
     await startMockNode({ flags: [tls, ...flags, '--discovery', address] });
     await expect.poll(() => seen.connections, patience).toBeGreaterThan(2);
     expect(seen.bytes).toBe(0);
   });
 
-  test('and to nobody where the node cannot know it, which it says', async () => {
-    const [log, logged] = recorded();
+  test('if the node has no trust anchor, which it logs', async () => {
+    const [log, logged] = captureLog();
     const discovery = await startDiscovery();
     const { path } = await tokenFile();
     const flags = [tls, '--nodes=3', '--jwt-file', path, '--discovery', discovery.address];
@@ -230,9 +229,9 @@ describe('the token goes to discovery alone', () => {
 
 describe('a swarm on loopback addresses', () => {
   const clientsOf = (port: number, count: number) =>
-    Array.from({ length: count }, (_, index) => encrypted(`${loopbackHost(index)}:${port}`));
+    Array.from({ length: count }, (_, index) => tlsClient(`${loopbackHost(index)}:${port}`));
 
-  test('has a certificate for each node, which its neighbours do not share', async () => {
+  test('has a separate certificate for each node', async () => {
     const app = await startMockNode({ flags: [tls, '--nodes=3'] });
     const clients = clientsOf(app.port, 3);
     for (const client of clients) await client.identify();
@@ -250,17 +249,17 @@ describe('a swarm on loopback addresses', () => {
     expect(renewed?.certificateSha256).not.toBe(before[0]);
     expect(await second.identify()).toMatchObject({ provisioning: true });
     expect(second.certificateSha256).toBe(before[1]);
-    // Nobody is at home there.
-    await expect(encrypted(`127.0.0.1:${app.port}`).identify()).rejects.toMatchObject({
+    // No node has this address.
+    await expect(tlsClient(`127.0.0.1:${app.port}`).identify()).rejects.toMatchObject({
       code: status.UNAVAILABLE,
     });
   });
 
-  test('may share one certificate, and its proofs', async () => {
+  test('can share one certificate and still verify proofs', async () => {
     const { path } = await tokenFile();
     const app = await startMockNode({ flags: [tls, '--nodes=2', '--share-certificate', '--jwt-file', path] });
     const clients = Array.from({ length: 2 }, (_, index) =>
-      encrypted(`${loopbackHost(index)}:${app.port}`, 's3cret'),
+      tlsClient(`${loopbackHost(index)}:${app.port}`, 's3cret'),
     );
     for (const client of clients) {
       const run = newRun();
@@ -284,14 +283,14 @@ describe('a swarm on loopback addresses', () => {
   });
 });
 
-test('nodes with a port each have a certificate each', async () => {
+test('nodes with separate ports have separate certificates', async () => {
   const discovery = await startDiscovery();
   const { path } = await tokenFile({ caSha256: site.ca.sha256 });
   const flags = [tls, '--nodes=3', '--addresses=ports', '--jwt-file', path];
   await startMockNode({ flags: [...flags, '--discovery', discovery.address] });
   await expect.poll(() => discovery.reports.length, patience).toBe(3);
   for (const [index, { port, identity }] of discovery.reports.entries()) {
-    const client = encrypted(`127.0.0.1:${port}`);
+    const client = tlsClient(`127.0.0.1:${port}`);
     expect(await client.identify()).toMatchObject({ identity });
     expect(client.certificateSha256).toBe(
       certificateSha256(discovery.sent[index]?.certificate ?? Buffer.of()),

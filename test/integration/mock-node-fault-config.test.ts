@@ -1,4 +1,4 @@
-// How faults are ordered while nodes run, of which nodes, and what is said of them.
+// Tests how faults are configured at runtime, which nodes they affect, and how they are logged.
 
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -23,8 +23,8 @@ import {
   temporaryFolder,
 } from './mock-node-support.js';
 
-/** A log, and the lines that were written to it. */
-function recorded(): [log: Logger, lines: () => Record<string, unknown>[]] {
+/** Returns a logger and a function that returns its parsed lines. */
+function captureLog(): [log: Logger, lines: () => Record<string, unknown>[]] {
   const stream = new PassThrough();
   let logged = '';
   stream.on('data', (chunk) => {
@@ -54,8 +54,8 @@ function codeOf(call: Promise<unknown>): Promise<string> {
   );
 }
 
-test('faults of a file are added to those of the flags, and change with the file', async () => {
-  const [log, lines] = recorded();
+test('the fault file adds to --fault and is reloaded when it changes', async () => {
+  const [log, lines] = captureLog();
   const path = faultFile('# none yet\n');
   const { monitor } = await freePorts(['monitor']);
   const monitored = ['--monitor-host=127.0.0.1', `--monitor-port=${monitor}`];
@@ -89,10 +89,10 @@ test('faults of a file are added to those of the flags, and change with the file
     }),
   );
   writeFileSync(path, 'jwt:hang\nidentify:errror:DATA_LOSS\n');
-  const complaint = /^--fault-file .*faults line 2: .*did you mean error\?; keeping the previous faults/;
+  const warning = /^--fault-file .*faults line 2: .*did you mean error\?; keeping the previous faults/;
   await expect
     .poll(lines, patience)
-    .toContainEqual(expect.objectContaining({ level: 'warn', msg: expect.stringMatching(complaint) }));
+    .toContainEqual(expect.objectContaining({ level: 'warn', msg: expect.stringMatching(warning) }));
   expect(await codeOf(node.identify())).toBe('DATA_LOSS');
   app.faults.set([]);
   expect(await codeOf(node.identify())).toBe('OK');
@@ -103,7 +103,7 @@ test('faults of a file are added to those of the flags, and change with the file
 });
 
 test('a node that is told nothing of faults says nothing of them', async () => {
-  const [log, lines] = recorded();
+  const [log, lines] = captureLog();
   await startMockNode({ log, flags: ['--fault-file', faultFile('')] });
   expect(lines().filter(({ msg }) => String(msg).includes('fault'))).toEqual([]);
 });
@@ -123,7 +123,7 @@ test('faults that cannot be used are told at the start, each of them', async () 
   expect(parsed).toThrow(/^--fault-file needs a path\n--fault "key:hnag": .*\n--fault "update:hang:7": .*$/);
   const path = faultFile('jwt:hang\n\nkey\n');
   const config = parseFlags(['--tls-mode=insecure', '--listen=127.0.0.1:0', '--fault-file', path], 'web-1');
-  if (config === undefined) expect.fail('help was asked for');
+  if (config === undefined) expect.fail('unexpected --help');
   await expect(createApp(config, silentLogger())).rejects.toThrow(
     `--fault-file ${path} line 3: "key": expected [IDENTITY/]RPC:KIND`,
   );
