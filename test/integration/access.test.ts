@@ -331,7 +331,7 @@ describe('an agent', () => {
     const name = path.slice(path.lastIndexOf('/') + 1);
     const node = new NodeClient(`127.0.0.1:${port}`, 'another');
     const run = newRun();
-    const refusal = node.as(run, name).then(
+    const refusal = node.callAs(run, name).then(
       () => undefined,
       (error: RpcError) => [status[error.code], error.reason],
     );

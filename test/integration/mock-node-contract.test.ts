@@ -10,7 +10,7 @@ import {
   digestOf,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   startMockNode,
   startRegistry,
   temporaryFolder,
@@ -32,30 +32,30 @@ test('a node is identified, configured and restarted, and then runs its configur
     features: { jwt: false, ed25519: true, pki: true, upgrades: true },
   });
   expect(before.challenge).toHaveLength(32);
-  const inventory = await node.as(run, 'GetInventory');
+  const inventory = await node.callAs(run, 'GetInventory');
   expect(inventory).toMatchObject({ upgradable: true, main_collective: 'provisioning' });
   expect(JSON.parse(String(inventory.facts_json))).toMatchObject({ fqdn: identity });
 
   const request = configureRequest({ 'plugin.choria.server.provision': 'false' });
-  const { configuration_digest: digest } = await node.as(run, 'Configure', request);
+  const { configuration_digest: digest } = await node.callAs(run, 'Configure', request);
   expect(digest).toEqual(digestOf(request));
-  expect(await node.as(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
+  expect(await node.callAs(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
     stage: 'RUN_STAGE_CONFIGURED',
     configuration_digest: digest,
   });
-  await node.as(run, 'Restart', { splay: { seconds: 0, nanos: 50_000_000 } });
-  await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+  await node.callAs(run, 'Restart', { splay: { seconds: 0, nanos: 50_000_000 } });
+  await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
 
   const after = await node.identify();
   expect(after).toMatchObject({ identity, provisioning: false });
   expect(after.boot_id).not.toBe(before.boot_id);
   expect(after.challenge).not.toEqual(before.challenge);
-  expect(await node.as(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
+  expect(await node.callAs(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
     stage: 'RUN_STAGE_CONFIRMED',
     configuration_digest: digest,
   });
   await expect
-    .poll(() => registry.reports.map(({ type }) => type), patience)
+    .poll(() => registry.reports.map(({ type }) => type), pollOptions)
     .toEqual(['REPORT_TYPE_STARTUP', 'REPORT_TYPE_SHUTDOWN', 'REPORT_TYPE_PROVISIONED']);
   expect(registry.reports.at(-1)).toMatchObject({
     identity,
@@ -84,31 +84,31 @@ test('an upgrade withdraws the committed configuration, and the new release can 
   const app = await startMockNode({ flags });
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   const run = newRun();
-  await expect.poll(() => registry.reports.length, patience).toBe(1);
+  await expect.poll(() => registry.reports.length, pollOptions).toBe(1);
   const before = await node.identify();
   expect(before).toMatchObject({ version: '1.0', features: { upgrades: true } });
-  await node.as(run, 'Configure', configureRequest());
-  const authority = await node.authority(run);
+  await node.callAs(run, 'Configure', configureRequest());
+  const metadata = await node.metadataFor(run);
   const release = { repository: 'https://releases.example.net', version: '1.1' };
-  const upgrading = node.call('UpdateRelease', release, authority);
+  const upgrading = node.call('UpdateRelease', release, metadata);
   upgrading.catch(() => {});
-  const statusOf = () => node.call('GetRunStatus', { run_id: run.runId }, authority);
-  await expect.poll(statusOf, patience).toMatchObject({ stage: 'RUN_STAGE_UPGRADING' });
+  const statusOf = () => node.call('GetRunStatus', { run_id: run.runId }, metadata);
+  await expect.poll(statusOf, pollOptions).toMatchObject({ stage: 'RUN_STAGE_UPGRADING' });
   expect(await node.identify()).toMatchObject({ provisioning: false, version: '1.0' });
   expect(await node.refusal(newRun(), 'Configure', configureRequest())).toMatchObject({ reason: 'STOPPING' });
-  const repeat = node.call('UpdateRelease', release, authority);
+  const repeat = node.call('UpdateRelease', release, metadata);
   expect(await upgrading).toEqual({ message: 'the release is installed; restarting' });
   expect(await repeat).toEqual(await upgrading);
 
   const boot = async () => (await node.identify().catch(() => before)).boot_id;
-  await expect.poll(boot, patience).not.toBe(before.boot_id);
+  await expect.poll(boot, pollOptions).not.toBe(before.boot_id);
   expect(await node.identify()).toMatchObject({ provisioning: true, version: '1.1' });
-  expect(await node.as(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
+  expect(await node.callAs(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
     stage: 'RUN_STAGE_UPGRADED',
   });
   expect(await readNodeState(join(directory, identity))).toMatchObject({ status: 'NONE', problems: [] });
   await expect
-    .poll(() => registry.reports.map(({ type, version }) => [type, version]), patience)
+    .poll(() => registry.reports.map(({ type, version }) => [type, version]), pollOptions)
     .toEqual([
       ['REPORT_TYPE_STARTUP', '1.0'],
       ['REPORT_TYPE_SHUTDOWN', '1.0'],
@@ -116,10 +116,10 @@ test('an upgrade withdraws the committed configuration, and the new release can 
     ]);
 
   const next = newRun();
-  expect(await node.as(next, 'GetInventory')).toMatchObject({ version: '1.1', upgradable: true });
-  await node.as(next, 'Configure', configureRequest());
-  await node.as(next, 'Restart');
-  await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+  expect(await node.callAs(next, 'GetInventory')).toMatchObject({ version: '1.1', upgradable: true });
+  await node.callAs(next, 'Configure', configureRequest());
+  await node.callAs(next, 'Restart');
+  await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
   expect(await node.identify()).toMatchObject({ provisioning: false, version: '1.1' });
 });
 
@@ -132,39 +132,39 @@ test('a reprovisioned node loses its configuration and accepts a new one', async
   const app = await startMockNode({ flags });
   const node = new NodeClient(`127.0.0.1:${app.port}`, 's3cret');
   const first = newRun();
-  await node.as(first, 'GenerateEd25519Key', { nonce: Buffer.alloc(32) });
-  await node.as(first, 'GenerateCsr', { common_name: identity });
-  await node.as(first, 'Configure', configureRequest());
-  await node.as(first, 'Restart');
-  await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
-  await expect.poll(() => registry.reports.at(-1)?.type, patience).toBe('REPORT_TYPE_PROVISIONED');
+  await node.callAs(first, 'GenerateEd25519Key', { nonce: Buffer.alloc(32) });
+  await node.callAs(first, 'GenerateCsr', { common_name: identity });
+  await node.callAs(first, 'Configure', configureRequest());
+  await node.callAs(first, 'Restart');
+  await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
+  await expect.poll(() => registry.reports.at(-1)?.type, pollOptions).toBe('REPORT_TYPE_PROVISIONED');
 
   const again = newRun();
-  const authority = await node.authority(again);
-  const reply = await node.call('Reprovision', {}, authority);
+  const metadata = await node.metadataFor(again);
+  const reply = await node.call('Reprovision', {}, metadata);
   expect(reply).toMatchObject({ message: 'restarting in provisioning mode' });
   expect(reply.restarting_in).not.toBeNull();
-  expect(await node.call('Reprovision', {}, authority)).toMatchObject({ message: reply.message });
-  await expect.poll(() => app.swarm.counts.PROVISIONING, patience).toBe(1);
+  expect(await node.call('Reprovision', {}, metadata)).toMatchObject({ message: reply.message });
+  await expect.poll(() => app.swarm.counts.PROVISIONING, pollOptions).toBe(1);
   expect(await readNodeState(join(directory, identity))).toMatchObject({
     status: 'NONE',
     settings: new Map(),
     problems: [],
   });
   await expect
-    .poll(() => registry.reports.slice(-2).map(({ type }) => type), patience)
+    .poll(() => registry.reports.slice(-2).map(({ type }) => type), pollOptions)
     .toEqual(['REPORT_TYPE_SHUTDOWN', 'REPORT_TYPE_STARTUP']);
   // Runs older than the reprovisioning run are fenced off.
   expect(await node.refusal(first, 'Configure', configureRequest())).toMatchObject({ reason: 'STALE_FENCE' });
 
   const second = newRun();
-  await node.as(second, 'Configure', configureRequest());
-  await node.as(second, 'Restart');
-  await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
-  expect(await node.as(second, 'GetRunStatus', { run_id: second.runId })).toMatchObject({
+  await node.callAs(second, 'Configure', configureRequest());
+  await node.callAs(second, 'Restart');
+  await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
+  expect(await node.callAs(second, 'GetRunStatus', { run_id: second.runId })).toMatchObject({
     stage: 'RUN_STAGE_CONFIRMED',
   });
-  expect(await node.as(second, 'GetRunStatus', { run_id: again.runId })).toMatchObject({
+  expect(await node.callAs(second, 'GetRunStatus', { run_id: again.runId })).toMatchObject({
     stage: 'RUN_STAGE_RESTARTING',
   });
 });
@@ -173,11 +173,11 @@ test('a pending stop is idempotent for its own run, and other runs are refused',
   const app = await startMockNode();
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   const run = newRun();
-  await node.as(run, 'Configure', configureRequest());
-  await node.as(run, 'Restart', { splay: { seconds: 3600 } });
+  await node.callAs(run, 'Configure', configureRequest());
+  await node.callAs(run, 'Restart', { splay: { seconds: 3600 } });
   expect(await node.identify()).toMatchObject({ provisioning: false });
-  await node.as(run, 'Restart', { splay: { seconds: 3600 } });
-  expect(await node.as(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
+  await node.callAs(run, 'Restart', { splay: { seconds: 3600 } });
+  expect(await node.callAs(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
     stage: 'RUN_STAGE_RESTARTING',
   });
   expect(await node.refusal(newRun(), 'Shutdown')).toMatchObject({
@@ -190,17 +190,17 @@ test('the app finishes when its last node has shut down', async () => {
   const app = await startMockNode();
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   const run = newRun();
-  await node.as(run, 'Shutdown');
+  await node.callAs(run, 'Shutdown');
   await app.done;
   expect(await node.identify().catch((error) => error)).toMatchObject({ code: status.UNAVAILABLE });
 });
 
-test('a configuration of nearly 20 MiB is taken, a larger message is not', async () => {
+test('accepts a request of nearly 20 MiB and rejects a larger one', async () => {
   const app = await startMockNode();
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   const run = newRun();
   const policies = (bytes: number) => ({ action_policies: { 'a.policy': 'x'.repeat(bytes) } });
-  await node.as(run, 'Configure', { ...configureRequest(), ...policies((20 << 20) - 1000) });
+  await node.callAs(run, 'Configure', { ...configureRequest(), ...policies((20 << 20) - 1000) });
   const error = await node.refusal(run, 'Configure', { ...configureRequest(), ...policies(20 << 20) });
   expect(error.code).toBe(status.RESOURCE_EXHAUSTED);
 });
@@ -211,7 +211,7 @@ test('the state on disk survives a restart of the process', async () => {
   const run = newRun();
   const client = new NodeClient(`127.0.0.1:${first.port}`);
   const { boot_id } = await client.identify();
-  await client.as(run, 'Configure', configureRequest());
+  await client.callAs(run, 'Configure', configureRequest());
   await first.stop();
 
   const second = await startMockNode({ flags: ['--dir', directory] });
@@ -219,7 +219,7 @@ test('the state on disk survives a restart of the process', async () => {
   const after = await node.identify();
   expect(after).toMatchObject({ identity, provisioning: false });
   expect(after.boot_id).not.toBe(boot_id);
-  expect(await node.as(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
+  expect(await node.callAs(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
     stage: 'RUN_STAGE_CONFIRMED',
   });
 });

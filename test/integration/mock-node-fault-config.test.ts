@@ -17,7 +17,7 @@ import {
   configureRequest,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   startMockNode,
   startRegistry,
   temporaryFolder,
@@ -72,7 +72,7 @@ test('the fault file adds to --fault and is reloaded when it changes', async () 
   const node = new NodeClient(`127.0.0.1:${app.port}`);
   expect(await codeOf(node.identify())).toBe('OK');
   writeFileSync(path, 'identify:error:DATA_LOSS # from now on\n');
-  await expect.poll(() => codeOf(node.identify()), patience).toBe('DATA_LOSS');
+  await expect.poll(() => codeOf(node.identify()), pollOptions).toBe('DATA_LOSS');
   expect(lines()).toContainEqual(
     expect.objectContaining({
       level: 'info',
@@ -91,7 +91,7 @@ test('the fault file adds to --fault and is reloaded when it changes', async () 
   writeFileSync(path, 'jwt:hang\nidentify:errror:DATA_LOSS\n');
   const warning = /^--fault-file .*faults line 2: .*did you mean error\?; keeping the previous faults/;
   await expect
-    .poll(lines, patience)
+    .poll(lines, pollOptions)
     .toContainEqual(expect.objectContaining({ level: 'warn', msg: expect.stringMatching(warning) }));
   expect(await codeOf(node.identify())).toBe('DATA_LOSS');
   app.faults.set([]);
@@ -102,13 +102,13 @@ test('the fault file adds to --fault and is reloaded when it changes', async () 
   expect(metrics).toContain('slipway_mock_node_faults_total{fault="drop-reply",site="default"} 0');
 });
 
-test('a node that is told nothing of faults says nothing of them', async () => {
+test('nothing is logged about faults if none are configured', async () => {
   const [log, lines] = captureLog();
   await startMockNode({ log, flags: ['--fault-file', faultFile('')] });
   expect(lines().filter(({ msg }) => String(msg).includes('fault'))).toEqual([]);
 });
 
-test('faults that cannot be used are told at the start, each of them', async () => {
+test('all invalid faults are reported at startup', async () => {
   const flags = [
     '--tls-mode=insecure',
     '--fault',
@@ -129,21 +129,21 @@ test('faults that cannot be used are told at the start, each of them', async () 
   );
 });
 
-test('a crash of one node of a swarm touches no other, also of the same caller', async () => {
+test("a crash of one node does not affect the same caller's calls to another", async () => {
   const registry = await startRegistry();
   const app = await startMockNode({ flags: ['--nodes=2', '--discovery', registry.address] });
   app.faults.set(parseFaults('node-00001.*/configure:crash-after,jwt:hang').faults);
   const [first, second] = [0, 1].map((index) => new NodeClient(`${loopbackHost(index)}:${app.port}`));
   if (first === undefined || second === undefined) expect.fail('no clients');
   const run = newRun();
-  const neighbour = second.call('GetJwt', {}, await second.authority(run), 1_000);
+  const neighbour = second.call('GetJwt', {}, await second.metadataFor(run), 1_000);
   const outcome = codeOf(neighbour);
   const request = configureRequest();
-  expect(await codeOf(first.as(run, 'Configure', request))).toBe('UNAVAILABLE');
-  await expect.poll(() => app.swarm.counts, patience).toMatchObject({ CONFIGURED: 1, PROVISIONING: 1 });
-  expect(await codeOf(second.as(run, 'Configure', request))).toBe('OK');
+  expect(await codeOf(first.callAs(run, 'Configure', request))).toBe('UNAVAILABLE');
+  await expect.poll(() => app.swarm.counts, pollOptions).toMatchObject({ CONFIGURED: 1, PROVISIONING: 1 });
+  expect(await codeOf(second.callAs(run, 'Configure', request))).toBe('OK');
   expect(await outcome).toBe('DEADLINE_EXCEEDED');
-  await expect.poll(() => registry.reports.length, patience).toBe(3);
+  await expect.poll(() => registry.reports.length, pollOptions).toBe(3);
   // A crash is not announced.
   expect(registry.reports.at(-1)).toMatchObject({
     identity: 'node-00001.swarm.local',
@@ -152,26 +152,26 @@ test('a crash of one node of a swarm touches no other, also of the same caller',
   });
 });
 
-test('a node with a port of its own crashes alone', async () => {
+test('a crash affects only one node if each has its own port', async () => {
   const registry = await startRegistry();
   const flags = ['--nodes=2', '--addresses=ports', '--advertise-host=127.0.0.1'];
   const app = await startMockNode({
     flags: [...flags, '--discovery', registry.address, '--fault', 'node-00001.*/inventory:crash-before'],
   });
-  await expect.poll(() => registry.reports.length, patience).toBe(2);
+  await expect.poll(() => registry.reports.length, pollOptions).toBe(2);
   const run = newRun();
   const inventory = registry.reports.map(async ({ identity, port }) => {
     const node = new NodeClient(`127.0.0.1:${port}`);
-    return [identity, await codeOf(node.as(run, 'GetInventory'))];
+    return [identity, await codeOf(node.callAs(run, 'GetInventory'))];
   });
   expect(Object.fromEntries(await Promise.all(inventory))).toEqual({
     'node-00001.swarm.local': 'UNAVAILABLE',
     'node-00002.swarm.local': 'OK',
   });
-  await expect.poll(() => app.swarm.counts.PROVISIONING, patience).toBe(2);
+  await expect.poll(() => app.swarm.counts.PROVISIONING, pollOptions).toBe(2);
 });
 
-test('SIGHUP has the process read its file at once, and does not end it', async () => {
+test('SIGHUP reloads the fault file and does not end the process', async () => {
   const main = join(import.meta.dirname, '../../services/mock-node/main.ts');
   const follow = pathToFileURL(join(import.meta.dirname, '../../cli/launch/follow-launcher.ts')).href;
   const path = faultFile('');
@@ -186,11 +186,11 @@ test('SIGHUP has the process read its file at once, and does not end it', async 
   child.stdout.on('data', (chunk) => {
     output += chunk;
   });
-  await expect.poll(() => output, patience).toContain('all nodes are up');
+  await expect.poll(() => output, pollOptions).toContain('all nodes are up');
   for (const list of ['jwt:hang', 'key:hang', 'csr:hang']) {
     writeFileSync(path, list);
     child.kill('SIGHUP');
-    await expect.poll(() => output, patience).toContain(`"msg":"faults: ${list}"`);
+    await expect.poll(() => output, pollOptions).toContain(`"msg":"faults: ${list}"`);
   }
   const ended = new Promise((resolve) => child.once('exit', resolve));
   child.kill('SIGTERM');

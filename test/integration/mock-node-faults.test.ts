@@ -10,7 +10,7 @@ import {
   digestOf,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   startMockNode,
   temporaryFolder,
 } from './mock-node-support.js';
@@ -40,21 +40,21 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
 
   test('delay: the reply arrives after the sum of the delays', async () => {
     const { node, run, onDisk } = await setUp('configure:delay:300ms,configure:delay:100ms');
-    const authority = await node.authority(run);
+    const metadata = await node.metadataFor(run);
     const began = performance.now();
-    await node.call('Configure', request, authority);
+    await node.call('Configure', request, metadata);
     expect(performance.now() - began).toBeGreaterThanOrEqual(399);
     expect(await onDisk()).toMatchObject(done);
   });
 
   test('delay: the call is not executed if its deadline passes first', async () => {
     const { node, run, onDisk } = await setUp('configure:delay:400ms');
-    const authority = await node.authority(run);
-    await expect(node.call('Configure', request, authority, 100)).rejects.toMatchObject({
+    const metadata = await node.metadataFor(run);
+    await expect(node.call('Configure', request, metadata, 100)).rejects.toMatchObject({
       code: status.DEADLINE_EXCEEDED,
     });
     // The first call's delay ends before this call returns.
-    await node.call('Configure', configureRequest(), authority);
+    await node.call('Configure', configureRequest(), metadata);
     expect(await onDisk()).toMatchObject({ configurations: 1 });
   });
 
@@ -66,38 +66,38 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
       message: expect.stringContaining('fault'),
     });
     expect(await onDisk()).toMatchObject(nothingDone);
-    await node.as(run, 'Configure', request);
+    await node.callAs(run, 'Configure', request);
     expect(await onDisk()).toMatchObject(done);
   });
 
   test('drop-request: the connection and all its calls fail, and the call is not executed', async () => {
     const { node, run, onDisk } = await setUp('configure:drop-request:x1,csr:hang');
-    const authority = await node.authority(run);
-    const neighbour = node.call('GenerateCsr', { common_name: identity }, authority).catch((error) => error);
-    const dropped = await node.call('Configure', request, authority).catch((error) => error);
+    const metadata = await node.metadataFor(run);
+    const neighbour = node.call('GenerateCsr', { common_name: identity }, metadata).catch((error) => error);
+    const dropped = await node.call('Configure', request, metadata).catch((error) => error);
     expect(dropped).toMatchObject({ code: status.UNAVAILABLE, message: expect.stringMatching(/ECONNRESET/) });
     expect(await neighbour).toMatchObject({ code: status.UNAVAILABLE });
     expect(await onDisk()).toMatchObject(nothingDone);
-    await node.as(run, 'Configure', request);
+    await node.callAs(run, 'Configure', request);
     expect(await onDisk()).toMatchObject(done);
   });
 
-  test('drop-request: other clients\' connections stay open', async () => {
+  test("drop-request: other clients' connections stay open", async () => {
     const { node, newClient, run } = await setUp('configure:drop-request,jwt:hang');
     const other = newClient();
-    const hanging = other.call('GetJwt', {}, await other.authority(run), 1_000).catch((error) => error);
-    await expect(node.as(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
+    const hanging = other.call('GetJwt', {}, await other.metadataFor(run), 1_000).catch((error) => error);
+    await expect(node.callAs(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
     expect(await hanging).toMatchObject({ code: status.DEADLINE_EXCEEDED });
   });
 
   test('drop-reply: the connection is reset after the commit, which GetRunStatus shows', async () => {
     const { node, run, onDisk } = await setUp('configure:drop-reply');
     const { boot_id } = await node.identify();
-    const lost = await node.as(run, 'Configure', request).catch((error) => error);
+    const lost = await node.callAs(run, 'Configure', request).catch((error) => error);
     expect(lost).toMatchObject({ code: status.UNAVAILABLE, message: expect.stringMatching(/ECONNRESET/) });
     expect(await onDisk()).toMatchObject(done);
     expect(await node.identify()).toMatchObject({ boot_id });
-    expect(await node.as(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
+    expect(await node.callAs(run, 'GetRunStatus', { run_id: run.runId })).toMatchObject({
       stage: 'RUN_STAGE_CONFIGURED',
       configuration_digest: digest,
     });
@@ -105,15 +105,15 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
 
   test('hang: the call is neither executed nor answered', async () => {
     const { node, run, onDisk } = await setUp('configure:hang');
-    const hanging = node.call('Configure', request, await node.authority(run), 200);
+    const hanging = node.call('Configure', request, await node.metadataFor(run), 200);
     await expect(hanging).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
     expect(await onDisk()).toMatchObject(nothingDone);
   });
 
   test('hang: a hanging call does not block shutdown', async () => {
     const { app, node, run } = await setUp('jwt:hang,key:delay:1h');
-    const authority = await node.authority(run);
-    const hanging = [node.call('GetJwt', {}, authority), node.call('GenerateEd25519Key', {}, authority)];
+    const metadata = await node.metadataFor(run);
+    const hanging = [node.call('GetJwt', {}, metadata), node.call('GenerateEd25519Key', {}, metadata)];
     const ended = Promise.allSettled(hanging);
     await node.identify();
     const began = performance.now();
@@ -124,7 +124,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
 
   test('hang-after: the call is executed but not answered', async () => {
     const { node, run, onDisk } = await setUp('configure:hang-after');
-    const hanging = node.call('Configure', request, await node.authority(run), 1_000);
+    const hanging = node.call('Configure', request, await node.metadataFor(run), 1_000);
     await expect(hanging).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
     expect(await onDisk()).toMatchObject(done);
   });
@@ -135,11 +135,11 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     await expect(node.identify()).rejects.toMatchObject({ code: status.INTERNAL });
     expect(await node.identify()).toMatchObject({ identity });
     const again = await setUp('configure:garbage');
-    await expect(again.node.as(again.run, 'Configure', request)).rejects.toMatchObject({
+    await expect(again.node.callAs(again.run, 'Configure', request)).rejects.toMatchObject({
       code: status.INTERNAL,
     });
     expect([await onDisk(), await again.onDisk()]).toMatchObject([nothingDone, done]);
-    await node.as(run, 'Configure', request);
+    await node.callAs(run, 'Configure', request);
   });
 
   test('wrong-identity: Identify returns another identity, and other calls are refused', async () => {
@@ -157,10 +157,10 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     const { app, node, run, onDisk } = await setUp('key:duplicate,configure:duplicate');
     const agent = app.swarm.node(0)?.agent ?? expect.fail('the node is down');
     const [key, configure] = [vi.spyOn(agent, 'generateEd25519Key'), vi.spyOn(agent, 'configure')];
-    const { public_key } = await node.as(run, 'GenerateEd25519Key', { nonce: Buffer.alloc(32) });
+    const { public_key } = await node.callAs(run, 'GenerateEd25519Key', { nonce: Buffer.alloc(32) });
     const [, second] = await Promise.all(key.mock.results.map(({ value }) => value));
     expect([key.mock.calls.length, second.publicKey]).toEqual([2, public_key]);
-    await node.as(run, 'Configure', request);
+    await node.callAs(run, 'Configure', request);
     expect(configure).toHaveBeenCalledTimes(2);
     expect(await onDisk()).toMatchObject(done);
   });
@@ -168,29 +168,29 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
   test('crash-before: the call is not executed, and the node reboots', async () => {
     const { app, node, newClient, run, onDisk } = await setUp('configure:crash-before:x1');
     const { boot_id } = await node.identify();
-    await expect(node.as(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
-    await expect.poll(() => app.swarm.counts.PROVISIONING, patience).toBe(1);
+    await expect(node.callAs(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
+    await expect.poll(() => app.swarm.counts.PROVISIONING, pollOptions).toBe(1);
     expect(await onDisk()).toMatchObject(nothingDone);
     const next = newClient();
     const info = await next.identify();
     expect(info).toMatchObject({ identity, provisioning: true });
     expect(info.boot_id).not.toBe(boot_id);
-    await next.as(run, 'Configure', request);
+    await next.callAs(run, 'Configure', request);
     expect(await onDisk()).toMatchObject(done);
   });
 
   test('crash-after: the node reboots with the committed configuration', async () => {
     const { app, node, run, onDisk } = await setUp('configure:crash-after');
-    await expect(node.as(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
-    await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+    await expect(node.callAs(run, 'Configure', request)).rejects.toMatchObject({ code: status.UNAVAILABLE });
+    await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
     expect(await onDisk()).toMatchObject(installed);
   });
 
   test('reboot: the call is answered, and then the node reboots', async () => {
     const { app, node, run, onDisk } = await setUp('configure:reboot');
-    const { configuration_digest } = await node.as(run, 'Configure', request);
+    const { configuration_digest } = await node.callAs(run, 'Configure', request);
     expect(configuration_digest).toEqual(digest);
-    await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+    await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
     expect(await onDisk()).toMatchObject(installed);
   });
 
@@ -198,7 +198,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     const { app, node, newClient, run } = await setUp('restart:reboot');
     const { boot_id } = await node.identify();
     expect(await node.refusal(run, 'Restart')).toMatchObject({ reason: 'PROVISIONING_ENABLED' });
-    await expect.poll(() => app.swarm.counts.PROVISIONING, patience).toBe(1);
+    await expect.poll(() => app.swarm.counts.PROVISIONING, pollOptions).toBe(1);
     expect((await newClient().identify()).boot_id).not.toBe(boot_id);
   });
 
@@ -207,8 +207,11 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
     const upgraded = async () => {
       const node = newClient();
       const { agent } = app.swarm.node(0) ?? {};
-      await node.as(run, 'UpdateRelease', { repository: 'https://packages.example.net', version: '99.9-1' });
-      await expect.poll(() => [undefined, agent].includes(app.swarm.node(0)?.agent), patience).toBe(false);
+      await node.callAs(run, 'UpdateRelease', {
+        repository: 'https://packages.example.net',
+        version: '99.9-1',
+      });
+      await expect.poll(() => [undefined, agent].includes(app.swarm.node(0)?.agent), pollOptions).toBe(false);
       return await newClient().identify();
     };
     const { version } = await newClient().identify();
@@ -219,7 +222,7 @@ describe.each(['insecure', 'required'])('with --tls-mode %s', (mode) => {
 
   test('wrong-digest: the configuration is committed, but the reply has a different digest', async () => {
     const { node, run, onDisk } = await setUp('configure:wrong-digest');
-    const { configuration_digest } = await node.as(run, 'Configure', request);
+    const { configuration_digest } = await node.callAs(run, 'Configure', request);
     expect(configuration_digest).toHaveLength(32);
     expect(configuration_digest).not.toEqual(digest);
     expect(await onDisk()).toMatchObject(done);

@@ -18,7 +18,7 @@ import {
   configureRequest,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   type Reply,
   type Run,
   startMockNode,
@@ -75,8 +75,8 @@ async function start(log: Logger = silentLogger(), flags: readonly string[] = []
     node,
     folder: join(directory, identity),
     restart: async (run) => {
-      await node.as(run, 'Restart');
-      await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+      await node.callAs(run, 'Restart');
+      await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
     },
   };
 }
@@ -97,7 +97,7 @@ test('a CA signs the CSR, and the certificate matches the key on disk', async ()
   const { node, folder, restart } = await start();
   const run = newRun();
   const subject = { common_name: identity, country: 'MT', organization: 'Ops & "Co", Ltd', province: 'Gozö' };
-  const { csr_pem, public_key_pem, ssl_dir } = await node.as(run, 'GenerateCsr', subject);
+  const { csr_pem, public_key_pem, ssl_dir } = await node.callAs(run, 'GenerateCsr', subject);
   expect(ssl_dir).toBe(join(folder, 'ssl'));
   const read = openssl(
     ['req', '-verify', '-noout', '-text', '-nameopt', 'utf8,sep_comma_plus'],
@@ -121,7 +121,7 @@ test('a CA signs the CSR, and the certificate matches the key on disk', async ()
 
   const ca = new OpensslCa();
   const certificate = { certificate_pem: ca.sign(String(csr_pem)), ca_pem: ca.certificate, ssl_dir };
-  await node.as(run, 'Configure', { ...configureRequest(), ...certificate });
+  await node.callAs(run, 'Configure', { ...configureRequest(), ...certificate });
   await restart(run);
   const at = (name: string) => join(folder, 'ssl', name);
   expect(openssl(['verify', '-CAfile', at('ca.pem'), at('certificate.pem')])).toContain('OK');
@@ -137,7 +137,7 @@ test('the server token matches the seed on disk', async () => {
   const { node, folder, restart } = await start();
   const run = newRun();
   const nonce = randomBytes(32);
-  const reply = await node.as(run, 'GenerateEd25519Key', { nonce });
+  const reply = await node.callAs(run, 'GenerateEd25519Key', { nonce });
   const publicKey = reply.public_key as Buffer;
   const challenge = ['slipway/v1/ed25519-challenge', identity, run.runId, nonce.toString('hex')].join('\n');
   const jwk = { kty: 'OKP', crv: 'Ed25519', x: publicKey.toString('base64url') };
@@ -153,7 +153,7 @@ test('the server token matches the seed on disk', async () => {
   expect(openssl(['pkey', '-pubout'], pem)).toBe(key.export({ format: 'pem', type: 'spki' }));
 
   const server_jwt = await serverToken(publicKey);
-  await node.as(run, 'Configure', { ...configureRequest(), server_jwt });
+  await node.callAs(run, 'Configure', { ...configureRequest(), server_jwt });
   await restart(run);
   expect(readFileSync(join(folder, 'server.jwt'), 'utf8')).toBe(server_jwt);
   expect(['server.jwt', 'server.seed'].map((name) => modeOf(join(folder, name)))).toEqual(['600', '600']);
@@ -180,14 +180,14 @@ describe('a key from the helper', () => {
     };
   }
 
-  test('is decrypted and replaces the node\'s own key', async () => {
+  test("is decrypted and replaces the node's own key", async () => {
     const { node, folder, restart } = await start();
     const run = newRun();
-    const reply = await node.as(run, 'GetJwt');
+    const reply = await node.callAs(run, 'GetJwt');
     expect(reply.jwt).toBe(token);
-    await node.as(run, 'GenerateCsr', { common_name: identity });
+    await node.callAs(run, 'GenerateCsr', { common_name: identity });
     const { pem, request } = helperKey(reply.ecdh_public as Buffer, temporaryFolder());
-    await node.as(run, 'Configure', { ...configureRequest(), ...request });
+    await node.callAs(run, 'Configure', { ...configureRequest(), ...request });
     await restart(run);
     const ssl = join(folder, 'ssl');
     expect(readFileSync(join(ssl, 'private.pem'), 'utf8')).toBe(pem);
@@ -201,12 +201,12 @@ describe('a key from the helper', () => {
     expect(await readNodeState(folder)).toMatchObject({ confirmed: true, problems: [] });
   });
 
-  test('is installed in the helper\'s ssl_dir, inside the node\'s folder', async () => {
+  test("is installed in the helper's ssl_dir, inside the node's folder", async () => {
     const { node, folder, restart } = await start();
     const run = newRun();
-    const reply = await node.as(run, 'GetJwt');
+    const reply = await node.callAs(run, 'GetJwt');
     const { pem, request } = helperKey(reply.ecdh_public as Buffer, temporaryFolder());
-    await node.as(run, 'Configure', { ...configureRequest(), ...request, ssl_dir: '/etc/site/ssl' });
+    await node.callAs(run, 'Configure', { ...configureRequest(), ...request, ssl_dir: '/etc/site/ssl' });
     await restart(run);
     expect(readFileSync(join(folder, 'etc/site/ssl/private.pem'), 'utf8')).toBe(pem);
     expect(await readNodeState(folder)).toMatchObject({ confirmed: true, problems: [] });
@@ -215,9 +215,9 @@ describe('a key from the helper', () => {
   test('is refused if it uses an earlier ECDH key or is not encrypted', async () => {
     const { node } = await start();
     const run = newRun();
-    const early = await node.as(run, 'GetJwt');
+    const early = await node.callAs(run, 'GetJwt');
     const { pem, request } = helperKey(early.ecdh_public as Buffer, temporaryFolder());
-    const { ecdh_public } = await node.as(run, 'GetJwt');
+    const { ecdh_public } = await node.callAs(run, 'GetJwt');
     const refused = (changes: object) =>
       node.refusal(run, 'Configure', { ...configureRequest(), ...request, ...changes });
     expect(await refused({})).toMatchObject({ code: status.FAILED_PRECONDITION, reason: 'KEY_CHANGED' });
@@ -241,14 +241,14 @@ describe('a key from the helper', () => {
 test('credentials for previous keys are refused', async () => {
   const { node, folder } = await start();
   const run = newRun();
-  const { public_key } = await node.as(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
-  const { csr_pem } = await node.as(run, 'GenerateCsr', { common_name: identity });
+  const { public_key } = await node.callAs(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
+  const { csr_pem } = await node.callAs(run, 'GenerateCsr', { common_name: identity });
   const server_jwt = await serverToken(public_key as Buffer);
   const certificate_pem = new OpensslCa().sign(String(csr_pem));
-  await node.as(run, 'Configure', { ...configureRequest(), server_jwt, certificate_pem });
+  await node.callAs(run, 'Configure', { ...configureRequest(), server_jwt, certificate_pem });
   // Generating new keys withdraws the configuration for the previous ones.
-  await node.as(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
-  await node.as(run, 'GenerateCsr', { common_name: identity });
+  await node.callAs(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
+  await node.callAs(run, 'GenerateCsr', { common_name: identity });
   for (const request of [{ server_jwt }, { certificate_pem }]) {
     expect(await node.refusal(run, 'Configure', { ...configureRequest(), ...request })).toMatchObject({
       code: status.FAILED_PRECONDITION,
@@ -270,9 +270,9 @@ test('the log contains no token, key or secret', async () => {
   const flags = ['--discovery=127.0.0.1:1', '--ca', join(ca.folder, 'ca.pem')];
   const { node, folder, restart } = await start(log, flags);
   const run = newRun();
-  await node.as(run, 'GetJwt');
-  const { public_key } = await node.as(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
-  const { csr_pem } = await node.as(run, 'GenerateCsr', { common_name: identity });
+  await node.callAs(run, 'GetJwt');
+  const { public_key } = await node.callAs(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
+  const { csr_pem } = await node.callAs(run, 'GenerateCsr', { common_name: identity });
   const server_jwt = await serverToken(public_key as Buffer);
   const certificate_pem = ca.sign(String(csr_pem));
   await node.refusal(run, 'Configure', {
@@ -280,7 +280,7 @@ test('the log contains no token, key or secret', async () => {
     server_jwt: `${server_jwt}hunter2`,
     key_pem: 'hunter2',
   });
-  await node.as(run, 'Configure', {
+  await node.callAs(run, 'Configure', {
     ...configureRequest({ password: 'hunter2' }),
     server_jwt,
     certificate_pem,

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { readNodeState } from '../../services/mock-node/state/read-node-state.js';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { configureRequest, NodeClient, newRun, patience, temporaryFolder } from './mock-node-support.js';
+import { configureRequest, NodeClient, newRun, pollOptions, temporaryFolder } from './mock-node-support.js';
 
 const main = join(import.meta.dirname, '../../services/mock-node/main.ts');
 const follow = pathToFileURL(join(import.meta.dirname, '../../cli/launch/follow-launcher.ts')).href;
@@ -29,7 +29,7 @@ async function startProcess(...flags: string[]): Promise<Process> {
   child.stdout?.on('data', (chunk) => {
     output += chunk;
   });
-  await expect.poll(() => output, patience).toContain('all nodes are up');
+  await expect.poll(() => output, pollOptions).toContain('all nodes are up');
   const port = /"addresses":\{"nodes":"0\.0\.0\.0:(\d+)"/.exec(output)?.[1];
   return { child, port: Number(port) };
 }
@@ -47,11 +47,11 @@ test('every node recovers the state that it committed before the kill', { timeou
   const calls = Array.from({ length: nodes }, async (_, index) => {
     const node = new NodeClient(`${loopbackHost(index)}:${first.port}`);
     const run = newRun();
-    await node.as(run, 'GetInventory');
-    await node.as(run, 'Configure', configureRequest());
+    await node.callAs(run, 'GetInventory');
+    await node.callAs(run, 'Configure', configureRequest());
     acknowledged.add(index);
     if (acknowledged.size === nodes / 2) first.child.kill('SIGKILL');
-    await node.as(run, 'Restart');
+    await node.callAs(run, 'Restart');
   });
   const killed = ended(first.child);
   await Promise.allSettled(calls);
@@ -84,9 +84,9 @@ test('no node recovers a token that does not match its seed', { timeout: 90_000 
     const run = newRun();
     // The kill finds the nodes at different points of this cycle.
     for (let pass = 0; pass < 10; pass++) {
-      const { public_key } = await node.as(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
+      const { public_key } = await node.callAs(run, 'GenerateEd25519Key', { nonce: randomBytes(32) });
       const server_jwt = tokenFor(public_key as Buffer);
-      await node.as(run, 'Configure', { ...configureRequest(), server_jwt });
+      await node.callAs(run, 'Configure', { ...configureRequest(), server_jwt });
       configured++;
       if (configured === 2 * nodes) first.child.kill('SIGKILL');
     }
@@ -115,6 +115,6 @@ function tokenFor(publicKey: Buffer): string {
 test('the process exits with 0 after its only node has shut down', async () => {
   const { child, port } = await startProcess('--identity=web-1');
   const stopped = ended(child);
-  await new NodeClient(`127.0.0.1:${port}`).as(newRun(), 'Shutdown');
+  await new NodeClient(`127.0.0.1:${port}`).callAs(newRun(), 'Shutdown');
   expect(await stopped).toEqual([0, null]);
 });

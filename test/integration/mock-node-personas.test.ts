@@ -11,7 +11,7 @@ import {
   configureRequest,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   startMockNode,
   startRegistry,
 } from './mock-node-support.js';
@@ -54,7 +54,7 @@ test('all nodes report with the persona in their name, and the log shows the cou
   const counts = '"healthy":3,"slow":1,"dead":2,"flapping":1,"looping":2,"cloned":2,"lying":8,"ageing":1';
   expect(logged).toContain(counts);
   const names = () => new Set(registry.reports.map(({ identity }) => identity));
-  await expect.poll(() => names().size, patience).toBe(19);
+  await expect.poll(() => names().size, pollOptions).toBe(19);
   expect([...names()].filter((name) => /^node-000\d\d-dead\.swarm\.local$/.test(name))).toHaveLength(2);
 });
 
@@ -82,7 +82,7 @@ test('a slow node delays every call', async () => {
   const identified = performance.now() - began;
   expect(identified).toBeGreaterThanOrEqual(199);
   expect(identified).toBeLessThan(2_000);
-  await slow.call('GetInventory', {}, await slow.authority(newRun()));
+  await slow.call('GetInventory', {}, await slow.metadataFor(newRun()));
   expect(performance.now() - began - identified).toBeGreaterThanOrEqual(398);
 });
 
@@ -98,26 +98,26 @@ test('a flapping node keeps rebooting until it is configured', async () => {
     );
     return boots.size;
   };
-  await expect.poll(countBoots, patience).toBeGreaterThan(2);
+  await expect.poll(countBoots, pollOptions).toBeGreaterThan(2);
   const configured = async () => {
     const run = newRun();
-    await flapping.as(run, 'Configure', provisioned).catch(() => {});
+    await flapping.callAs(run, 'Configure', provisioned).catch(() => {});
     return swarm.app.swarm.counts.CONFIGURED;
   };
-  await expect.poll(configured, patience).toBe(1);
+  await expect.poll(configured, pollOptions).toBe(1);
 });
 
 test('looping nodes refuse to restart, or come back in provisioning mode', async () => {
   const swarm = await startSwarm(2, 'looping=1');
   const [refusing, returning] = [swarm.client('looping', 'refusing'), swarm.client('looping', 'returning')];
   const run = newRun();
-  await refusing.as(run, 'Configure', provisioned);
+  await refusing.callAs(run, 'Configure', provisioned);
   expect(await refusing.refusal(run, 'Restart')).toMatchObject({ reason: 'PROVISIONING_ENABLED' });
   const before = await returning.identify();
-  await returning.as(run, 'Configure', provisioned);
-  await returning.as(run, 'Restart');
+  await returning.callAs(run, 'Configure', provisioned);
+  await returning.callAs(run, 'Restart');
   const boot = async () => (await returning.identify().catch(() => before)).boot_id;
-  await expect.poll(boot, patience).not.toBe(before.boot_id);
+  await expect.poll(boot, pollOptions).not.toBe(before.boot_id);
   expect(await returning.identify()).toMatchObject({ provisioning: true });
 });
 
@@ -130,10 +130,12 @@ test('clones share an identity but have separate disks', async () => {
   expect(second.identity).toBe(first.identity);
   expect(second.boot_id).not.toBe(first.boot_id);
   const run = newRun();
-  await one.as(run, 'Configure', provisioned);
-  await one.as(run, 'Restart');
-  await expect.poll(() => swarm.app.swarm.counts, patience).toMatchObject({ CONFIGURED: 1, PROVISIONING: 1 });
-  expect(await other.as(newRun(), 'GetRunStatus', { run_id: run.runId })).toMatchObject({
+  await one.callAs(run, 'Configure', provisioned);
+  await one.callAs(run, 'Restart');
+  await expect
+    .poll(() => swarm.app.swarm.counts, pollOptions)
+    .toMatchObject({ CONFIGURED: 1, PROVISIONING: 1 });
+  expect(await other.callAs(newRun(), 'GetRunStatus', { run_id: run.runId })).toMatchObject({
     stage: 'RUN_STAGE_NONE',
   });
 });
@@ -142,40 +144,42 @@ test('an ageing node has an old release, and can be upgraded', async () => {
   const ageing = (await startSwarm(1, 'ageing=1', { flags: ['--upgradable=no'] })).client('ageing');
   const old = { version: '0.0.1-old' };
   expect(await ageing.identify()).toMatchObject(old);
-  expect(await ageing.as(newRun(), 'GetInventory')).toMatchObject({ ...old, upgradable: true });
+  expect(await ageing.callAs(newRun(), 'GetInventory')).toMatchObject({ ...old, upgradable: true });
 });
 
 test('lying nodes show the misbehaviour of their variant', async () => {
   const swarm = await startSwarm(8, 'lying=1');
   const lyingNode = (kind: string) => swarm.client('lying', kind);
   const run = newRun();
-  await expect(lyingNode('garbage').as(run, 'GetInventory')).rejects.toMatchObject({ code: status.INTERNAL });
+  await expect(lyingNode('garbage').callAs(run, 'GetInventory')).rejects.toMatchObject({
+    code: status.INTERNAL,
+  });
   const { identity } = await lyingNode('wrong-identity').identify();
   expect(identity).not.toBe('node-00005-lying.swarm.local');
 
-  const honest = await lyingNode('garbage').as(run, 'Configure', provisioned);
+  const honest = await lyingNode('garbage').callAs(run, 'Configure', provisioned);
   for (const kind of ['wrong-digest', 'wrong-signature']) {
-    const { configuration_digest: digest } = await lyingNode(kind).as(run, 'Configure', provisioned);
+    const { configuration_digest: digest } = await lyingNode(kind).callAs(run, 'Configure', provisioned);
     expect(digest, kind).not.toEqual(honest.configuration_digest);
   }
-  const record = await lyingNode('wrong-digest').as(run, 'GetRunStatus', { run_id: run.runId });
+  const record = await lyingNode('wrong-digest').callAs(run, 'GetRunStatus', { run_id: run.runId });
   expect(record.configuration_digest).not.toEqual(honest.configuration_digest);
 
   const notRestarting = lyingNode('no-restart');
-  await notRestarting.as(run, 'Configure', provisioned);
-  await notRestarting.as(run, 'Restart');
+  await notRestarting.callAs(run, 'Configure', provisioned);
+  await notRestarting.callAs(run, 'Restart');
   expect(await notRestarting.identify()).toMatchObject({ provisioning: true });
-  await notRestarting.as(run, 'GetInventory');
+  await notRestarting.callAs(run, 'GetInventory');
   const nonce = Buffer.alloc(32, 1);
-  expect(await lyingNode('short-key').as(run, 'GenerateEd25519Key', { nonce })).toMatchObject({
+  expect(await lyingNode('short-key').callAs(run, 'GenerateEd25519Key', { nonce })).toMatchObject({
     public_key: expect.objectContaining({ length: 31 }),
   });
 });
 
-test('configured faults take precedence over a persona\'s faults', async () => {
+test("configured faults take precedence over a persona's faults", async () => {
   const flags = ['--fault', 'inventory:error:ABORTED:x1', '--fault', 'inventory:drop-reply:x1'];
   const lyingNode = (await startSwarm(8, 'lying=1', { flags })).client('lying', 'garbage');
   for (const code of [status.ABORTED, status.UNAVAILABLE, status.INTERNAL]) {
-    await expect(lyingNode.as(newRun(), 'GetInventory')).rejects.toMatchObject({ code });
+    await expect(lyingNode.callAs(newRun(), 'GetInventory')).rejects.toMatchObject({ code });
   }
 });

@@ -8,14 +8,19 @@ import {
   configureRequest,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   startMockNode,
   temporaryFolder,
 } from './mock-node-support.js';
 
 describe('a refusal', () => {
   test.each<[string, Record<string, string>, status, string]>([
-    ['for a different identity', { 'slipway-identity': 'other' }, status.FAILED_PRECONDITION, 'IDENTITY_MISMATCH'],
+    [
+      'for a different identity',
+      { 'slipway-identity': 'other' },
+      status.FAILED_PRECONDITION,
+      'IDENTITY_MISMATCH',
+    ],
     ['for a missing identity', { 'slipway-identity': '' }, status.FAILED_PRECONDITION, 'IDENTITY_MISMATCH'],
     ['for a different boot', { 'slipway-boot': newRun().runId }, status.FAILED_PRECONDITION, 'REBOOTED'],
     ['for a wrong proof', { 'slipway-proof': 'ab'.repeat(32) }, status.UNAUTHENTICATED, 'PROOF_INVALID'],
@@ -27,16 +32,16 @@ describe('a refusal', () => {
     const app = await startMockNode({ flags: ['--secret-file', secretFile] });
     const node = new NodeClient(`127.0.0.1:${app.port}`, 's3cret');
     const run = newRun();
-    const refused = node.call('GetInventory', {}, await node.authority(run, changes));
+    const refused = node.call('GetInventory', {}, await node.metadataFor(run, changes));
     await expect(refused).rejects.toMatchObject({ code, reason });
-    await node.as(run, 'GetInventory');
+    await node.callAs(run, 'GetInventory');
   });
 
   test('for a stale fence contains the current fence and its idle time', async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     const [early, late] = [newRun(), newRun()];
-    await node.as(late, 'GetInventory');
+    await node.callAs(late, 'GetInventory');
     expect(await node.refusal(early, 'GetInventory')).toMatchObject({
       code: status.ABORTED,
       reason: 'STALE_FENCE',
@@ -47,8 +52,8 @@ describe('a refusal', () => {
   test('for a node that another site has locked contains a retry delay', async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
-    await node.as(newRun(), 'GetInventory');
-    const elsewhere = await node.authority(newRun(), { 'slipway-site': 'elsewhere' });
+    await node.callAs(newRun(), 'GetInventory');
+    const elsewhere = await node.metadataFor(newRun(), { 'slipway-site': 'elsewhere' });
     const error = await node.call('GetInventory', {}, elsewhere).catch((refused) => refused);
     expect(error).toMatchObject({ code: status.ABORTED, reason: 'LOCKED' });
     expect(error.retryAfterMs).toBeGreaterThan(110_000);
@@ -62,28 +67,28 @@ describe('a refusal', () => {
     expect(error).toMatchObject({ code: status.INVALID_ARGUMENT, reason: 'ARGUMENT_INVALID' });
     expect(error.violations.map(({ field }) => field)).toEqual(['configuration_json', 'action_policies']);
     const run = newRun();
-    await node.as(run, 'Configure', configureRequest());
+    await node.callAs(run, 'Configure', configureRequest());
     expect(await node.refusal(run, 'Restart', { splay: { seconds: 3601 } })).toMatchObject({
       reason: 'ARGUMENT_INVALID',
       violations: [{ field: 'splay' }],
     });
   });
 
-  test('depends on the node\'s mode', async () => {
+  test("depends on the node's mode", async () => {
     const app = await startMockNode();
     const node = new NodeClient(`127.0.0.1:${app.port}`);
     const run = newRun();
     expect(await node.refusal(run, 'Reprovision')).toMatchObject({ reason: 'PROVISIONING' });
     expect(await node.refusal(run, 'Restart')).toMatchObject({ reason: 'PROVISIONING_ENABLED' });
-    await node.as(run, 'Configure', configureRequest());
-    await node.as(run, 'Restart');
-    await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+    await node.callAs(run, 'Configure', configureRequest());
+    await node.callAs(run, 'Restart');
+    await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
     expect(await node.refusal(run, 'Configure', configureRequest())).toMatchObject({
       code: status.FAILED_PRECONDITION,
       reason: 'NOT_PROVISIONING',
     });
-    await node.as(newRun(), 'Reprovision');
-    await expect.poll(() => app.swarm.counts.PROVISIONING, patience).toBe(1);
+    await node.callAs(newRun(), 'Reprovision');
+    await expect.poll(() => app.swarm.counts.PROVISIONING, pollOptions).toBe(1);
   });
 
   test.each<[string, string, readonly string[]]>([

@@ -38,7 +38,7 @@ interface Packages {
 const { slipway } = protos as unknown as Packages;
 
 /** Options for `expect.poll`, with a generous timeout. */
-export const patience = { interval: 10, timeout: 20_000 };
+export const pollOptions = { interval: 10, timeout: 20_000 };
 
 /** A reply with the field names of the .proto file. */
 export type Reply = Record<string, unknown>;
@@ -66,7 +66,7 @@ export async function startMockNode({
   const config = parseFlags([...defaults, ...flags], 'web-1.example.net') ?? expect.fail('unexpected --help');
   const app = await createApp(config, log, random && { random });
   onTestFinished(() => app.stop());
-  await expect.poll(() => app.swarm.started, patience).toBe(true);
+  await expect.poll(() => app.swarm.started, pollOptions).toBe(true);
   return { ...app, port: Number(app.addresses.nodes?.split(':').at(-1)) };
 }
 
@@ -111,7 +111,7 @@ export class NodeClient {
   }
 
   /** Calls Identify and returns the metadata for a call from the run. */
-  async authority(run: Run, changes: Readonly<Record<string, string>> = {}): Promise<grpc.Metadata> {
+  async metadataFor(run: Run, changes: Readonly<Record<string, string>> = {}): Promise<grpc.Metadata> {
     const { identity, boot_id, challenge } = await this.identify();
     const metadata = new grpc.Metadata();
     const values = {
@@ -152,13 +152,13 @@ export class NodeClient {
   }
 
   /** Makes a call from the run to the node's current boot. */
-  async as(run: Run, rpc: string, request: object = {}): Promise<Reply> {
-    return await this.call(rpc, request, await this.authority(run));
+  async callAs(run: Run, rpc: string, request: object = {}): Promise<Reply> {
+    return await this.call(rpc, request, await this.metadataFor(run));
   }
 
   /** Makes a call that must be refused, and returns its error. */
   async refusal(run: Run, rpc: string, request: object = {}): Promise<RpcError> {
-    const call = this.as(run, rpc, request);
+    const call = this.callAs(run, rpc, request);
     return await call.then(
       () => expect.fail(`${rpc} was not refused`),
       (error: RpcError) => error,

@@ -12,7 +12,7 @@ import {
   configureRequest,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   startMockNode,
   startRegistry,
   temporaryFolder,
@@ -21,7 +21,7 @@ import {
 test('one listener serves every node at its loopback address', async () => {
   const registry = await startRegistry();
   const app = await startMockNode({ flags: ['--nodes=300', '--discovery', registry.address] });
-  await expect.poll(() => registry.reports.length, patience).toBe(300);
+  await expect.poll(() => registry.reports.length, pollOptions).toBe(300);
   const addresses = new Map(
     registry.reports.map(({ identity, host, port }) => [identity, `${host}:${port}`]),
   );
@@ -42,10 +42,10 @@ test('the nodes of a swarm are configured and restarted independently', async ()
   const [first, second] = [0, 1].map((index) => new NodeClient(`${loopbackHost(index)}:${app.port}`));
   if (first === undefined || second === undefined) expect.fail('no clients');
   const run = newRun();
-  await first.as(run, 'Configure', configureRequest());
+  await first.callAs(run, 'Configure', configureRequest());
   expect(await second.refusal(run, 'Restart')).toMatchObject({ reason: 'PROVISIONING_ENABLED' });
-  await first.as(run, 'Restart');
-  await expect.poll(() => app.swarm.counts, patience).toMatchObject({ CONFIGURED: 1, PROVISIONING: 2 });
+  await first.callAs(run, 'Restart');
+  await expect.poll(() => app.swarm.counts, pollOptions).toMatchObject({ CONFIGURED: 1, PROVISIONING: 2 });
   expect(await first.identify()).toMatchObject({ provisioning: false });
   expect(await second.identify()).toMatchObject({ provisioning: true });
 });
@@ -54,8 +54,8 @@ test('a stopped node is unavailable while the other nodes keep serving', async (
   const app = await startMockNode({ flags: ['--nodes=2'] });
   const [first, second] = [0, 1].map((index) => new NodeClient(`${loopbackHost(index)}:${app.port}`));
   if (first === undefined || second === undefined) expect.fail('no clients');
-  await first.as(newRun(), 'Shutdown');
-  await expect.poll(() => app.swarm.counts.STOPPED, patience).toBe(1);
+  await first.callAs(newRun(), 'Shutdown');
+  await expect.poll(() => app.swarm.counts.STOPPED, pollOptions).toBe(1);
   await expect(first.identify()).rejects.toMatchObject({ code: status.UNAVAILABLE });
   expect(await second.identify()).toMatchObject({ provisioning: true });
 });
@@ -64,7 +64,7 @@ test('each node can have its own port', async () => {
   const registry = await startRegistry();
   const flags = ['--nodes=20', '--addresses=ports', '--advertise-host=localhost'];
   await startMockNode({ flags: [...flags, '--discovery', registry.address] });
-  await expect.poll(() => registry.reports.length, patience).toBe(20);
+  await expect.poll(() => registry.reports.length, pollOptions).toBe(20);
   expect(new Set(registry.reports.map(({ port }) => port)).size).toBe(20);
   for (const { identity, host, port } of registry.reports.slice(0, 3)) {
     expect(host).toBe('localhost');
@@ -79,9 +79,9 @@ test('the monitor reports nodes by mode, configurations and calls', async () => 
   });
   const node = new NodeClient(`${loopbackHost(0)}:${app.port}`);
   const run = newRun();
-  await node.as(run, 'Configure', configureRequest());
-  await node.as(run, 'Restart');
-  await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+  await node.callAs(run, 'Configure', configureRequest());
+  await node.callAs(run, 'Restart');
+  await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
   const base = `http://${app.addresses.monitor}`;
   expect((await fetch(`${base}/readyz`)).status).toBe(200);
   const metrics = await (await fetch(`${base}/metrics`)).text();
@@ -103,13 +103,13 @@ test('the log contains no secret or configuration value', async () => {
   const app = await startMockNode({ log, flags: ['--secret-file', secretFile] });
   const node = new NodeClient(`127.0.0.1:${app.port}`, 's3cret');
   const run = newRun();
-  const wrong = await node.authority(run, { 'slipway-proof': 'hunter2' });
+  const wrong = await node.metadataFor(run, { 'slipway-proof': 'hunter2' });
   await expect(node.call('GetInventory', {}, wrong)).rejects.toMatchObject({ reason: 'PROOF_INVALID' });
   await node.refusal(run, 'Configure', { configuration_json: '{"password":"hunter2\\n"}' });
   await node.refusal(run, 'Configure', { ...configureRequest(), server_jwt: 'hunter2' });
-  await node.as(run, 'Configure', configureRequest({ password: 'hunter2' }));
-  await node.as(run, 'Restart');
-  await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+  await node.callAs(run, 'Configure', configureRequest({ password: 'hunter2' }));
+  await node.callAs(run, 'Restart');
+  await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
   expect(logged).toContain('booted');
   expect(logged).not.toMatch(/hunter2|s3cret/);
 });

@@ -17,7 +17,7 @@ import {
   configureRequest,
   NodeClient,
   newRun,
-  patience,
+  pollOptions,
   startMockNode,
   startRegistry,
   type TestRegistry,
@@ -39,7 +39,9 @@ async function startDiscovery(issuer: TestSite = site): Promise<TestRegistry> {
   return await startRegistry(10_000, anchoredServerCredentials(files));
 }
 
-async function tokenFile(claims: Partial<NewProvisioningToken> = {}): Promise<{ path: string; token: string }> {
+async function tokenFile(
+  claims: Partial<NewProvisioningToken> = {},
+): Promise<{ path: string; token: string }> {
   const token = await keys.token(Date.now() / 1000, claims);
   const path = join(temporaryFolder(), 'token.jwt');
   writeFileSync(path, token);
@@ -67,7 +69,7 @@ function tlsClient(address: string, secret = ''): NodeClient {
 }
 
 describe('a node', () => {
-  test('uses its boot\'s certificate both to serve and to sign reports', async () => {
+  test("uses its boot's certificate both to serve and to sign reports", async () => {
     const discovery = await startDiscovery();
     const { path, token } = await tokenFile({ caSha256: site.ca.sha256 });
     const app = await startMockNode({
@@ -79,9 +81,9 @@ describe('a node', () => {
     });
     const firstBoot = node.certificateSha256;
     const run = newRun();
-    await node.as(run, 'Configure', configureRequest());
-    await node.as(run, 'Restart');
-    await expect.poll(() => discovery.reports.map(({ type }) => type), patience).toHaveLength(3);
+    await node.callAs(run, 'Configure', configureRequest());
+    await node.callAs(run, 'Restart');
+    await expect.poll(() => discovery.reports.map(({ type }) => type), pollOptions).toHaveLength(3);
 
     // The previous boot's connection is closed, and its pinned certificate is no longer served.
     const failure = () =>
@@ -89,7 +91,7 @@ describe('a node', () => {
         () => 'none',
         (error: Error) => error.message,
       );
-    await expect.poll(failure, patience).toContain(pinMismatch);
+    await expect.poll(failure, pollOptions).toContain(pinMismatch);
     const next = tlsClient(`127.0.0.1:${app.port}`, 's3cret');
     expect(await next.identify()).toMatchObject({ provisioning: false });
     expect(next.certificateSha256).not.toBe(firstBoot);
@@ -106,10 +108,10 @@ describe('a node', () => {
     const app = await startMockNode({ log, flags: [tls, '--jwt-file', path] });
     const node = tlsClient(`127.0.0.1:${app.port}`, 's3cret');
     const run = newRun();
-    await node.as(run, 'GetInventory');
+    await node.callAs(run, 'GetInventory');
     // A man in the middle would present a different certificate.
     node.certificateSha256 = 'ab'.repeat(32);
-    const relayed = await node.authority(run);
+    const relayed = await node.metadataFor(run);
     for (let times = 0; times < 3; times++) {
       await expect(node.call('GetInventory', {}, relayed)).rejects.toMatchObject({ reason: 'PROOF_INVALID' });
     }
@@ -121,9 +123,9 @@ describe('a node', () => {
     const app = await startMockNode({ flags: [tls, '--down-time=60s'] });
     const node = tlsClient(`127.0.0.1:${app.port}`);
     const run = newRun();
-    await node.as(run, 'Configure', configureRequest());
-    await node.as(run, 'Restart');
-    await expect.poll(() => app.swarm.counts.DOWN, patience).toBe(1);
+    await node.callAs(run, 'Configure', configureRequest());
+    await node.callAs(run, 'Restart');
+    await expect.poll(() => app.swarm.counts.DOWN, pollOptions).toBe(1);
     await expect(node.identify()).rejects.toMatchObject({ code: status.UNAVAILABLE });
     await expect(tlsClient(`127.0.0.1:${app.port}`).identify()).rejects.toMatchObject({
       code: status.UNAVAILABLE,
@@ -146,9 +148,9 @@ describe('a node', () => {
     writeFileSync(path, next.token);
     const node = tlsClient(`127.0.0.1:${app.port}`, 's3cret');
     const run = newRun();
-    await node.as(run, 'Configure', configureRequest());
-    await node.as(run, 'Restart');
-    await expect.poll(() => discovery.sent.at(-1)?.authorization, patience).toBe(`Bearer ${next.token}`);
+    await node.callAs(run, 'Configure', configureRequest());
+    await node.callAs(run, 'Restart');
+    await expect.poll(() => discovery.sent.at(-1)?.authorization, pollOptions).toBe(`Bearer ${next.token}`);
     // The new token enables provisioning by default, so the node reports STARTUP.
     expect(discovery.reports.at(-1)).toMatchObject({ type: 'REPORT_TYPE_STARTUP' });
   });
@@ -212,7 +214,7 @@ describe('the token is not sent', () => {
     const [issuer, uri, flags] = await given();
     const { address, seen } = await startImpostor(issuer, uri);
     await startMockNode({ flags: [tls, ...flags, '--discovery', address] });
-    await expect.poll(() => seen.connections, patience).toBeGreaterThan(2);
+    await expect.poll(() => seen.connections, pollOptions).toBeGreaterThan(2);
     expect(seen.bytes).toBe(0);
   });
 
@@ -241,9 +243,9 @@ describe('a swarm on loopback addresses', () => {
     const [first, second] = clients;
     if (first === undefined || second === undefined) expect.fail('no clients');
     const run = newRun();
-    await first.as(run, 'Configure', configureRequest());
-    await first.as(run, 'Restart');
-    await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(1);
+    await first.callAs(run, 'Configure', configureRequest());
+    await first.callAs(run, 'Restart');
+    await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(1);
     const [renewed] = clientsOf(app.port, 1);
     expect(await renewed?.identify()).toMatchObject({ provisioning: false });
     expect(renewed?.certificateSha256).not.toBe(before[0]);
@@ -263,10 +265,10 @@ describe('a swarm on loopback addresses', () => {
     );
     for (const client of clients) {
       const run = newRun();
-      await client.as(run, 'Configure', configureRequest());
-      await client.as(run, 'Restart');
+      await client.callAs(run, 'Configure', configureRequest());
+      await client.callAs(run, 'Restart');
     }
-    await expect.poll(() => app.swarm.counts.CONFIGURED, patience).toBe(2);
+    await expect.poll(() => app.swarm.counts.CONFIGURED, pollOptions).toBe(2);
     for (const client of clients) expect(await client.identify()).toMatchObject({ provisioning: false });
     expect(new Set(clients.map(({ certificateSha256 }) => certificateSha256)).size).toBe(1);
   });
@@ -276,7 +278,7 @@ describe('a swarm on loopback addresses', () => {
     const { path } = await tokenFile({ caSha256: site.ca.sha256 });
     const flags = [tls, '--nodes=30', '--jwt-file', path, '--discovery', discovery.address];
     await startMockNode({ flags });
-    await expect.poll(() => discovery.reports.length, patience).toBe(30);
+    await expect.poll(() => discovery.reports.length, pollOptions).toBe(30);
     expect(discovery.peers.size).toBe(1);
     const certificates = discovery.sent.map(({ certificate }) => certificateSha256(certificate));
     expect(new Set(certificates).size).toBe(30);
@@ -288,7 +290,7 @@ test('nodes with separate ports have separate certificates', async () => {
   const { path } = await tokenFile({ caSha256: site.ca.sha256 });
   const flags = [tls, '--nodes=3', '--addresses=ports', '--jwt-file', path];
   await startMockNode({ flags: [...flags, '--discovery', discovery.address] });
-  await expect.poll(() => discovery.reports.length, patience).toBe(3);
+  await expect.poll(() => discovery.reports.length, pollOptions).toBe(3);
   for (const [index, { port, identity }] of discovery.reports.entries()) {
     const client = tlsClient(`127.0.0.1:${port}`);
     expect(await client.identify()).toMatchObject({ identity });

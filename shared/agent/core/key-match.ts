@@ -66,11 +66,12 @@ function checkCertificate(certificatePem: string, privateKeyPem: string | undefi
 
 function checkToken(serverJwt: string, seed: string | undefined): Refusal | undefined {
   if (serverJwt === '') return undefined;
-  if (seed === undefined)
+  if (seed === undefined) {
     return {
       reason: 'KEY_CHANGED',
       message: 'server_jwt: the node has no ed25519 key; call GenerateEd25519Key first',
     };
+  }
   const publicKey = publicKeyOfToken(serverJwt);
   if (publicKey !== undefined && publicKey === publicKeyOfSeed(seed)) return undefined;
   return {
