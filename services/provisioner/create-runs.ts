@@ -1,7 +1,6 @@
 // Puts together what runs are made of. When one is started, and what follows, is the fleet's matter.
 
 import { randomBytes } from 'node:crypto';
-import { Turnstile } from '../../shared/turnstile.js';
 import type { ProvisionerConfig } from './config.js';
 import type { Freshness } from './fleet/freshness.js';
 import type { StartRun } from './run/run.js';
@@ -23,12 +22,6 @@ export interface RunParts extends Pick<RunnerDependencies, Shared> {
   readonly freshness: Freshness;
 }
 
-/**
- * Runs that begin together stay together, and a turn of the event loop with a call of each takes so long that events and
- * answers to operators are late. This does not limit calls a second: the loop turns more often instead.
- */
-const callsPerTurn = 2;
-
 export function createRuns(config: ProvisionerConfig, trust: Trust, parts: RunParts): StartRun {
   const { freshness, ...others } = parts;
   return createRunner({
@@ -45,7 +38,6 @@ export function createRuns(config: ProvisionerConfig, trust: Trust, parts: RunPa
       },
       features: config.features,
     },
-    turnstile: new Turnstile(callsPerTurn),
     enrolment: trust.enrolment,
     tokens: trust.tokens,
     newNonce: () => randomBytes(32),

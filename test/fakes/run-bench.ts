@@ -39,8 +39,6 @@ export interface RunBenchOptions {
   readonly features?: Partial<RunFeatures>;
   readonly upgrades?: Partial<UpgradeSettings>;
   readonly enrolment?: Partial<Enrolment>;
-  /** Resolves when it is the turn of a call. Default at once. */
-  readonly turn?: () => Promise<void>;
 }
 
 export class RunBench {
@@ -68,7 +66,6 @@ export class RunBench {
     this.breaker = new Breaker({ limit: options.breakerLimit ?? 20, clock, random, sink });
     this.startRun = createRunner({
       dial: this.node.dial,
-      turnstile: { pass: options.turn ?? (async () => {}) },
       helper: this.helper,
       breaker: this.breaker,
       events: sink,

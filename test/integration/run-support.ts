@@ -25,7 +25,6 @@ import { parseHostPort } from '../../shared/net/addresses.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { Secret } from '../../shared/secret.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
-import { Turnstile } from '../../shared/turnstile.js';
 import { FakeHelper } from '../fakes/fake-helper.js';
 import { RecordingSink } from '../fakes/recording-sink.js';
 import { SiteKeys } from '../fakes/site-keys.js';
@@ -170,7 +169,6 @@ export function createBench(options: BenchOptions = {}) {
   });
   cleanups.push(async () => confirmations.close());
   const startRun = createRunner({
-    turnstile: new Turnstile(2),
     dial: options.wrap?.(dial) ?? dial,
     helper,
     breaker: new Breaker({ limit: 20, clock, random, sink }),

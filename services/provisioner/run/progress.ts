@@ -26,8 +26,6 @@ export type RunWait =
       readonly since: number;
       readonly until: number;
     }
-  /** Other runs to make their calls. */
-  | { readonly kind: 'TURN'; readonly since: number }
   /** A place to run the helper in. */
   | { readonly kind: 'HELPER_SLOT'; readonly since: number }
   | { readonly kind: 'HELPER'; readonly since: number }
@@ -122,10 +120,6 @@ export class Progress implements RunProgress {
       since,
       until: since + pauseMs,
     };
-  }
-
-  waitForTurn(): void {
-    this.#wait = { kind: 'TURN', since: this.#clock.monotonic() };
   }
 
   waitForHelperSlot(): void {

@@ -1,4 +1,4 @@
-// The one way in which a step calls its node: the check for interruption, its turn, deadline, tries and their pauses,
+// The one way in which a step calls its node: the check for interruption, deadline, tries and their pauses,
 // and the settling of lost replies (design, section 6). Which failures are tried again is verdict.ts's
 // matter, what a node's answers mean settle.ts's.
 
@@ -20,7 +20,7 @@ import {
   showsAnotherCertificate,
   showsFenceTaken,
 } from './verdict.js';
-import { wait, waitForTurn } from './wait.js';
+import { wait } from './wait.js';
 
 const backoff = { initialMs: 500, maxMs: 5_000 };
 
@@ -129,11 +129,6 @@ class Tries<T> {
   async #try(): Promise<CallResult<T> | undefined> {
     const { step, timeoutMs, settling, attempt } = this.#call;
     const hasEffects = settling !== undefined;
-    // What configures, restarts, upgrades or shuts down a node waits for nobody: it may be half done.
-    if (!hasEffects) {
-      await waitForTurn(this.#run);
-      if (this.#run.control.end !== undefined) return undefined;
-    }
     this.#startedAt = this.#run.clock.monotonic();
     const answer = await attemptOnce(this.#run, { step, timeoutMs, hasEffects }, attempt);
     switch (answer.kind) {

@@ -4,7 +4,6 @@ import type { Clock } from '../../../shared/clock.js';
 import type { Identity, RunId } from '../../../shared/identity.js';
 import type { Random } from '../../../shared/random.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
-import type { Turnstile } from '../../../shared/turnstile.js';
 import type { DenyList } from '../enrolment/deny-list.js';
 import type { SigningSource } from '../enrolment/signing.js';
 import type { EventSink, FailedAttempt, StepName } from '../events/event.js';
@@ -38,7 +37,7 @@ export interface RunSettings {
   readonly identifyTimeoutMs: number;
   /** For one attempt of every other call. */
   readonly rpcTimeoutMs: number;
-  /** For a whole run, without its waits for a helper slot and for its turn. */
+  /** For a whole run, without its waits for a helper slot. */
   readonly runTimeoutMs: number;
   readonly restartSplayMs: number;
   readonly upgrades: UpgradeSettings;
@@ -78,8 +77,6 @@ export interface RunSurroundings {
   readonly settings: RunSettings;
   readonly helper: Helper;
   readonly breaker: HelperBreaker;
-  /** Of all runs, for their calls that can wait. */
-  readonly turnstile: Pick<Turnstile, 'pass'>;
   readonly enrolment: Enrolment;
   readonly events: EventSink;
   readonly clock: Clock;

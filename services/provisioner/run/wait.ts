@@ -1,4 +1,4 @@
-// The ways in which a run waits: for time to pass, for its turn, and for what it cannot call off.
+// The ways in which a run waits: for time to pass, and for what it cannot call off.
 
 import type { RunContext } from './run-context.js';
 
@@ -18,18 +18,6 @@ export async function wait(
     const timer = clock.setTimer(ms, wake);
     const off = control.onChange(wake);
   });
-}
-
-/** Waits behind other runs, and no longer than until the run has to end. That time is not held against the node. */
-export async function waitForTurn(
-  run: Pick<RunContext, 'turnstile' | 'control' | 'progress'>,
-): Promise<void> {
-  const { turnstile, control, progress } = run;
-  control.pauseTimeout();
-  progress.waitForTurn();
-  await unlessOver(run, turnstile.pass());
-  progress.waitedEnough();
-  control.resumeTimeout();
 }
 
 /** @returns what comes of the work; undefined where the run has to end before it does, or had to already */

@@ -145,8 +145,6 @@ export class WorldProvisioner {
       log: options.log,
       intervalMs: () => freshness.intervalMs,
       dial,
-      // Turns of the event loop take none of this world's time.
-      turnstile: { pass: async () => {} },
       fences: new Fences(clock),
       confirmations: this.#confirmations,
       tokens,

@@ -1,4 +1,4 @@
-// What a host waits for while a run works on it: its turn, the node, the helper, a place for it, or what signs.
+// What a host waits for while a run works on it: the node, the helper, a place for it, or what signs.
 
 import type { RunProgress, RunWait, StepTrouble } from '../../run/progress.js';
 import type { Circumstances, Wait } from './wait.js';
@@ -15,11 +15,6 @@ export function runWaits(progress: RunProgress, circumstances: Circumstances): W
     case 'RETRY': {
       const next = `${step} is tried again, attempt ${wait.attempt} of ${wait.tries}`;
       return [{ cause: 'NODE', until: wait.until, message: say(next, troubleMessage(trouble)) }];
-    }
-    case 'TURN': {
-      const what = `The provisioner is busy: ${step} has waited for ${waited} behind calls of other runs`;
-      const help = 'Give it more of a core where that takes too long; more workers do not help';
-      return [{ cause: 'TURN', until: undefined, message: say(what, todo(help)) }];
     }
     case 'HELPER_SLOT': {
       const { slots, waiting } = circumstances.helper;

@@ -108,16 +108,6 @@ describe('a host that a run works on', () => {
     );
   });
 
-  it('waits behind calls of other runs, and does not blame the node', () => {
-    const [wait] = running({
-      step: 'IDENTIFY',
-      wait: { kind: 'TURN', since: now - 2_000 },
-      trouble: undefined,
-    });
-    expect(wait).toMatchObject({ cause: 'TURN', until: undefined });
-    expect(wait?.message).toContain('The provisioner is busy: IDENTIFY has waited for 2s');
-  });
-
   it('waits for a place to run the helper in', () => {
     const [wait] = running({
       step: 'HELPER',

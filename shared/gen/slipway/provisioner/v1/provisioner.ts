@@ -29,7 +29,7 @@ export const protobufFileName = "slipway/provisioner/v1/provisioner.proto";
 export const WaitCause = {
   /** UNSPECIFIED - Not set by the provisioner. */
   UNSPECIFIED: 0,
-  /** TURN - Hosts before it in the queue; in a run, calls of other runs. */
+  /** TURN - The host is queued. */
   TURN: 1,
   /** PAUSED - The end of a pause by an operator. */
   PAUSED: 2,
