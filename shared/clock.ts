@@ -21,8 +21,13 @@ export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
   setTimer: (ms, callback) => {
-    const handle = setTimeout(callback, Math.min(Math.max(ms, 0), longestTimerMs));
-    handle.unref();
+    let handle: NodeJS.Timeout;
+    // setTimeout overflows after 24.8 days, so a longer delay is split.
+    const start = (leftMs: number) => {
+      const next = leftMs > longestTimerMs ? () => start(leftMs - longestTimerMs) : callback;
+      handle = setTimeout(next, Math.min(Math.max(leftMs, 0), longestTimerMs)).unref();
+    };
+    start(ms);
     return { cancel: () => clearTimeout(handle) };
   },
 };

@@ -1,10 +1,17 @@
 // A host: the provisioner's record of one node, from admission until it is released.
 
+import type { Timer } from '../../../shared/clock.js';
 import type { BootId, Identity } from '../../../shared/identity.js';
 import type { Fetched, RunInProgress } from '../run/run.js';
 import { Boots } from './boots.js';
-import type { Deadline } from './deadlines.js';
 import type { Arrival, Departure, SightedNode, Sighting } from './node-event.js';
+
+/** The end of a hold or a backoff. */
+export interface Deadline {
+  /** Monotonic milliseconds. */
+  readonly at: number;
+  readonly timer: Timer;
+}
 
 export type HostStanding =
   | { readonly kind: 'QUEUED' }

@@ -6,9 +6,8 @@ import type { Identity } from '../../../shared/identity.js';
 import type { EventSink, QueueCause, ReleaseCause } from '../events/event.js';
 import type { RunInProgress } from '../run/run.js';
 import type { HostState } from './admission.js';
-import { Deadlines } from './deadlines.js';
 import { Drops } from './drops.js';
-import type { Host, HostStanding } from './host.js';
+import type { Deadline, Host, HostStanding } from './host.js';
 import { OrderedNames } from './ordered-names.js';
 import { releaseMessages } from './release-messages.js';
 import { WaitingLine } from './waiting-line.js';
@@ -29,7 +28,6 @@ export class Hosts {
   readonly #names = new OrderedNames<Identity>();
   readonly #counts: Record<HostState, number> = { QUEUED: 0, RUNNING: 0, HELD: 0, BACKING_OFF: 0 };
   readonly #queue: WaitingLine;
-  readonly #deadlines: Deadlines;
   readonly #drops: Drops;
 
   constructor(options: HostsOptions) {
@@ -37,7 +35,6 @@ export class Hosts {
     this.#clock = options.clock;
     this.#sink = options.sink;
     this.#queue = new WaitingLine(options.queueLimit);
-    this.#deadlines = new Deadlines(options.clock);
     this.#drops = new Drops(options.clock, options.sink);
   }
 
@@ -117,12 +114,12 @@ export class Hosts {
   hold(host: Host, ms: number): void {
     // What was fetched serves no more: a hold ends with a release or with another boot.
     host.fetched = undefined;
-    const end = this.#deadlines.after(ms, () => this.release(host, 'HOLD_OVER'));
+    const end = this.#deadline(ms, () => this.release(host, 'HOLD_OVER'));
     this.#move(host, { kind: 'HELD', end });
   }
 
   backOff(host: Host, ms: number, over: () => void): void {
-    this.#move(host, { kind: 'BACKING_OFF', end: this.#deadlines.after(ms, over) });
+    this.#move(host, { kind: 'BACKING_OFF', end: this.#deadline(ms, over) });
   }
 
   release(host: Host, cause: ReleaseCause): void {
@@ -133,6 +130,10 @@ export class Hosts {
     this.#names.delete(host.identity);
     const message = releaseMessages[cause];
     this.#sink.publish({ type: 'HOST_RELEASED', identity: host.identity, cause, message });
+  }
+
+  #deadline(ms: number, callback: () => void): Deadline {
+    return { at: this.#clock.monotonic() + ms, timer: this.#clock.setTimer(ms, callback) };
   }
 
   #record(host: Host): void {
@@ -172,7 +173,7 @@ export class Hosts {
         return;
       case 'HELD':
       case 'BACKING_OFF':
-        standing.end.cancel();
+        standing.end.timer.cancel();
     }
   }
 }
