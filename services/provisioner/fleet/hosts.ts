@@ -1,6 +1,8 @@
 // The records of the fleet, and every way from one state to another: queue, counts and deadlines cannot
 // disagree with a host's state, because only this file moves them. When to move is decided elsewhere.
 
+import { createRequire } from 'node:module';
+import type sortedBtree from 'sorted-btree';
 import type { Clock } from '../../../shared/clock.js';
 import type { Identity } from '../../../shared/identity.js';
 import type { EventSink, QueueCause, ReleaseCause } from '../events/event.js';
@@ -8,9 +10,11 @@ import type { RunInProgress } from '../run/run.js';
 import type { HostState } from './admission.js';
 import { Drops } from './drops.js';
 import type { Deadline, Host, HostStanding } from './host.js';
-import { OrderedNames } from './ordered-names.js';
 import { releaseMessages } from './release-messages.js';
 import { WaitingLine } from './waiting-line.js';
+
+// Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
+const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
 
 export interface HostsOptions {
   readonly clock: Clock;
@@ -25,7 +29,8 @@ export class Hosts {
   readonly #sink: EventSink;
   readonly #forgetting: HostsOptions['forgetting'];
   readonly #records = new Map<Identity, Host>();
-  readonly #names = new OrderedNames<Identity>();
+  /** The same hosts sorted by identity, for paging. */
+  readonly #sorted = new BTree<string, Host>();
   readonly #counts: Record<HostState, number> = { QUEUED: 0, RUNNING: 0, HELD: 0, BACKING_OFF: 0 };
   readonly #queue: WaitingLine;
   readonly #drops: Drops;
@@ -42,9 +47,9 @@ export class Hosts {
     return this.#records.get(identity);
   }
 
-  /** The identities of all hosts in order, from `start` on. Not to be used across changes. */
-  identitiesFrom(start: string): Iterable<Identity> {
-    return this.#names.from(start);
+  /** Iterates over the hosts in identity order, beginning at `start`. Invalid once a host is added or released. */
+  from(start: string): Iterable<Host> {
+    return this.#sorted.values(start);
   }
 
   /** The hosts that wait, in the order of their turns as things are. Not to be used across changes. */
@@ -127,7 +132,7 @@ export class Hosts {
     this.#leave(host);
     this.#counts[host.standing.kind] -= 1;
     this.#records.delete(host.identity);
-    this.#names.delete(host.identity);
+    this.#sorted.delete(host.identity);
     const message = releaseMessages[cause];
     this.#sink.publish({ type: 'HOST_RELEASED', identity: host.identity, cause, message });
   }
@@ -138,7 +143,7 @@ export class Hosts {
 
   #record(host: Host): void {
     this.#records.set(host.identity, host);
-    this.#names.add(host.identity);
+    this.#sorted.set(host.identity, host);
     this.#counts[host.standing.kind] += 1;
   }
 

@@ -84,10 +84,9 @@ export class Roster {
   page({ after, prefix, states, size }: HostQuery): HostPage {
     const { hosts } = this.#options;
     const found: HostView[] = [];
-    for (const identity of hosts.identitiesFrom(after > prefix ? after : prefix)) {
-      if (!identity.startsWith(prefix)) break;
-      const host = hosts.get(identity);
-      if (host === undefined || identity === after) continue;
+    for (const host of hosts.from(after > prefix ? after : prefix)) {
+      if (!host.identity.startsWith(prefix)) break;
+      if (host.identity === after) continue;
       if (states !== undefined && !states.has(host.standing.kind)) continue;
       if (found.length === size) return { hosts: found, more: true };
       found.push(this.view(host));
