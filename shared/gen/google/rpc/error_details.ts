@@ -11,13 +11,13 @@ export const protobufFileName = "google/rpc/error_details.proto";
 
 /** The error details that Slipway uses. */
 
-/** Why a call was refused, for programs. */
+/** The machine-readable cause of an error. */
 export interface ErrorInfo {
-  /** Stable reason, in capitals. */
+  /** A stable reason code in upper case. */
   reason: string;
-  /** Who gives the reason its meaning; "slipway". */
+  /** The namespace of the reason. Always "slipway". */
   domain: string;
-  /** More about it. */
+  /** Additional details, which depend on the reason. */
   metadata: { [key: string]: string };
 }
 
@@ -26,23 +26,23 @@ export interface ErrorInfo_MetadataEntry {
   value: string;
 }
 
-/** When a call may be tried again. */
+/** The delay before a call may be retried. */
 export interface RetryInfo {
-  /** The least time to wait. */
+  /** The minimum time to wait. */
   retryDelay: Duration | undefined;
 }
 
-/** Which fields of a request are bad. */
+/** The invalid fields of a request. */
 export interface BadRequest {
-  /** Every bad field. */
+  /** All invalid fields. */
   fieldViolations: BadRequest_FieldViolation[];
 }
 
-/** One bad field. */
+/** One invalid field. */
 export interface BadRequest_FieldViolation {
   /** Path of the field. */
   field: string;
-  /** What is wrong with it. */
+  /** The reason why it is invalid. */
   description: string;
 }
 

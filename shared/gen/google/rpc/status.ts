@@ -9,13 +9,13 @@ export const protobufPackage = "google.rpc";
 
 export const protobufFileName = "google/rpc/status.proto";
 
-/** The error model that gRPC clients of every language know: what stands in grpc-status-details-bin. */
+/** The standard gRPC error model, which is sent in the grpc-status-details-bin trailer. */
 
 /** A status with details. */
 export interface Status {
   /** gRPC status code. */
   code: number;
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
   /** Details, each of a message type in error_details.proto. */
   details: Any[];

@@ -25,25 +25,25 @@ export const protobufPackage = "slipway.discovery.v1";
 
 export const protobufFileName = "slipway/discovery/v1/discovery.proto";
 
-/** What discovery tells the services that use it. */
+/** Discovery's API for the provisioner, the CLI and other consumers. */
 
-/** What happened to a node. */
+/** The type of a node event. */
 export const NodeEventType = {
-  /** UNSPECIFIED - Not set by discovery. */
+  /** UNSPECIFIED - Never sent by discovery. */
   UNSPECIFIED: 0,
   /** STARTUP - A node booted into provisioning mode. */
   STARTUP: 1,
-  /** SIGHTED - A node is there and wants provisioning. */
+  /** SIGHTED - A sighting: the node is live and waiting to be provisioned. */
   SIGHTED: 2,
-  /** PROVISIONED - A node came up configured. */
+  /** PROVISIONED - A node started with a configuration. */
   PROVISIONED: 3,
-  /** UPGRADED - A node came up with another release, in provisioning mode. */
+  /** UPGRADED - A node started in provisioning mode after an upgrade. */
   UPGRADED: 4,
-  /** SHUTDOWN - A node said that it stops or restarts. */
+  /** SHUTDOWN - A node reported that it is stopping or restarting. */
   SHUTDOWN: 5,
-  /** EXPIRED - A node has not been heard of for as long as its lease. */
+  /** EXPIRED - A node's lease expired. */
   EXPIRED: 6,
-  /** CONFLICT - Another machine spoke in the name of a node that is there. */
+  /** CONFLICT - A second machine claimed the identity of a live node. */
   CONFLICT: 7,
   UNRECOGNIZED: -1,
 } as const;
@@ -62,13 +62,13 @@ export namespace NodeEventType {
   export type UNRECOGNIZED = typeof NodeEventType.UNRECOGNIZED;
 }
 
-/** How discovery knows of a node. */
+/** How discovery found a node. */
 export const NodeSource = {
-  /** UNSPECIFIED - Not set by discovery. */
+  /** UNSPECIFIED - Never sent by discovery. */
   UNSPECIFIED: 0,
-  /** REPORTED - The node reported itself. */
+  /** REPORTED - The node sent a report. */
   REPORTED: 1,
-  /** PROBED - Discovery found it at a static target. */
+  /** PROBED - Discovery probed a static target. */
   PROBED: 2,
   UNRECOGNIZED: -1,
 } as const;
@@ -82,11 +82,11 @@ export namespace NodeSource {
   export type UNRECOGNIZED = typeof NodeSource.UNRECOGNIZED;
 }
 
-/** Selects nodes. An empty filter selects all. */
+/** Selects nodes. An empty filter matches all nodes. */
 export interface NodeFilter {
-  /** Components, of which one must match; empty matches all. At most 100. */
+  /** The node's component must be one of these. Empty matches all. At most 100. */
   components: string[];
-  /** Labels that a node must all have with these values. At most 100. */
+  /** The node must have all of these labels, with these values. At most 100. */
   labels: { [key: string]: string };
 }
 
@@ -95,72 +95,72 @@ export interface NodeFilter_LabelsEntry {
   value: string;
 }
 
-/** A place in the events of one discovery process: after the event of that revision. */
+/** A cursor into the events of one discovery process. It points just after the given revision. */
 export interface Position {
-  /** Epoch of the discovery process (UUID). */
+  /** The epoch: a UUID that identifies the discovery process. */
   epoch: string;
-  /** Revision of the last event that the consumer has seen. */
+  /** The revision of the last event that the consumer received. */
   revision: bigint;
 }
 
-/** Starts a watch. */
+/** The request for WatchNodes. */
 export interface WatchNodesRequest {
-  /** Where to go on; not set for a snapshot. */
+  /** The position to resume from. If it is not set, the watch starts with a snapshot. */
   resume:
     | Position
     | undefined;
-  /** Which nodes to hear of. */
+  /** The nodes to watch. */
   filter: NodeFilter | undefined;
 }
 
-/** One message of a watch. */
+/** One message of the stream. */
 export interface WatchNodesResponse {
-  /** What the message carries. */
+  /** The payload. */
   message:
     | //
-    /** An event, of the snapshot or as it happened. */
+    /** A snapshot event or a live event. */
     { $case: "event"; value: NodeEvent }
     | //
-    /** The snapshot, or what was missed, is complete. */
+    /** The end of the snapshot or of the missed events. */
     { $case: "synced"; value: Synced }
     | undefined;
 }
 
-/** The snapshot, or what was missed, is complete. */
+/** Marks the end of the snapshot or of the missed events. Live events follow. */
 export interface Synced {
-  /** Where to resume from this point. */
+  /** The position to resume from. */
   position:
     | Position
     | undefined;
-  /** Discovery's interval: every live node in provisioning mode is sighted once in it. */
+  /** Discovery's interval. Every live node in provisioning mode is sighted once per interval. */
   interval: Duration | undefined;
 }
 
-/** A node as discovery knows it. */
+/** Discovery's record of a node. */
 export interface Node {
   /** The node's identity. */
   identity: string;
-  /** Where it serves the node contract: IP address and port, IPv6 in brackets. */
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
   address: string;
-  /** UUID of this life of the agent process. */
+  /** The boot ID: a UUID that the agent generates for each boot. */
   bootId: string;
-  /** Version of the agent's release. */
+  /** The version of the node's release. */
   version: string;
-  /** The component that reported. */
+  /** The component name from the node's report. */
   component: string;
-  /** SHA-256 of its boot certificate (DER), 32 bytes; empty where it has none. */
+  /** The SHA-256 of the boot certificate (DER), 32 bytes. Empty if the node has none. */
   certificateSha256: Buffer;
-  /** Labels that the node reported. */
+  /** The labels that the node reported. */
   labels: { [key: string]: string };
-  /** When this boot was first heard of, by discovery's clock. */
+  /** When discovery first saw this boot, by discovery's clock. */
   firstSeen:
     | Date
     | undefined;
-  /** When this boot was last heard of, by discovery's clock. */
+  /** When discovery last saw this boot, by discovery's clock. */
   lastSeen:
     | Date
     | undefined;
-  /** How discovery knows of it. */
+  /** How discovery found the node. */
   source: NodeSource;
   /** Set if the node reports that it rolled back its last configuration. */
   activationFailure?: ActivationFailure | undefined;
@@ -172,39 +172,45 @@ export interface Node_LabelsEntry {
 }
 
 /**
- * One event. In a snapshot each live node is one SIGHTED, and each node that came up configured of late
- * one PROVISIONED.
+ * An event about one node. A snapshot has one SIGHTED event for each live node, and one PROVISIONED event
+ * for each recently provisioned node.
  */
 export interface NodeEvent {
-  /** Epoch of the discovery process (UUID). */
+  /** The epoch: a UUID that identifies the discovery process. */
   epoch: string;
-  /** Rises by one with each event of an epoch. Events of a snapshot carry the revision at its start. */
+  /**
+   * Increases by one with each event of an epoch. Snapshot events all have the revision at which the
+   * snapshot started.
+   */
   revision: bigint;
-  /** When it happened, by discovery's clock. */
+  /** When the event occurred, by discovery's clock. */
   time:
     | Date
     | undefined;
-  /** What happened. */
+  /** The event type. */
   type: NodeEventType;
-  /** The node that it happened to; for a conflict, the incumbent. */
+  /** The affected node. For CONFLICT, the node that already had the identity. */
   node:
     | Node
     | undefined;
-  /** For PROVISIONED: the run whose configuration the node came up with. */
+  /** For PROVISIONED: the run that delivered the node's configuration. */
   runId: string;
-  /** For PROVISIONED: digest of that configuration, 32 bytes. */
+  /** For PROVISIONED: the digest of that configuration, 32 bytes. */
   configurationDigest: Buffer;
-  /** For CONFLICT: the newcomer, which is not offered. */
+  /** For CONFLICT: the conflicting node, which is not offered for provisioning. */
   newcomer: Node | undefined;
 }
 
-/** Asks for the live nodes. */
+/** The request for ListNodes. */
 export interface ListNodesRequest {
-  /** Nodes per page; 0 means 100, and more than 1000 means 1000. A page of nodes with much to them has fewer. */
+  /**
+   * The maximum number of nodes per page. 0 means 100, and values above 1000 mean 1000. A page has fewer if
+   * the nodes are large.
+   */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
-  /** Which nodes to list. */
+  /** The nodes to list. */
   filter: NodeFilter | undefined;
 }
 
@@ -212,19 +218,19 @@ export interface ListNodesRequest {
 export interface ListNodesResponse {
   /** The nodes, ordered by identity. */
   nodes: Node[];
-  /** Token of the next page; empty on the last. */
+  /** The token for the next page. Empty on the last page. */
   nextPageToken: string;
 }
 
-/** Asks for a discovery cycle now. */
+/** The request for Discover. */
 export interface DiscoverRequest {
 }
 
-/** What the cycle does. */
+/** The size of the discovery cycle. */
 export interface DiscoverResponse {
-  /** Live nodes that are sighted. */
+  /** The number of live nodes that the cycle sights. */
   sighted: number;
-  /** Static targets that are probed. */
+  /** The number of static targets that the cycle probes. */
   probed: number;
 }
 
@@ -1344,16 +1350,19 @@ export const DiscoverResponse: MessageFns<DiscoverResponse> = {
   },
 };
 
-/** Who is there, and what changes. */
+/** Lists the live nodes and streams changes to them. */
 export type NodeDiscoveryServiceService = typeof NodeDiscoveryServiceService;
 export const NodeDiscoveryServiceService = {
   /**
-   * Streams a snapshot of the live nodes and of those PROVISIONED of late, one Synced, and then each
-   * event as it happens. With a resume position that is still kept it sends only what was missed, and then
-   * Synced. The events of a snapshot are no places to resume from: that is Synced, and each event after
-   * it. A watch that reads so slowly that what follows is no longer kept gets another snapshot in the same
-   * stream before its Synced; after it the stream ends with OUT_OF_RANGE and the reason WATCH_OVERTAKEN in
-   * google.rpc.ErrorInfo, and watching again gives a snapshot.
+   * Streams a snapshot of the live and recently provisioned nodes, then one Synced, then each new event. If
+   * the resume position is still in discovery's event buffer, the missed events replace the snapshot.
+   * Resume only from Synced or from an event after it, never from a snapshot event.
+   *
+   * A consumer can fall behind the buffer. Before Synced, it then receives a new snapshot on the same
+   * stream. After Synced, the stream ends with OUT_OF_RANGE and the google.rpc.ErrorInfo reason
+   * WATCH_OVERTAKEN, and the next watch starts with a snapshot.
+   *
+   * Requires the viewer, operator or provisioner role.
    */
   watchNodes: {
     path: "/slipway.discovery.v1.NodeDiscoveryService/WatchNodes" as const,
@@ -1364,7 +1373,7 @@ export const NodeDiscoveryServiceService = {
     responseSerialize: (value: WatchNodesResponse): Buffer => Buffer.from(WatchNodesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchNodesResponse => WatchNodesResponse.decode(value),
   },
-  /** Lists the live nodes, ordered by identity. */
+  /** Lists the live nodes, ordered by identity. Requires the viewer or operator role. */
   listNodes: {
     path: "/slipway.discovery.v1.NodeDiscoveryService/ListNodes" as const,
     requestStream: false as const,
@@ -1374,7 +1383,10 @@ export const NodeDiscoveryServiceService = {
     responseSerialize: (value: ListNodesResponse): Buffer => Buffer.from(ListNodesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListNodesResponse => ListNodesResponse.decode(value),
   },
-  /** Runs a discovery cycle now: every live node is sighted and every static target probed. */
+  /**
+   * Runs a discovery cycle immediately: emits a sighting for every live node and probes every static
+   * target. Requires the operator or provisioner role.
+   */
   discover: {
     path: "/slipway.discovery.v1.NodeDiscoveryService/Discover" as const,
     requestStream: false as const,
@@ -1388,28 +1400,37 @@ export const NodeDiscoveryServiceService = {
 
 export interface NodeDiscoveryServiceServer extends UntypedServiceImplementation {
   /**
-   * Streams a snapshot of the live nodes and of those PROVISIONED of late, one Synced, and then each
-   * event as it happens. With a resume position that is still kept it sends only what was missed, and then
-   * Synced. The events of a snapshot are no places to resume from: that is Synced, and each event after
-   * it. A watch that reads so slowly that what follows is no longer kept gets another snapshot in the same
-   * stream before its Synced; after it the stream ends with OUT_OF_RANGE and the reason WATCH_OVERTAKEN in
-   * google.rpc.ErrorInfo, and watching again gives a snapshot.
+   * Streams a snapshot of the live and recently provisioned nodes, then one Synced, then each new event. If
+   * the resume position is still in discovery's event buffer, the missed events replace the snapshot.
+   * Resume only from Synced or from an event after it, never from a snapshot event.
+   *
+   * A consumer can fall behind the buffer. Before Synced, it then receives a new snapshot on the same
+   * stream. After Synced, the stream ends with OUT_OF_RANGE and the google.rpc.ErrorInfo reason
+   * WATCH_OVERTAKEN, and the next watch starts with a snapshot.
+   *
+   * Requires the viewer, operator or provisioner role.
    */
   watchNodes: handleServerStreamingCall<WatchNodesRequest, WatchNodesResponse>;
-  /** Lists the live nodes, ordered by identity. */
+  /** Lists the live nodes, ordered by identity. Requires the viewer or operator role. */
   listNodes: handleUnaryCall<ListNodesRequest, ListNodesResponse>;
-  /** Runs a discovery cycle now: every live node is sighted and every static target probed. */
+  /**
+   * Runs a discovery cycle immediately: emits a sighting for every live node and probes every static
+   * target. Requires the operator or provisioner role.
+   */
   discover: handleUnaryCall<DiscoverRequest, DiscoverResponse>;
 }
 
 export interface NodeDiscoveryServiceClient extends Client {
   /**
-   * Streams a snapshot of the live nodes and of those PROVISIONED of late, one Synced, and then each
-   * event as it happens. With a resume position that is still kept it sends only what was missed, and then
-   * Synced. The events of a snapshot are no places to resume from: that is Synced, and each event after
-   * it. A watch that reads so slowly that what follows is no longer kept gets another snapshot in the same
-   * stream before its Synced; after it the stream ends with OUT_OF_RANGE and the reason WATCH_OVERTAKEN in
-   * google.rpc.ErrorInfo, and watching again gives a snapshot.
+   * Streams a snapshot of the live and recently provisioned nodes, then one Synced, then each new event. If
+   * the resume position is still in discovery's event buffer, the missed events replace the snapshot.
+   * Resume only from Synced or from an event after it, never from a snapshot event.
+   *
+   * A consumer can fall behind the buffer. Before Synced, it then receives a new snapshot on the same
+   * stream. After Synced, the stream ends with OUT_OF_RANGE and the google.rpc.ErrorInfo reason
+   * WATCH_OVERTAKEN, and the next watch starts with a snapshot.
+   *
+   * Requires the viewer, operator or provisioner role.
    */
   watchNodes(request: WatchNodesRequest, options?: Partial<CallOptions>): ClientReadableStream<WatchNodesResponse>;
   watchNodes(
@@ -1417,7 +1438,7 @@ export interface NodeDiscoveryServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchNodesResponse>;
-  /** Lists the live nodes, ordered by identity. */
+  /** Lists the live nodes, ordered by identity. Requires the viewer or operator role. */
   listNodes(
     request: ListNodesRequest,
     callback: (error: ServiceError | null, response: ListNodesResponse) => void,
@@ -1433,7 +1454,10 @@ export interface NodeDiscoveryServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListNodesResponse) => void,
   ): ClientUnaryCall;
-  /** Runs a discovery cycle now: every live node is sighted and every static target probed. */
+  /**
+   * Runs a discovery cycle immediately: emits a sighting for every live node and probes every static
+   * target. Requires the operator or provisioner role.
+   */
   discover(
     request: DiscoverRequest,
     callback: (error: ServiceError | null, response: DiscoverResponse) => void,

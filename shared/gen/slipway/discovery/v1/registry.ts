@@ -23,36 +23,38 @@ export const protobufPackage = "slipway.discovery.v1";
 export const protobufFileName = "slipway/discovery/v1/registry.proto";
 
 /**
- * What nodes report to discovery.
+ * The API through which nodes report to discovery.
  *
- * A refusal has a google.rpc.ErrorInfo of the domain "slipway" with a stable reason:
+ * A refusal carries a google.rpc.ErrorInfo with the domain "slipway" and one of these stable reasons:
  *
- *   ARGUMENT_INVALID      INVALID_ARGUMENT     with the field in a google.rpc.BadRequest
- *   SIGNATURE_INVALID     UNAUTHENTICATED      it is not signed by the key of its certificate, or has none
- *   TOKEN_INVALID         UNAUTHENTICATED      its bearer is no provisioning token of this site, or not valid now
- *   RATE_LIMITED          RESOURCE_EXHAUSTED   too many reports; with google.rpc.RetryInfo
- *   SOURCE_RATE_LIMITED   RESOURCE_EXHAUSTED   too many from this address; with google.rpc.RetryInfo
- *   NODES_LIMIT           RESOURCE_EXHAUSTED   too many nodes; with google.rpc.RetryInfo
- *   SOURCE_NODES_LIMIT    RESOURCE_EXHAUSTED   too many from this address; with google.rpc.RetryInfo
- *   ADDRESS_REFUSED       FAILED_PRECONDITION  the node's address is not one that may be dialled
- *   SEQUENCE_STALE        FAILED_PRECONDITION  a later report of this boot was taken
- *   SEQUENCE_REUSED       FAILED_PRECONDITION  another report with this sequence was taken
- *   CERTIFICATE_MISMATCH  PERMISSION_DENIED    this boot speaks with another certificate
+ *   ARGUMENT_INVALID      INVALID_ARGUMENT     a google.rpc.BadRequest names the field
+ *   SIGNATURE_INVALID     UNAUTHENTICATED      the certificate is missing, or its key did not sign the report
+ *   TOKEN_INVALID         UNAUTHENTICATED      the bearer token is not a valid provisioning token of this site
+ *   RATE_LIMITED          RESOURCE_EXHAUSTED   the overall rate limit is exceeded
+ *   SOURCE_RATE_LIMITED   RESOURCE_EXHAUSTED   the rate limit for this source address is exceeded
+ *   NODES_LIMIT           RESOURCE_EXHAUSTED   discovery has reached its maximum number of nodes
+ *   SOURCE_NODES_LIMIT    RESOURCE_EXHAUSTED   this source address has reached its maximum number of nodes
+ *   ADDRESS_REFUSED       FAILED_PRECONDITION  the node's address is not allowed to be dialled
+ *   SEQUENCE_STALE        FAILED_PRECONDITION  a later report from this boot was already accepted
+ *   SEQUENCE_REUSED       FAILED_PRECONDITION  a different report with this sequence was already accepted
+ *   CERTIFICATE_MISMATCH  PERMISSION_DENIED    this boot registered with a different certificate
+ *
+ * Each RESOURCE_EXHAUSTED refusal includes a google.rpc.RetryInfo.
  */
 
-/** What a node reports. */
+/** The type of a report. */
 export const ReportType = {
-  /** UNSPECIFIED - Refused. */
+  /** UNSPECIFIED - Invalid. Discovery refuses it. */
   UNSPECIFIED: 0,
-  /** STARTUP - It booted into provisioning mode. */
+  /** STARTUP - The node booted into provisioning mode. */
   STARTUP: 1,
-  /** ALIVE - It is still waiting in provisioning mode. */
+  /** ALIVE - The node is still in provisioning mode. This heartbeat renews its lease. */
   ALIVE: 2,
-  /** PROVISIONED - It came up configured. */
+  /** PROVISIONED - The node started with a configuration. */
   PROVISIONED: 3,
-  /** UPGRADED - It came up with another release, in provisioning mode. */
+  /** UPGRADED - The node started in provisioning mode after an upgrade. */
   UPGRADED: 4,
-  /** SHUTDOWN - It stops, or restarts. */
+  /** SHUTDOWN - The node is stopping or restarting. */
   SHUTDOWN: 5,
   UNRECOGNIZED: -1,
 } as const;
@@ -74,59 +76,61 @@ export interface ReportRequest {
   /** A serialised NodeReport. */
   report: Buffer;
   /**
-   * DER of the certificate that the node made at boot, and that it serves the node contract with. Empty
-   * where it serves without TLS, which only a discovery without TLS takes.
+   * The boot certificate (DER), which the node also uses to serve NodeAgentService. Its key must be
+   * Ed25519, ECDSA (P-256, P-384 or P-521) or RSA (2048 to 8192 bits). Empty if the node serves without
+   * TLS, which discovery accepts only if it also runs without TLS.
    */
   certificate: Buffer;
   /**
-   * Signature by the boot key over the bytes "slipway/v1/report\n" and report; empty without a
-   * certificate. Ed25519 signs the bytes themselves, ECDSA (in DER) and RSA (PKCS#1 v1.5) their SHA-256.
+   * The boot key's signature over "slipway/v1/report\n" followed by `report`. Ed25519 signs those bytes
+   * directly. ECDSA (DER-encoded) and RSA (PKCS#1 v1.5) sign their SHA-256. Empty if there is no
+   * certificate.
    */
   signature: Buffer;
 }
 
-/** How long the report is good for. */
+/** The node's lease and report interval. */
 export interface ReportResponse {
-  /** Time after which discovery forgets the node if it hears nothing more. */
+  /** The time after which discovery removes the node if no further report arrives. */
   leaseTtl:
     | Duration
     | undefined;
-  /** Time that the node waits before its next report. */
+  /** The time that the node should wait before its next report. */
   nextReportIn: Duration | undefined;
 }
 
-/** One event in the life of a node, set by the node. */
+/** One lifecycle event of a node. */
 export interface NodeReport {
-  /** UUID of the event; a repeat of the same event keeps it. */
+  /** The event's UUID. Repeats of an event keep the same ID. */
   eventId: string;
-  /** What happened. */
+  /** The event type. */
   type: ReportType;
   /** The node's identity. */
   identity: string;
-  /** The component that reports; empty means "provision_mode_server". */
+  /** The name of the reporting component. Empty means "provision_mode_server". */
   component: string;
-  /** Version of the agent's release. */
+  /** The version of the node's release. */
   version: string;
-  /** When it happened, by the node's clock. */
+  /** When the event occurred, by the node's clock. */
   time:
     | Date
     | undefined;
-  /** UUID of this life of the agent process. */
+  /** The boot ID: a UUID that the agent generates for each boot. */
   bootId: string;
-  /** Rises by at least one with each report within a boot, starting at 1. */
+  /** Starts at 1 in each boot and increases with each new report. Gaps are allowed. */
   sequence: bigint;
-  /** Port on which the node serves the node contract, 1 to 65535. */
+  /** The port on which the node serves NodeAgentService, from 1 to 65535. */
   port: number;
   /**
-   * Host to dial instead of the address that the report came from; heeded only where discovery trusts
-   * advertised hosts.
+   * The host to dial instead of the report's source address. Ignored unless discovery has
+   * trust_advertised_host set.
    */
   host: string;
-  /** At most 16 labels. */
+  /** At most 16 labels. A name has 1 to 63 characters and a value at most 255, without control characters. */
   labels: { [key: string]: string };
-  /** The run whose configuration the node came up with; set for REPORT_TYPE_PROVISIONED. */
+  /** For REPORT_TYPE_PROVISIONED: the run that delivered the node's configuration. */
   runId: string;
-  /** Digest of that configuration, 32 bytes; set for REPORT_TYPE_PROVISIONED. */
+  /** For REPORT_TYPE_PROVISIONED: the digest of that configuration, 32 bytes. */
   configurationDigest: Buffer;
   /**
    * Set if the node rolled back its last configuration. The node repeats it in each STARTUP, ALIVE and
@@ -677,16 +681,19 @@ export const ActivationFailure: MessageFns<ActivationFailure> = {
   },
 };
 
-/** The registry that nodes report to. Served on a listener of its own. */
+/** Receives reports from nodes. Discovery serves it on a separate listener (listen_nodes). */
 export type NodeRegistryServiceService = typeof NodeRegistryServiceService;
 export const NodeRegistryServiceService = {
   /**
-   * Reports one event in the life of a node. Idempotent: the same sequence with the same bytes gets the
-   * same reply. Over the rate it is refused with RESOURCE_EXHAUSTED and a google.rpc.RetryInfo, which
-   * nodes obey with full jitter; REPORT_TYPE_PROVISIONED is never refused for the overall rate.
+   * Reports one lifecycle event. Idempotent: repeating a report with the same sequence and the same bytes
+   * returns the same reply.
    *
-   * Metadata `authorization: Bearer TOKEN` carries the node's provisioning token, which is verified where
-   * discovery has a key to do so.
+   * A report that exceeds a rate limit is refused with RESOURCE_EXHAUSTED. The node must wait for the delay
+   * in the google.rpc.RetryInfo, plus jitter. REPORT_TYPE_PROVISIONED is exempt from the overall rate
+   * limit.
+   *
+   * The metadata `authorization: Bearer TOKEN` carries the node's provisioning token. Discovery verifies it
+   * if a verification key is configured.
    */
   report: {
     path: "/slipway.discovery.v1.NodeRegistryService/Report" as const,
@@ -701,24 +708,30 @@ export const NodeRegistryServiceService = {
 
 export interface NodeRegistryServiceServer extends UntypedServiceImplementation {
   /**
-   * Reports one event in the life of a node. Idempotent: the same sequence with the same bytes gets the
-   * same reply. Over the rate it is refused with RESOURCE_EXHAUSTED and a google.rpc.RetryInfo, which
-   * nodes obey with full jitter; REPORT_TYPE_PROVISIONED is never refused for the overall rate.
+   * Reports one lifecycle event. Idempotent: repeating a report with the same sequence and the same bytes
+   * returns the same reply.
    *
-   * Metadata `authorization: Bearer TOKEN` carries the node's provisioning token, which is verified where
-   * discovery has a key to do so.
+   * A report that exceeds a rate limit is refused with RESOURCE_EXHAUSTED. The node must wait for the delay
+   * in the google.rpc.RetryInfo, plus jitter. REPORT_TYPE_PROVISIONED is exempt from the overall rate
+   * limit.
+   *
+   * The metadata `authorization: Bearer TOKEN` carries the node's provisioning token. Discovery verifies it
+   * if a verification key is configured.
    */
   report: handleUnaryCall<ReportRequest, ReportResponse>;
 }
 
 export interface NodeRegistryServiceClient extends Client {
   /**
-   * Reports one event in the life of a node. Idempotent: the same sequence with the same bytes gets the
-   * same reply. Over the rate it is refused with RESOURCE_EXHAUSTED and a google.rpc.RetryInfo, which
-   * nodes obey with full jitter; REPORT_TYPE_PROVISIONED is never refused for the overall rate.
+   * Reports one lifecycle event. Idempotent: repeating a report with the same sequence and the same bytes
+   * returns the same reply.
    *
-   * Metadata `authorization: Bearer TOKEN` carries the node's provisioning token, which is verified where
-   * discovery has a key to do so.
+   * A report that exceeds a rate limit is refused with RESOURCE_EXHAUSTED. The node must wait for the delay
+   * in the google.rpc.RetryInfo, plus jitter. REPORT_TYPE_PROVISIONED is exempt from the overall rate
+   * limit.
+   *
+   * The metadata `authorization: Bearer TOKEN` carries the node's provisioning token. Discovery verifies it
+   * if a verification key is configured.
    */
   report(
     request: ReportRequest,

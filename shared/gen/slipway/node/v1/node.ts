@@ -23,40 +23,40 @@ export const protobufPackage = "slipway.node.v1";
 export const protobufFileName = "slipway/node/v1/node.proto";
 
 /**
- * The contract between the provisioner and the agent on a node.
+ * The API that the agent on a node serves to the provisioner. docs/guides/write-an-agent.md explains how to
+ * implement it.
  *
- * Every call but Identify carries this metadata:
+ * Every call except Identify carries this metadata:
  *
- *   slipway-proof        hex HMAC-SHA256 that shows the caller knows the provisioning secret
- *   slipway-identity     the node that the caller means to reach
- *   slipway-boot         boot_id that Identify gave
+ *   slipway-proof        hex HMAC-SHA256 that proves that the caller knows the provisioning secret
+ *   slipway-identity     the identity of the node that the caller intends to reach
+ *   slipway-boot         the boot_id from Identify
  *   slipway-site         the caller's site
- *   slipway-provisioner  the caller's instance id
- *   slipway-run          run id (UUIDv7)
- *   slipway-fence        decimal int64 that only rises from run to run
+ *   slipway-provisioner  the caller's instance ID
+ *   slipway-run          the run ID (UUIDv7)
+ *   slipway-fence        the fence (fencing token): a decimal int64 that increases from run to run
  *   traceparent          reserved
  *
- * The proof is keyed with the secret, over the UTF-8 lines "slipway/v1/caller", identity, run id, hex
- * challenge and hex SHA-256 of the node's TLS certificate (DER) as the caller sees it (empty without
- * TLS), joined by a line feed. Hex is lower case throughout.
+ * The proof's key is the secret, which is the `cht` claim of the provisioning token. Its input is these UTF-8
+ * lines, joined by line feeds: "slipway/v1/caller", the identity, the run ID, the hex challenge, and the hex
+ * SHA-256 of the node's TLS certificate (DER) as the caller sees it (empty without TLS). All hex is lower case.
  *
- * A refusal has a google.rpc.ErrorInfo of the domain "slipway" with one of these stable reasons. They
- * are checked in this order:
+ * A refusal carries a google.rpc.ErrorInfo with the domain "slipway" and one of these stable reasons. The
+ * agent checks them in this order:
  *
  *   IDENTITY_MISMATCH     FAILED_PRECONDITION  slipway-identity is not this node
  *   REBOOTED              FAILED_PRECONDITION  slipway-boot is not this boot
  *   PROOF_INVALID         UNAUTHENTICATED      the proof does not match
- *   NOT_PROVISIONING      FAILED_PRECONDITION  the call is for provisioning mode
- *   PROVISIONING          FAILED_PRECONDITION  the call is for a configured node
- *   STOPPING              FAILED_PRECONDITION  a stop or restart is pending
- *   LOCKED                ABORTED              another site holds the node; with google.rpc.RetryInfo
- *   STALE_FENCE           ABORTED              a higher fence of this site was seen; the ErrorInfo's
- *                                              metadata has "fence" (the one seen) and "idle_seconds"
- *                                              (since its last call), both decimal
- *   ARGUMENT_INVALID      INVALID_ARGUMENT     with the field in a google.rpc.BadRequest
- *   KEY_CHANGED           FAILED_PRECONDITION  what is to be written does not fit the node's keys
- *   PROVISIONING_ENABLED  FAILED_PRECONDITION  Restart, and the configuration written enables
- *                                              provisioning
+ *   NOT_PROVISIONING      FAILED_PRECONDITION  the call requires provisioning mode
+ *   PROVISIONING          FAILED_PRECONDITION  the call requires a configured node
+ *   STOPPING              FAILED_PRECONDITION  a stop, restart or upgrade is pending
+ *   LOCKED                ABORTED              another site has locked the node; includes google.rpc.RetryInfo
+ *   STALE_FENCE           ABORTED              another run of this site has used an equal or higher fence; the
+ *                                              ErrorInfo metadata has "fence" (that fence) and "idle_seconds"
+ *                                              (the time since that run's last call), both decimal
+ *   ARGUMENT_INVALID      INVALID_ARGUMENT     a google.rpc.BadRequest names the field
+ *   KEY_CHANGED           FAILED_PRECONDITION  the configuration does not match the node's current keys
+ *   PROVISIONING_ENABLED  FAILED_PRECONDITION  Restart would bring the node back in provisioning mode
  *
  * If the agent cannot write to its disk, the call fails with FAILED_PRECONDITION and the reason
  * STORAGE_FAILED. Use GetRunStatus to find out whether such a call took effect.
@@ -68,27 +68,27 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *   ROLE_MISSING          PERMISSION_DENIED    the certificate lacks the provisioner role
  */
 
-/** How far a run has come on a node. */
+/** The stage that a run has reached on a node. */
 export const RunStage = {
-  /** UNSPECIFIED - Not set by any agent. */
+  /** UNSPECIFIED - Never sent by an agent. */
   UNSPECIFIED: 0,
-  /** NONE - The node knows nothing of that run, or the run had no effect. */
+  /** NONE - The node has no record of the run, or the run changed nothing. */
   NONE: 1,
-  /** KEYED - The run made a key or a certificate signing request. */
+  /** KEYED - The run generated a key or a certificate signing request. */
   KEYED: 2,
   /** CONFIGURED - The run's configuration is committed. */
   CONFIGURED: 3,
   /** RESTARTING - The run's restart was accepted. */
   RESTARTING: 4,
-  /** UPGRADING - The run's release update is in progress. */
+  /** UPGRADING - The run's upgrade is in progress. */
   UPGRADING: 5,
-  /** UPGRADED - The run's release update is done. */
+  /** UPGRADED - The run's upgrade is complete. */
   UPGRADED: 6,
   /** STOPPING - The run's shutdown was accepted. */
   STOPPING: 7,
-  /** CONFIRMED - The node came up with the run's configuration. */
+  /** CONFIRMED - The node started with the run's configuration. */
   CONFIRMED: 8,
-  /** FAILED - The run's last mutating call failed on the node. */
+  /** FAILED - The run's last mutating call failed, or its configuration was rolled back. */
   FAILED: 9,
   UNRECOGNIZED: -1,
 } as const;
@@ -109,165 +109,180 @@ export namespace RunStage {
   export type UNRECOGNIZED = typeof RunStage.UNRECOGNIZED;
 }
 
-/** Asks a node who it is. */
+/** The request for Identify. */
 export interface IdentifyRequest {
 }
 
-/** Who answers, and in what state. */
+/** The node's identity and current state. */
 export interface IdentifyResponse {
-  /** The node's identity: 1 to 253 of [a-z0-9._-], first a letter or digit, no trailing dot. */
+  /**
+   * The node's identity: 1 to 253 characters from [a-z0-9._-]. It starts with a letter or digit and does
+   * not end in a dot.
+   */
   identity: string;
-  /** UUID of this life of the agent process. */
+  /** The boot ID: a UUID that the agent generates for each boot. */
   bootId: string;
-  /** 32 random bytes, made once per boot; the proof is computed over them. */
+  /** 32 random bytes, generated once per boot. They are an input of the proof. */
   challenge: Buffer;
-  /** True where the node accepts configuration now; false also while a stop or restart is pending. */
+  /** True if the node is in provisioning mode and no stop, restart or upgrade is pending. */
   provisioning: boolean;
-  /** Version of the agent's release. */
+  /** The version of the node's release. */
   version: string;
-  /** What the agent can do. */
+  /** The optional features that the agent supports. */
   features: Features | undefined;
 }
 
-/** What an agent can do. */
+/** The optional features of an agent. */
 export interface Features {
-  /** It holds a provisioning token and serves GetJwt. */
+  /** True if the agent has a provisioning token and implements GetJwt. */
   jwt: boolean;
-  /** It serves GenerateEd25519Key. */
+  /** True if the agent implements GenerateEd25519Key. */
   ed25519: boolean;
-  /** It serves GenerateCsr. */
+  /** True if the agent implements GenerateCsr. */
   pki: boolean;
-  /** It serves UpdateRelease. */
+  /** True if the agent implements UpdateRelease. */
   upgrades: boolean;
   /** True if the agent installs ConfigureRequest.files. The provisioner sends no files otherwise. */
   files?: boolean | undefined;
 }
 
-/** Asks for the provisioning token. */
+/** The request for GetJwt. */
 export interface GetJwtRequest {
 }
 
-/** The provisioning token and a key to encrypt to. */
+/** The provisioning token, and a public key for encrypting ConfigureRequest.key_pem. */
 export interface GetJwtResponse {
   /** The provisioning token, a compact JWS. */
   jwt: string;
-  /** X25519 public key, 32 bytes, of the pair that this call made. */
+  /** The X25519 public key that this call generated, 32 bytes. */
   ecdhPublic: Buffer;
 }
 
-/** Asks for a new ed25519 key. */
+/** The request for GenerateEd25519Key. */
 export interface GenerateEd25519KeyRequest {
-  /** Random bytes made by the provisioner for this attempt. */
+  /** 32 random bytes that the provisioner generates for this attempt. */
   nonce: Buffer;
 }
 
-/** The new key and the proof that the node holds it. */
+/** The new public key, with proof that the node has the private key. */
 export interface GenerateEd25519KeyResponse {
-  /** ed25519 public key, 32 bytes. */
+  /** The ed25519 public key, 32 bytes. */
   publicKey: Buffer;
   /**
-   * ed25519 signature, 64 bytes, over the UTF-8 lines "slipway/v1/ed25519-challenge", identity, run id
-   * and hex nonce, joined by a line feed.
+   * The ed25519 signature, 64 bytes, over these UTF-8 lines, joined by line feeds:
+   * "slipway/v1/ed25519-challenge", the identity, the run ID and the hex nonce.
    */
   signature: Buffer;
-  /** Absolute path of the directory that holds server.seed. */
+  /** The absolute path of the directory for server.seed and server.jwt. */
   directory: string;
 }
 
-/** Asks for facts about the node. */
+/** The request for GetInventory. */
 export interface GetInventoryRequest {
 }
 
-/** Facts about the node. */
+/** The node's inventory, which the provisioner passes to the helper. */
 export interface GetInventoryResponse {
-  /** Version of the agent's release; empty where it is not known. */
+  /** The version of the node's release. Empty if it is unknown. */
   version: string;
-  /** True where UpdateRelease can replace the release. */
+  /** True if UpdateRelease can replace the release. */
   upgradable: boolean;
-  /** Names of the agents that the node runs. */
+  /** The names of the node's Choria RPC agents. May be empty. */
   agents: string[];
-  /** Configuration management classes of the node. */
+  /** The node's configuration management classes. May be empty. */
   classes: string[];
-  /** Collectives that the node is a member of. */
+  /** The Choria collectives that the node belongs to. May be empty. */
   collectives: string[];
-  /** The node's main collective. */
+  /** The node's main Choria collective. May be empty. */
   mainCollective: string;
-  /** Names of the data plugins that the node has. */
+  /** The names of the node's Choria data plugins. May be empty. */
   dataPlugins: string[];
-  /** Autonomous agents, as JSON text that nobody on the way re-encodes. */
+  /** The node's Choria autonomous agents, as JSON text. The helper receives it without re-encoding. */
   machinesJson: string;
-  /** Facts, as JSON text that nobody on the way re-encodes. */
+  /**
+   * The node's facts, as JSON text. The helper receives it without re-encoding, which preserves large
+   * integers and key order.
+   */
   factsJson: string;
 }
 
-/** Asks for a new key and a certificate signing request. */
+/** The subject of the certificate signing request. Empty fields are omitted from the subject. */
 export interface GenerateCsrRequest {
-  /** Common name; the provisioner fills in only this field. */
+  /** The common name (CN). Required. The provisioner sets only this field. */
   commonName: string;
-  /** Country of the subject. */
+  /** The two-letter country code (C). */
   country: string;
-  /** Locality of the subject. */
+  /** The locality (L). */
   locality: string;
-  /** Organization of the subject. */
+  /** The organization (O). */
   organization: string;
-  /** Organizational unit of the subject. */
+  /** The organizational unit (OU). */
   organizationalUnit: string;
-  /** Province or state of the subject. */
+  /** The state or province (ST). */
   province: string;
 }
 
 /** The certificate signing request. */
 export interface GenerateCsrResponse {
-  /** PKCS#10 request, PEM. */
+  /** The PKCS#10 request in PEM format. */
   csrPem: string;
-  /** The public key of the request, PEM. */
+  /** The request's public key in PEM format. */
   publicKeyPem: string;
-  /** Absolute path of the directory that holds the key and, later, the certificates. */
+  /** The absolute path of the directory for the private key and the certificates. */
   sslDir: string;
 }
 
-/** Asks for another release. */
+/** The release to install. */
 export interface UpdateReleaseRequest {
-  /** Address of the repository of releases. */
+  /** The location of the release repository, from the provisioner's upgrades_repository setting. */
   repository: string;
-  /** Version to change to; an older one is a downgrade. */
+  /** The version to install. It may be older than the current one. */
   version: string;
 }
 
-/** The release was replaced. */
+/** Acknowledges that the release is installed. */
 export interface UpdateReleaseResponse {
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
 }
 
 /**
- * Everything that a node needs to leave provisioning mode. configuration_digest is SHA-256 over all
- * fields in the order of their numbers: each as its length in bytes (8 bytes, big-endian) and its bytes;
- * a map as its number of entries (8 bytes, big-endian) and then, in the order of the keys' bytes, each
- * key and value like a field. `files` is hashed only if it has at least one item: the number of items
- * (8 bytes, big-endian) and then, for each item in order, path, content, mode, owner and group, each
- * like a field. The mode is hashed as four octal digits ("0644"), or as an empty string if it is unset.
+ * Everything that a node needs to leave provisioning mode.
+ *
+ * The configuration digest is the SHA-256 of all fields in field number order. Each length and count is 8
+ * bytes, big-endian. A string or bytes field is hashed as its length in bytes, then its bytes. A map is
+ * hashed as its entry count, then each key and value like a string, sorted by the bytes of the keys.
+ *
+ * `files` is hashed only if it has at least one item: the item count, then the path, content, mode, owner
+ * and group of each item in order, each like a string. The mode is hashed as four octal digits ("0644"), or
+ * as an empty string if it is unset.
  */
 export interface ConfigureRequest {
-  /** JSON object of strings, passed on unchanged. It may be "{}" only if the request has files. */
+  /**
+   * The settings, as a JSON object of strings. It may be "{}" only if the request has files. The agent
+   * rejects keys and values that contain a line break.
+   */
   configurationJson: string;
-  /** Private key, PEM, encrypted with the secret of the X25519 exchange; empty where there is none. */
+  /**
+   * An RSA private key (PKCS#1) as legacy encrypted PEM with AES-256-CBC. The passphrase is the raw X25519
+   * shared secret of the two keys below. Empty if there is no key.
+   */
   keyPem: string;
-  /** Certificate, PEM; empty where there is none. */
+  /** The node's certificate in PEM format. Empty if there is none. */
   certificatePem: string;
-  /** Certificate authorities, PEM; empty where there are none. */
+  /** The CA certificates in PEM format. Empty if there are none. */
   caPem: string;
-  /** Directory for key and certificates; empty for the agent's own choice. */
+  /** The directory for the key and certificates. Empty selects the agent's default. */
   sslDir: string;
-  /** The node's X25519 public key that key_pem was encrypted to, 32 bytes; empty without a key. */
+  /** The node's X25519 public key from GetJwt, 32 bytes. Empty if key_pem is empty. */
   nodeEcdhPublic: Buffer;
-  /** The provisioner's X25519 public key, 32 bytes; empty without a key. */
+  /** The provisioner's X25519 public key, 32 bytes. Empty if key_pem is empty. */
   provisionerEcdhPublic: Buffer;
-  /** Signed server token; empty where there is none. */
+  /** The signed server token. Empty if there is none. */
   serverJwt: string;
-  /** Action policies by file name, each name ending in ".policy". */
+  /** Action policies by file name. Each name ends in ".policy". */
   actionPolicies: { [key: string]: string };
-  /** Open Policy Agent policies by file name, each name ending in ".rego". */
+  /** Open Policy Agent policies by file name. Each name ends in ".rego". */
   opaPolicies: { [key: string]: string };
   /** Other files to install in the same commit. Sent only to agents that announce Features.files. */
   files?: FileList | undefined;
@@ -308,65 +323,65 @@ export interface File {
   group: string;
 }
 
-/** The configuration was committed. */
+/** Acknowledges that the configuration is durably committed. */
 export interface ConfigureResponse {
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
-  /** SHA-256 over the fields of the request as the node received them, 32 bytes. */
+  /** The digest of the request as the node received it, 32 bytes. ConfigureRequest defines it. */
   configurationDigest: Buffer;
 }
 
-/** Asks the node to restart. */
+/** The request for Restart. */
 export interface RestartRequest {
-  /** Longest wait before the restart, 0 s to 1 h. */
+  /** The upper bound of the random delay before the restart, from 0 s to 1 h. */
   splay: Duration | undefined;
 }
 
-/** The restart was accepted. */
+/** Acknowledges that the restart is scheduled. */
 export interface RestartResponse {
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
-  /** Time until the restart. */
+  /** The time until the restart. */
   restartingIn: Duration | undefined;
 }
 
-/** Asks the node to stop. */
+/** The request for Shutdown. */
 export interface ShutdownRequest {
 }
 
-/** The stop was accepted. */
+/** Acknowledges that the shutdown is scheduled. */
 export interface ShutdownResponse {
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
-  /** Time until the stop. */
+  /** The time until the agent stops. */
   stoppingIn: Duration | undefined;
 }
 
-/** Asks a configured node to go back into provisioning mode. */
+/** The request for Reprovision. */
 export interface ReprovisionRequest {
 }
 
-/** The return to provisioning mode was accepted. */
+/** Acknowledges that a restart in provisioning mode is scheduled. */
 export interface ReprovisionResponse {
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
-  /** Time until the restart. */
+  /** The time until the restart. */
   restartingIn: Duration | undefined;
 }
 
-/** Asks how far one run has come. */
+/** The request for GetRunStatus. */
 export interface GetRunStatusRequest {
-  /** The run asked about (UUIDv7). */
+  /** The ID of the run to look up (UUIDv7). */
   runId: string;
 }
 
-/** How far the run has come. */
+/** The node's record of a run. */
 export interface GetRunStatusResponse {
-  /** The stage of the run asked about. */
+  /** The run's stage. */
   stage: RunStage;
-  /** Digest of the configuration that the run committed, 32 bytes; empty where it committed none. */
+  /** The digest of the configuration that the run committed, 32 bytes. Empty if it committed none. */
   configurationDigest: Buffer;
-  /** When the stage was reached, by the node's clock; not set for RUN_STAGE_NONE. */
+  /** When the run reached the stage, by the node's clock. Not set for RUN_STAGE_NONE. */
   updatedAt: Date | undefined;
 }
 
@@ -2458,10 +2473,10 @@ export const GetRunStatusResponse: MessageFns<GetRunStatusResponse> = {
   },
 };
 
-/** What an agent on a node serves to the provisioner. */
+/** The service that an agent implements and the provisioner calls. */
 export type NodeAgentServiceService = typeof NodeAgentServiceService;
 export const NodeAgentServiceService = {
-  /** Says who and in what state the node is. Open to all; has no effect. */
+  /** Returns the node's identity, mode and features. Read-only, and requires no authentication. */
   identify: {
     path: "/slipway.node.v1.NodeAgentService/Identify" as const,
     requestStream: false as const,
@@ -2471,7 +2486,10 @@ export const NodeAgentServiceService = {
     responseSerialize: (value: IdentifyResponse): Buffer => Buffer.from(IdentifyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): IdentifyResponse => IdentifyResponse.decode(value),
   },
-  /** Makes a fresh X25519 key pair and gives its public half with the provisioning token. */
+  /**
+   * Returns the provisioning token and the public key of a new X25519 key pair, which replaces the previous
+   * pair.
+   */
   getJwt: {
     path: "/slipway.node.v1.NodeAgentService/GetJwt" as const,
     requestStream: false as const,
@@ -2481,7 +2499,10 @@ export const NodeAgentServiceService = {
     responseSerialize: (value: GetJwtResponse): Buffer => Buffer.from(GetJwtResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetJwtResponse => GetJwtResponse.decode(value),
   },
-  /** Makes an ed25519 key pair: removes server.jwt, then writes server.seed (mode 0600, hex seed). */
+  /**
+   * Generates a new ed25519 key. Discards the server token and any committed configuration, which belong to
+   * the previous key. The seed is stored as server.seed (hex, mode 0600).
+   */
   generateEd25519Key: {
     path: "/slipway.node.v1.NodeAgentService/GenerateEd25519Key" as const,
     requestStream: false as const,
@@ -2493,7 +2514,7 @@ export const NodeAgentServiceService = {
       Buffer.from(GenerateEd25519KeyResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GenerateEd25519KeyResponse => GenerateEd25519KeyResponse.decode(value),
   },
-  /** Gives facts about the node. Has no effect. */
+  /** Returns the node's facts. Read-only. */
   getInventory: {
     path: "/slipway.node.v1.NodeAgentService/GetInventory" as const,
     requestStream: false as const,
@@ -2504,7 +2525,10 @@ export const NodeAgentServiceService = {
       Buffer.from(GetInventoryResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetInventoryResponse => GetInventoryResponse.decode(value),
   },
-  /** Makes a new RSA-2048 key and a certificate signing request in ssl_dir. */
+  /**
+   * Generates a new RSA-2048 key and a certificate signing request. Discards the certificate and any
+   * committed configuration, which belong to the previous key.
+   */
   generateCsr: {
     path: "/slipway.node.v1.NodeAgentService/GenerateCsr" as const,
     requestStream: false as const,
@@ -2515,8 +2539,8 @@ export const NodeAgentServiceService = {
     responseDeserialize: (value: Buffer): GenerateCsrResponse => GenerateCsrResponse.decode(value),
   },
   /**
-   * Replaces the agent's release and restarts into provisioning mode. A repeat in the same run joins
-   * the one in progress.
+   * Installs a release and restarts in provisioning mode. A retry from the same run joins the upgrade in
+   * progress. If the installation fails, returns FAILED_PRECONDITION with the reason UPGRADE_FAILED.
    */
   updateRelease: {
     path: "/slipway.node.v1.NodeAgentService/UpdateRelease" as const,
@@ -2529,8 +2553,8 @@ export const NodeAgentServiceService = {
     responseDeserialize: (value: Buffer): UpdateReleaseResponse => UpdateReleaseResponse.decode(value),
   },
   /**
-   * Commits configuration, credentials and policies, all at once. The same content twice is one effect.
-   * Agents accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
+   * Commits settings, credentials, policies and files atomically. Idempotent for the same content. Agents
+   * accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
    */
   configure: {
     path: "/slipway.node.v1.NodeAgentService/Configure" as const,
@@ -2541,7 +2565,7 @@ export const NodeAgentServiceService = {
     responseSerialize: (value: ConfigureResponse): Buffer => Buffer.from(ConfigureResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ConfigureResponse => ConfigureResponse.decode(value),
   },
-  /** Restarts the agent into what was configured, after a splay. */
+  /** Restarts the agent with the committed configuration, after a random delay. */
   restart: {
     path: "/slipway.node.v1.NodeAgentService/Restart" as const,
     requestStream: false as const,
@@ -2561,7 +2585,7 @@ export const NodeAgentServiceService = {
     responseSerialize: (value: ShutdownResponse): Buffer => Buffer.from(ShutdownResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ShutdownResponse => ShutdownResponse.decode(value),
   },
-  /** Puts a configured node back into provisioning mode. */
+  /** Returns a configured node to provisioning mode. */
   reprovision: {
     path: "/slipway.node.v1.NodeAgentService/Reprovision" as const,
     requestStream: false as const,
@@ -2571,7 +2595,10 @@ export const NodeAgentServiceService = {
     responseSerialize: (value: ReprovisionResponse): Buffer => Buffer.from(ReprovisionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReprovisionResponse => ReprovisionResponse.decode(value),
   },
-  /** Says how far one run has come on this node. The record survives restarts. Has no effect. */
+  /**
+   * Returns the stage that a run has reached on this node, so that the caller can recover from a lost
+   * reply. Read-only. The record survives restarts.
+   */
   getRunStatus: {
     path: "/slipway.node.v1.NodeAgentService/GetRunStatus" as const,
     requestStream: false as const,
@@ -2585,38 +2612,50 @@ export const NodeAgentServiceService = {
 } as const;
 
 export interface NodeAgentServiceServer extends UntypedServiceImplementation {
-  /** Says who and in what state the node is. Open to all; has no effect. */
+  /** Returns the node's identity, mode and features. Read-only, and requires no authentication. */
   identify: handleUnaryCall<IdentifyRequest, IdentifyResponse>;
-  /** Makes a fresh X25519 key pair and gives its public half with the provisioning token. */
+  /**
+   * Returns the provisioning token and the public key of a new X25519 key pair, which replaces the previous
+   * pair.
+   */
   getJwt: handleUnaryCall<GetJwtRequest, GetJwtResponse>;
-  /** Makes an ed25519 key pair: removes server.jwt, then writes server.seed (mode 0600, hex seed). */
+  /**
+   * Generates a new ed25519 key. Discards the server token and any committed configuration, which belong to
+   * the previous key. The seed is stored as server.seed (hex, mode 0600).
+   */
   generateEd25519Key: handleUnaryCall<GenerateEd25519KeyRequest, GenerateEd25519KeyResponse>;
-  /** Gives facts about the node. Has no effect. */
+  /** Returns the node's facts. Read-only. */
   getInventory: handleUnaryCall<GetInventoryRequest, GetInventoryResponse>;
-  /** Makes a new RSA-2048 key and a certificate signing request in ssl_dir. */
+  /**
+   * Generates a new RSA-2048 key and a certificate signing request. Discards the certificate and any
+   * committed configuration, which belong to the previous key.
+   */
   generateCsr: handleUnaryCall<GenerateCsrRequest, GenerateCsrResponse>;
   /**
-   * Replaces the agent's release and restarts into provisioning mode. A repeat in the same run joins
-   * the one in progress.
+   * Installs a release and restarts in provisioning mode. A retry from the same run joins the upgrade in
+   * progress. If the installation fails, returns FAILED_PRECONDITION with the reason UPGRADE_FAILED.
    */
   updateRelease: handleUnaryCall<UpdateReleaseRequest, UpdateReleaseResponse>;
   /**
-   * Commits configuration, credentials and policies, all at once. The same content twice is one effect.
-   * Agents accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
+   * Commits settings, credentials, policies and files atomically. Idempotent for the same content. Agents
+   * accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
    */
   configure: handleUnaryCall<ConfigureRequest, ConfigureResponse>;
-  /** Restarts the agent into what was configured, after a splay. */
+  /** Restarts the agent with the committed configuration, after a random delay. */
   restart: handleUnaryCall<RestartRequest, RestartResponse>;
   /** Stops the agent with exit code 0. */
   shutdown: handleUnaryCall<ShutdownRequest, ShutdownResponse>;
-  /** Puts a configured node back into provisioning mode. */
+  /** Returns a configured node to provisioning mode. */
   reprovision: handleUnaryCall<ReprovisionRequest, ReprovisionResponse>;
-  /** Says how far one run has come on this node. The record survives restarts. Has no effect. */
+  /**
+   * Returns the stage that a run has reached on this node, so that the caller can recover from a lost
+   * reply. Read-only. The record survives restarts.
+   */
   getRunStatus: handleUnaryCall<GetRunStatusRequest, GetRunStatusResponse>;
 }
 
 export interface NodeAgentServiceClient extends Client {
-  /** Says who and in what state the node is. Open to all; has no effect. */
+  /** Returns the node's identity, mode and features. Read-only, and requires no authentication. */
   identify(
     request: IdentifyRequest,
     callback: (error: ServiceError | null, response: IdentifyResponse) => void,
@@ -2632,7 +2671,10 @@ export interface NodeAgentServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: IdentifyResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a fresh X25519 key pair and gives its public half with the provisioning token. */
+  /**
+   * Returns the provisioning token and the public key of a new X25519 key pair, which replaces the previous
+   * pair.
+   */
   getJwt(
     request: GetJwtRequest,
     callback: (error: ServiceError | null, response: GetJwtResponse) => void,
@@ -2648,7 +2690,10 @@ export interface NodeAgentServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetJwtResponse) => void,
   ): ClientUnaryCall;
-  /** Makes an ed25519 key pair: removes server.jwt, then writes server.seed (mode 0600, hex seed). */
+  /**
+   * Generates a new ed25519 key. Discards the server token and any committed configuration, which belong to
+   * the previous key. The seed is stored as server.seed (hex, mode 0600).
+   */
   generateEd25519Key(
     request: GenerateEd25519KeyRequest,
     callback: (error: ServiceError | null, response: GenerateEd25519KeyResponse) => void,
@@ -2664,7 +2709,7 @@ export interface NodeAgentServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GenerateEd25519KeyResponse) => void,
   ): ClientUnaryCall;
-  /** Gives facts about the node. Has no effect. */
+  /** Returns the node's facts. Read-only. */
   getInventory(
     request: GetInventoryRequest,
     callback: (error: ServiceError | null, response: GetInventoryResponse) => void,
@@ -2680,7 +2725,10 @@ export interface NodeAgentServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetInventoryResponse) => void,
   ): ClientUnaryCall;
-  /** Makes a new RSA-2048 key and a certificate signing request in ssl_dir. */
+  /**
+   * Generates a new RSA-2048 key and a certificate signing request. Discards the certificate and any
+   * committed configuration, which belong to the previous key.
+   */
   generateCsr(
     request: GenerateCsrRequest,
     callback: (error: ServiceError | null, response: GenerateCsrResponse) => void,
@@ -2697,8 +2745,8 @@ export interface NodeAgentServiceClient extends Client {
     callback: (error: ServiceError | null, response: GenerateCsrResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Replaces the agent's release and restarts into provisioning mode. A repeat in the same run joins
-   * the one in progress.
+   * Installs a release and restarts in provisioning mode. A retry from the same run joins the upgrade in
+   * progress. If the installation fails, returns FAILED_PRECONDITION with the reason UPGRADE_FAILED.
    */
   updateRelease(
     request: UpdateReleaseRequest,
@@ -2716,8 +2764,8 @@ export interface NodeAgentServiceClient extends Client {
     callback: (error: ServiceError | null, response: UpdateReleaseResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Commits configuration, credentials and policies, all at once. The same content twice is one effect.
-   * Agents accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
+   * Commits settings, credentials, policies and files atomically. Idempotent for the same content. Agents
+   * accept a request of up to 16 MiB, or up to 20 MiB if they announce Features.files.
    */
   configure(
     request: ConfigureRequest,
@@ -2734,7 +2782,7 @@ export interface NodeAgentServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ConfigureResponse) => void,
   ): ClientUnaryCall;
-  /** Restarts the agent into what was configured, after a splay. */
+  /** Restarts the agent with the committed configuration, after a random delay. */
   restart(
     request: RestartRequest,
     callback: (error: ServiceError | null, response: RestartResponse) => void,
@@ -2766,7 +2814,7 @@ export interface NodeAgentServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ShutdownResponse) => void,
   ): ClientUnaryCall;
-  /** Puts a configured node back into provisioning mode. */
+  /** Returns a configured node to provisioning mode. */
   reprovision(
     request: ReprovisionRequest,
     callback: (error: ServiceError | null, response: ReprovisionResponse) => void,
@@ -2782,7 +2830,10 @@ export interface NodeAgentServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReprovisionResponse) => void,
   ): ClientUnaryCall;
-  /** Says how far one run has come on this node. The record survives restarts. Has no effect. */
+  /**
+   * Returns the stage that a run has reached on this node, so that the caller can recover from a lost
+   * reply. Read-only. The record survives restarts.
+   */
   getRunStatus(
     request: GetRunStatusRequest,
     callback: (error: ServiceError | null, response: GetRunStatusResponse) => void,

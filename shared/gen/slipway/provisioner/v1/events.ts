@@ -26,22 +26,22 @@ export const protobufPackage = "slipway.provisioner.v1";
 export const protobufFileName = "slipway/provisioner/v1/events.proto";
 
 /**
- * What happens in provisioning, for other services, the command line and dashboards.
+ * The provisioner's event API, for other services, the CLI and dashboards.
  *
- * The provisioner writes its events to a log. A log has an id, and its events have sequence numbers
- * that rise by one and survive restarts, so {log_id, sequence} is a place to resume from. What is
- * missing from a log is always said, as a gap.
+ * The provisioner appends its events to a persistent log. The log has an ID, and its events have consecutive
+ * sequence numbers that continue across restarts, so {log_id, sequence} is a cursor from which a subscriber
+ * can resume. Missing events are always reported as a Gap.
  */
 
-/** Why events are missing. */
+/** The reason why events are missing. */
 export const GapReason = {
-  /** UNSPECIFIED - Not set by the provisioner. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** RETENTION - They were removed by age or number before the consumer came to them. */
+  /** RETENTION - The retention limits (age or count) removed the events before the subscriber read them. */
   RETENTION: 1,
-  /** WRITE_FAILED - The provisioner could not write them, for instance to a full disk. */
+  /** WRITE_FAILED - The provisioner could not write the events, for example because the disk was full. */
   WRITE_FAILED: 2,
-  /** LOG_REPLACED - The consumer's position is in a log that is no more; its later events cannot be given. */
+  /** LOG_REPLACED - The subscriber's position belongs to a log that no longer exists. */
   LOG_REPLACED: 3,
   UNRECOGNIZED: -1,
 } as const;
@@ -56,43 +56,43 @@ export namespace GapReason {
   export type UNRECOGNIZED = typeof GapReason.UNRECOGNIZED;
 }
 
-/** What an event is about. A consumer passes over types that it does not know. */
+/** The type of an event. Subscribers must ignore types that they do not recognise. */
 export const EventType = {
-  /** UNSPECIFIED - Not set by the provisioner. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** HOST_QUEUED - A host was put into the queue. */
+  /** HOST_QUEUED - A host was added to the queue. */
   HOST_QUEUED: 1,
-  /** HOST_DROPPED - Sighted hosts did not fit into the queue. At most one a second. */
+  /** HOST_DROPPED - Sighted hosts were dropped because the queue was full. Emitted at most once per second. */
   HOST_DROPPED: 2,
-  /** HOST_RELEASED - A host is no longer known; its next sighting admits it. */
+  /** HOST_RELEASED - The provisioner stopped tracking a host. The next sighting admits it again. */
   HOST_RELEASED: 3,
-  /** RUN_STARTED - A run began. */
+  /** RUN_STARTED - A run started. */
   RUN_STARTED: 4,
   /** STEP_COMPLETED - A step of a run succeeded. */
   STEP_COMPLETED: 5,
   /** STEP_FAILED - An attempt at a step failed. */
   STEP_FAILED: 6,
-  /** RUN_FINISHED - A run ended. */
+  /** RUN_FINISHED - A run finished. */
   RUN_FINISHED: 7,
-  /** NODE_CONFIRMED - A node came up with the configuration of its run. */
+  /** NODE_CONFIRMED - A node reported that it started with the configuration of a run. */
   NODE_CONFIRMED: 8,
-  /** CONFIRMATION_MISSED - A node did not say in time that it came up with its configuration. */
+  /** CONFIRMATION_MISSED - A node was not confirmed within the timeout. */
   CONFIRMATION_MISSED: 9,
-  /** PROVISION_LOOP - A node that was provisioned keeps coming back unprovisioned. */
+  /** PROVISION_LOOP - A provisioned node repeatedly returns in provisioning mode. */
   PROVISION_LOOP: 10,
-  /** NODE_CONFLICT - Two machines speak in one node's name. */
+  /** NODE_CONFLICT - Two machines claim the same identity. */
   NODE_CONFLICT: 11,
   /** PAUSED - An operator paused the provisioner. */
   PAUSED: 12,
-  /** RESUMED - An operator resumed it. */
+  /** RESUMED - An operator resumed the provisioner. */
   RESUMED: 13,
-  /** LEADER_WON - This provisioner became the one that works. */
+  /** LEADER_WON - This provisioner became the leader. Reserved for leader election. */
   LEADER_WON: 14,
-  /** LEADER_LOST - This provisioner is no longer the one that works. */
+  /** LEADER_LOST - This provisioner lost leadership. Reserved for leader election. */
   LEADER_LOST: 15,
-  /** BREAKER_OPENED - The helper failed so often in a row that no runs start. */
+  /** BREAKER_OPENED - The helper's circuit breaker opened after consecutive failures. */
   BREAKER_OPENED: 16,
-  /** BREAKER_CLOSED - The helper works again. */
+  /** BREAKER_CLOSED - The helper's circuit breaker closed. */
   BREAKER_CLOSED: 17,
   /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
   ACTIVATION_FAILED: 18,
@@ -124,21 +124,21 @@ export namespace EventType {
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
-/** Why a host was put into the queue. */
+/** The reason why a host was queued. */
 export const QueueCause = {
-  /** UNSPECIFIED - Not set by the provisioner. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** ADMITTED - It was not known and was sighted. */
+  /** ADMITTED - A node that was not being tracked was sighted. */
   ADMITTED: 1,
-  /** NEW_BOOT - It booted anew, which ended its hold. */
+  /** NEW_BOOT - The node booted again, which ended its hold. */
   NEW_BOOT: 2,
-  /** RETRIED - The time for which it backed off is over. */
+  /** RETRIED - The host's backoff ended. */
   RETRIED: 3,
-  /** CANCELLED - Its run was cancelled; it keeps its turn. */
+  /** CANCELLED - The host's run was cancelled, and the host returned to the queue. */
   CANCELLED: 4,
-  /** OPERATOR - An operator asked for it. */
+  /** OPERATOR - An operator requested a run. */
   OPERATOR: 5,
-  /** SUPERSEDED - Another boot, or another provisioner, took the place of its run; it goes to the tail. */
+  /** SUPERSEDED - The host's run was superseded, and the host moved to the tail of the queue. */
   SUPERSEDED: 6,
   UNRECOGNIZED: -1,
 } as const;
@@ -156,25 +156,25 @@ export namespace QueueCause {
   export type UNRECOGNIZED = typeof QueueCause.UNRECOGNIZED;
 }
 
-/** Why a host is no longer known. */
+/** The reason why the provisioner stopped tracking a host. */
 export const ReleaseCause = {
-  /** UNSPECIFIED - Not set by the provisioner. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** HOLD_OVER - Its hold is over. */
+  /** HOLD_OVER - The hold expired. */
   HOLD_OVER: 1,
-  /** RUN_FINISHED - Its run ended with an outcome after which it is not held. */
+  /** RUN_FINISHED - The run finished with an outcome that needs no hold or backoff. */
   RUN_FINISHED: 2,
-  /** GONE - The node stopped, or was not heard of for as long as its lease. */
+  /** GONE - The node shut down, or its lease expired. */
   GONE: 3,
-  /** CONFIGURED - The node came up configured. */
+  /** CONFIGURED - The node started with a configuration. */
   CONFIGURED: 4,
-  /** NOT_SIGHTED - It was to be queued again and was not sighted of late. */
+  /** NOT_SIGHTED - The host was due to be queued again, but had no recent sighting. */
   NOT_SIGHTED: 5,
-  /** QUEUE_FULL - It was to be queued again and the queue was full. */
+  /** QUEUE_FULL - The host was due to be queued again, but the queue was full. */
   QUEUE_FULL: 6,
-  /** OPERATOR - An operator asked for it. */
+  /** OPERATOR - An operator released the host. */
   OPERATOR: 7,
-  /** LEADERSHIP_LOST - This provisioner is no longer the one that works. */
+  /** LEADERSHIP_LOST - This provisioner lost leadership. Reserved for leader election. */
   LEADERSHIP_LOST: 8,
   UNRECOGNIZED: -1,
 } as const;
@@ -194,15 +194,15 @@ export namespace ReleaseCause {
   export type UNRECOGNIZED = typeof ReleaseCause.UNRECOGNIZED;
 }
 
-/** A place in a log: after the event of that number. */
+/** A cursor into a log. It points just after the given sequence number. */
 export interface LogPosition {
-  /** The log's id (UUID), made with the log and kept for its life. */
+  /** The log's ID (UUID). It is generated when the log is created and never changes. */
   logId: string;
-  /** Number of the last event that the consumer has dealt with; 0 is before the first. */
+  /** The sequence number of the last event that the subscriber processed. 0 is before the first event. */
   sequence: bigint;
 }
 
-/** Starts at the oldest event that the log still has. */
+/** Starts at the oldest retained event. */
 export interface Earliest {
 }
 
@@ -211,142 +211,142 @@ export interface Now {
 }
 
 /**
- * Selects events. Every part that is set must match; an empty filter matches all events. Gaps are told
- * whatever the filter.
+ * Selects events. An event must match every field that is set, so an empty filter matches all events. Gaps
+ * are reported regardless of the filter.
  */
 export interface EventFilter {
-  /** Types, of which one must match; empty matches all. At most 100. */
+  /** The event's type must be one of these. Empty matches all. At most 100. */
   types: EventType[];
-  /** The identity must begin with this; empty matches all, also events of no one host. */
-  identityPrefix: string;
   /**
-   * Outcomes, of which one must match; empty matches all. At most 100. Where set, only RUN_FINISHED can
-   * match.
+   * The identity must start with this prefix. Empty matches all events, including those without an
+   * identity.
    */
+  identityPrefix: string;
+  /** The event must be a RUN_FINISHED with one of these outcomes. Empty matches all events. At most 100. */
   outcomes: Outcome[];
-  /** The identity must be this one; empty matches all. */
+  /** The identity must equal this. Empty matches all. */
   identity: string;
-  /** The run must be this one (UUIDv7); empty matches all. */
+  /** The run ID must equal this (UUIDv7). Empty matches all. */
   runId: string;
 }
 
-/** Starts a watch. */
+/** The request for WatchEvents. */
 export interface WatchEventsRequest {
-  /** Where to start; not set means now. */
+  /** The starting position. The default is `now`. */
   start:
     | //
-    /** At the oldest event that the log still has. */
+    /** Starts at the oldest retained event. */
     { $case: "earliest"; value: Earliest }
     | //
     /**
-     * After an event that the consumer has seen. Where later events are gone, or the log is another one,
-     * the watch begins with a gap and goes on with the oldest there is. A sequence that this log has not
-     * reached is OUT_OF_RANGE.
+     * Starts after this position. If later events have expired, or the position belongs to a different log,
+     * the stream sends a Gap and continues from the oldest retained event. A sequence number beyond the end
+     * of the log fails with OUT_OF_RANGE.
      */
     { $case: "after"; value: LogPosition }
     | //
-    /** With what happens from now on. */
+    /** Starts with the next event that is committed. */
     { $case: "now"; value: Now }
     | undefined;
-  /** Which events to send. */
+  /** The events to send. */
   filter: EventFilter | undefined;
 }
 
-/** One message of a watch. */
+/** One message of the stream. */
 export interface WatchEventsResponse {
-  /** What the message carries. */
+  /** The payload. */
   message:
     | //
     /** Events, oldest first. */
     { $case: "events"; value: EventBatch }
     | //
-    /** A place to resume from. */
+    /** A position to resume from. */
     { $case: "bookmark"; value: Bookmark }
     | //
-    /** Events that this watch cannot give. */
+    /** A range of events that cannot be delivered. */
     { $case: "gap"; value: Gap }
     | undefined;
 }
 
-/** Events in the order of their numbers: as many as are ready. */
+/** A batch of events in sequence order. */
 export interface EventBatch {
-  /** The log that they are from (UUID): with the number of an event, the place to resume from. */
+  /** The log's ID (UUID). Together with an event's sequence number, it forms a position to resume from. */
   logId: string;
-  /** At least 1, at most 256. Where a filter is set their numbers have holes, which are no gaps. */
+  /** 1 to 256 events. With a filter, their sequence numbers need not be consecutive; that is not a gap. */
   events: Event[];
 }
 
 /**
- * A place to resume from: the first message of a watch, and then at least every 10 s. It is never behind
- * the last event sent, and ahead of it where a filter left events out.
+ * A position to resume from. It is the first message of a stream, and is then sent at least every 10 s. It
+ * is never behind the last event sent, and is ahead of it if the filter excluded later events.
  */
 export interface Bookmark {
-  /** The place. */
+  /** The position. */
   position: LogPosition | undefined;
 }
 
-/** Events that are missing, first and last included. With a filter, some may not have matched it. */
+/** An inclusive range of missing events. It may include events that would not have matched the filter. */
 export interface Gap {
-  /** The log that first and last count in (UUID): for LOG_REPLACED the one that is no more. */
+  /** The ID of the log that `first` and `last` refer to (UUID). For LOG_REPLACED, this is the old log. */
   logId: string;
-  /** Number of the first missing event. */
+  /** The sequence number of the first missing event. */
   first: bigint;
-  /** Number of the last missing event; 0 where it is not known, as for LOG_REPLACED. */
+  /** The sequence number of the last missing event. 0 if it is unknown, as for LOG_REPLACED. */
   last: bigint;
-  /** Why they are missing. */
+  /** The reason why the events are missing. */
   reason: GapReason;
 }
 
-/** Asks for events that are in the log. */
+/** The request for ListEvents. */
 export interface ListEventsRequest {
   /**
-   * Events per page; 0 means 100, and more than 1000 means 1000. A page may have fewer, or none, and not be
-   * the last.
+   * The maximum number of events per page. 0 means 100, and values above 1000 mean 1000. A page may be
+   * short or empty without being the last.
    */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
-  /** Which events to list. */
+  /** The events to list. */
   filter:
     | EventFilter
     | undefined;
-  /** True for the newest first; else oldest first. */
+  /** If true, lists the newest events first. The default is oldest first. */
   newestFirst: boolean;
 }
 
 /** One page of events. */
 export interface ListEventsResponse {
-  /** The log that they are from (UUID). */
+  /** The log's ID (UUID). */
   logId: string;
-  /** The events, in the order asked for. */
+  /** The events, in the requested order. */
   events: Event[];
-  /** What is missing between the first and the last event that this page looked at, in the same order. */
+  /** The gaps within the range that this page scanned, in the same order. */
   gaps: Gap[];
-  /** Token of the next page; empty on the last. */
+  /** The token for the next page. Empty on the last page. */
   nextPageToken: string;
 }
 
-/** One event. Set by the provisioner throughout. */
+/** One event in the log. */
 export interface Event {
-  /** Its number in the log: rises by one, survives restarts. */
+  /** The sequence number. It increases by one with each event and continues across restarts. */
   sequence: bigint;
-  /** UUID of the event. */
+  /** The event's UUID. */
   id: string;
-  /** When it happened, by the provisioner's clock. */
+  /** When the event occurred, by the provisioner's clock. */
   time:
     | Date
     | undefined;
   /** The provisioner's site. */
   site: string;
-  /** The provisioner's instance id. */
+  /** The provisioner's instance ID. */
   provisioner: string;
-  /** The node that it happened to; empty where it happened to no one node. */
+  /** The identity of the affected node. Empty if the event is not about a single node. */
   identity: string;
-  /** The run in which it happened (UUIDv7); empty outside runs. */
+  /** The run's ID (UUIDv7). Empty if the event does not belong to a run. */
   runId: string;
-  /** What happened; details is set to the message of the same name. */
+  /** The event type. `details` holds the message of the same name. */
   type: EventType;
-  /** More about it, by type. */
+  /** The type-specific details. */
   details:
     | //
     /** For HOST_QUEUED. */
@@ -405,44 +405,44 @@ export interface Event {
     | undefined;
 }
 
-/** A host was put into the queue. */
+/** A host was added to the queue. */
 export interface HostQueued {
-  /** Why. */
+  /** The reason why it was queued. */
   cause: QueueCause;
-  /** Where the node serves the node contract: IP address and port, IPv6 in brackets. */
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
   address: string;
-  /** UUID of the boot that was sighted. */
+  /** The ID of the boot that was sighted (UUID). */
   bootId: string;
 }
 
-/** Sighted hosts did not fit into the queue. They are admitted by a later sighting when there is room. */
+/** Sighted hosts were dropped because the queue was full. A later sighting admits them if there is room. */
 export interface HostDropped {
-  /** How many, since the last such event. */
+  /** The number dropped since the previous HostDropped event. */
   count: bigint;
-  /** Some of their identities, at most 10. */
+  /** A sample of their identities, at most 10. */
   examples: string[];
 }
 
-/** A host is no longer known. */
+/** The provisioner stopped tracking a host. */
 export interface HostReleased {
-  /** Why. */
+  /** The reason why it was released. */
   cause: ReleaseCause;
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
 }
 
-/** A run began. */
+/** A run started. */
 export interface RunStarted {
   /**
-   * The run's fence, as the node is told; 0 where the run calls no node, because the host is provisioned
-   * already.
+   * The fence that the run sends to the node. 0 if the run makes no calls because the host is already
+   * provisioned.
    */
   fence: bigint;
-  /** UUID of the boot that the run is for. */
+  /** The ID of the boot that the run targets (UUID). */
   bootId: string;
-  /** Where the node serves the node contract: IP address and port, IPv6 in brackets. */
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
   address: string;
-  /** Runs of this node that failed in a row before this one. */
+  /** The node's consecutive failures before this run. The log field is failures_in_row. */
   failuresInARow: number;
 }
 
@@ -450,9 +450,9 @@ export interface RunStarted {
 export interface StepCompleted {
   /** The step. */
   step: Step;
-  /** Attempts that it took, at least 1. */
+  /** The number of attempts, at least 1. */
   tries: number;
-  /** Time that it took, all attempts and the waits between them. */
+  /** The total duration, including all attempts and the delays between them. */
   duration: Duration | undefined;
 }
 
@@ -460,63 +460,72 @@ export interface StepCompleted {
 export interface StepFailed {
   /** The step. */
   step: Step;
-  /** Number of the attempt, from 1. */
+  /** The attempt number, starting at 1. */
   attempt: number;
-  /** Name of the gRPC status, for instance "UNAVAILABLE"; empty where no RPC failed. */
+  /** The name of the gRPC status code, such as "UNAVAILABLE". Empty if no RPC failed. */
   code: string;
   /**
-   * Why: a reason of a failed run, or one that the node gave (node.proto lists them); empty where there
-   * is none.
+   * A run failure reason (see host.proto) or the node's refusal reason (see node.proto). Empty if there is
+   * none.
    */
   reason: string;
-  /** A sentence for people. */
+  /** A human-readable message. */
   message: string;
-  /** True where the step is tried again. */
+  /** True if the step will be retried. */
   willRetry: boolean;
-  /** Time that the attempt took. */
+  /** The duration of the attempt. */
   duration: Duration | undefined;
 }
 
-/** A run ended. */
+/** A run finished. */
 export interface RunFinished {
-  /** How. */
+  /** The run's outcome. */
   outcome: Outcome;
-  /** Why, for FAILED and UPGRADE_FAILED; for others empty. host.proto lists the reasons. */
+  /** The failure reason for FAILED and UPGRADE_FAILED, otherwise empty. host.proto lists the reasons. */
   reason: string;
-  /** A sentence for people; may be empty. */
+  /** A human-readable message. May be empty. */
   message: string;
-  /** Time from its start to its end. */
+  /** The duration of the run. */
   duration:
     | Duration
     | undefined;
-  /** The host's state from now on; RELEASED where it is no longer known. */
+  /** The host's state after the run. */
   nextState: HostState;
-  /** When next_state ends by itself; set for HELD and BACKING_OFF. */
+  /** When next_state expires. Set for HELD and BACKING_OFF. */
   nextStateUntil:
     | Date
     | undefined;
-  /** For PROVISIONED: the node's word on the restart is missing, and only its confirmation will tell. */
+  /**
+   * For PROVISIONED: true if Restart was not acknowledged, so its outcome is unknown until the node is
+   * confirmed.
+   */
   unsettled: boolean;
   /**
-   * Runs of this node that failed in a row, with this one. An outcome that says nothing of the node, such
-   * as CANCELLED, leaves the row as it was; one that went well ends it.
+   * The node's consecutive failures, including this run. A successful run resets the count. An outcome that
+   * does not depend on the node, such as CANCELLED, leaves it unchanged.
    */
   failuresInARow: number;
 }
 
-/** A node came up with the configuration of its run. Once per run. */
+/** A node reported that it started with the configuration of a run. Emitted once per run. */
 export interface NodeConfirmed {
-  /** Digest of that configuration, 32 bytes. */
+  /** The digest of that configuration, 32 bytes. */
   configurationDigest: Buffer;
-  /** True where this provisioner does not know the run and takes the node's word. */
+  /**
+   * True if the confirmation is self-reported and unverified: this provisioner has no record of the run to
+   * compare the digest with.
+   */
   onItsOwnWord: boolean;
-  /** Time from the end of the run, 0 where it came before that; not set where the run is not known. */
+  /**
+   * The time from the end of the run to the confirmation. 0 if the confirmation arrived first. Not set if
+   * the run is unknown.
+   */
   after: Duration | undefined;
 }
 
-/** A node did not say in time that it came up with its configuration. The run is not changed by it. */
+/** A node was not confirmed within the timeout. This does not change the run's outcome. */
 export interface ConfirmationMissed {
-  /** Time that was waited, from the end of the run. */
+  /** The timeout, measured from the end of the run. */
   timeout: Duration | undefined;
 }
 
@@ -536,72 +545,72 @@ export interface ActivationFailed {
   nextAttemptAt: Date | undefined;
 }
 
-/** A node that was provisioned keeps coming back unprovisioned. It backs off as after failures. */
+/** A provisioned node repeatedly returns in provisioning mode. The host backs off as it does after failures. */
 export interface ProvisionLoop {
-  /** How often within the time below. */
+  /** The number of times that the node returned within the window. */
   times: number;
-  /** The time in which they were counted. */
+  /** The length of the window. */
   within:
     | Duration
     | undefined;
-  /** When it may be tried again. */
+  /** When the backoff ends. */
   until: Date | undefined;
 }
 
-/** Two machines speak in one node's name. The incumbent stays. */
+/** Two machines claim the same identity. The incumbent, which claimed it first, keeps it. */
 export interface NodeConflict {
-  /** Address of the incumbent: IP address and port, IPv6 in brackets. */
+  /** The incumbent's IP address and port. An IPv6 address is in brackets. */
   address: string;
-  /** Address of the newcomer. */
+  /** The address of the conflicting node. */
   newcomerAddress: string;
-  /** UUID of the incumbent's boot. */
+  /** The incumbent's boot ID (UUID). */
   bootId: string;
-  /** UUID of the newcomer's boot; empty where it is not known. */
+  /** The boot ID of the conflicting node (UUID). Empty if it is unknown. */
   newcomerBootId: string;
 }
 
 /** An operator paused the provisioner. */
 export interface Paused {
-  /** Who asked, as far as is known. */
+  /** The caller's name, if it is known. */
   by: string;
-  /** What they said about it; may be empty. */
+  /** The operator's comment. May be empty. */
   message: string;
 }
 
 /** An operator resumed the provisioner. */
 export interface Resumed {
-  /** Who asked, as far as is known. */
+  /** The caller's name, if it is known. */
   by: string;
-  /** What they said about it; may be empty. */
+  /** The operator's comment. May be empty. */
   message: string;
 }
 
-/** This provisioner became the one that works. Not told by this version, which has no leader election. */
+/** This provisioner became the leader. Never emitted by this version, which has no leader election. */
 export interface LeaderWon {
 }
 
-/** This provisioner is no longer the one that works. Not told by this version. */
+/** This provisioner lost leadership. Never emitted by this version. */
 export interface LeaderLost {
-  /** A sentence for people: how it was lost. */
+  /** A human-readable description of the cause. */
   message: string;
 }
 
-/** The helper failed so often in a row that no runs start but probes. */
+/** The helper's circuit breaker opened. Only probe runs start until it closes. */
 export interface BreakerOpened {
-  /** Failures in a row. */
+  /** The number of consecutive helper failures. */
   failures: number;
   /**
-   * Reason of the last one: HELPER_TIMEOUT, HELPER_EXIT, HELPER_EMPTY, HELPER_INVALID,
+   * The reason of the last failure: HELPER_TIMEOUT, HELPER_EXIT, HELPER_EMPTY, HELPER_INVALID,
    * HELPER_TOO_LARGE or HELPER_NOT_FOUND.
    */
   reason: string;
-  /** Message of the last one. */
+  /** The message of the last failure. */
   message: string;
 }
 
-/** The helper works again. */
+/** The helper returned a valid reply, so its circuit breaker closed. */
 export interface BreakerClosed {
-  /** Time for which the breaker was open. */
+  /** How long the breaker was open. */
   after: Duration | undefined;
 }
 
@@ -3402,14 +3411,15 @@ export const BreakerClosed: MessageFns<BreakerClosed> = {
   },
 };
 
-/** The events of one provisioner. Open to the role viewer. */
+/** Serves the event log of one provisioner. Requires the viewer or operator role. */
 export type ProvisioningEventServiceService = typeof ProvisioningEventServiceService;
 export const ProvisioningEventServiceService = {
   /**
-   * Streams events as they are committed to the log, from a chosen place on. A watch never skips
-   * silently, and one that is resumed sees each event once, in order. It lasts until the caller ends it
-   * or the provisioner stops, or cannot read the log for a moment (UNAVAILABLE: resume with the last
-   * position).
+   * Streams events from a starting position as they are committed to the log. A subscriber that resumes
+   * receives each event once, in order, and a Gap for any that are unavailable.
+   *
+   * The stream stays open until the caller cancels it. If the provisioner stops or temporarily cannot read
+   * the log, the stream ends with UNAVAILABLE: resume from the last position.
    */
   watchEvents: {
     path: "/slipway.provisioner.v1.ProvisioningEventService/WatchEvents" as const,
@@ -3420,7 +3430,7 @@ export const ProvisioningEventServiceService = {
     responseSerialize: (value: WatchEventsResponse): Buffer => Buffer.from(WatchEventsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): WatchEventsResponse => WatchEventsResponse.decode(value),
   },
-  /** Lists events that are in the log. The timeline of one host is the filter with its identity. */
+  /** Lists stored events. Filter by identity to get the timeline of one host. */
   listEvents: {
     path: "/slipway.provisioner.v1.ProvisioningEventService/ListEvents" as const,
     requestStream: false as const,
@@ -3434,22 +3444,24 @@ export const ProvisioningEventServiceService = {
 
 export interface ProvisioningEventServiceServer extends UntypedServiceImplementation {
   /**
-   * Streams events as they are committed to the log, from a chosen place on. A watch never skips
-   * silently, and one that is resumed sees each event once, in order. It lasts until the caller ends it
-   * or the provisioner stops, or cannot read the log for a moment (UNAVAILABLE: resume with the last
-   * position).
+   * Streams events from a starting position as they are committed to the log. A subscriber that resumes
+   * receives each event once, in order, and a Gap for any that are unavailable.
+   *
+   * The stream stays open until the caller cancels it. If the provisioner stops or temporarily cannot read
+   * the log, the stream ends with UNAVAILABLE: resume from the last position.
    */
   watchEvents: handleServerStreamingCall<WatchEventsRequest, WatchEventsResponse>;
-  /** Lists events that are in the log. The timeline of one host is the filter with its identity. */
+  /** Lists stored events. Filter by identity to get the timeline of one host. */
   listEvents: handleUnaryCall<ListEventsRequest, ListEventsResponse>;
 }
 
 export interface ProvisioningEventServiceClient extends Client {
   /**
-   * Streams events as they are committed to the log, from a chosen place on. A watch never skips
-   * silently, and one that is resumed sees each event once, in order. It lasts until the caller ends it
-   * or the provisioner stops, or cannot read the log for a moment (UNAVAILABLE: resume with the last
-   * position).
+   * Streams events from a starting position as they are committed to the log. A subscriber that resumes
+   * receives each event once, in order, and a Gap for any that are unavailable.
+   *
+   * The stream stays open until the caller cancels it. If the provisioner stops or temporarily cannot read
+   * the log, the stream ends with UNAVAILABLE: resume from the last position.
    */
   watchEvents(request: WatchEventsRequest, options?: Partial<CallOptions>): ClientReadableStream<WatchEventsResponse>;
   watchEvents(
@@ -3457,7 +3469,7 @@ export interface ProvisioningEventServiceClient extends Client {
     metadata?: Metadata,
     options?: Partial<CallOptions>,
   ): ClientReadableStream<WatchEventsResponse>;
-  /** Lists events that are in the log. The timeline of one host is the filter with its identity. */
+  /** Lists stored events. Filter by identity to get the timeline of one host. */
   listEvents(
     request: ListEventsRequest,
     callback: (error: ServiceError | null, response: ListEventsResponse) => void,

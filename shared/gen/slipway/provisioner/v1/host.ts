@@ -8,10 +8,10 @@ export const protobufPackage = "slipway.provisioner.v1";
 export const protobufFileName = "slipway/provisioner/v1/host.proto";
 
 /**
- * Words that events and control share: the states of a host, the steps of a run, and how a run ends.
+ * Enums that the event and control APIs share: host states, run steps and run outcomes.
  *
- * Reasons are strings, not an enum, and stable: a program may match on them, and must treat one that
- * it does not know as a failure like any other, since new ones may come. A failed run has one of
+ * Failure reasons are stable strings, so programs can match on them. New reasons may be added: treat an
+ * unknown one as a generic failure. A failed run has one of
  * UNREACHABLE, IDENTITY_MISMATCH, NOT_PROVISIONING, FEATURE_MISSING, PROOF_INVALID, SECRET_MISMATCH,
  * RPC_FAILED, MESSAGE_TOO_LARGE, REPLY_INVALID, RUN_TIMEOUT, TOKEN_INVALID, KEY_PROOF_INVALID,
  * KEY_CHANGED, CSR_INVALID, CSR_DENIED, EMPTY_CONFIGURATION, KEY_INVALID, SERVER_CLAIMS_EXPIRED,
@@ -20,19 +20,19 @@ export const protobufFileName = "slipway/provisioner/v1/host.proto";
  * HELPER_TOO_LARGE and HELPER_NOT_FOUND.
  */
 
-/** Where a host stands with the provisioner. */
+/** The state of a host, which is the provisioner's record of a node. */
 export const HostState = {
-  /** UNSPECIFIED - Not set by the provisioner. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** QUEUED - It waits for its turn. */
+  /** QUEUED - The host is waiting in the queue. */
   QUEUED: 1,
-  /** RUNNING - A run works on it. */
+  /** RUNNING - A run is in progress. */
   RUNNING: 2,
-  /** HELD - It has been dealt with and stays known for a while, so that new sightings are not admitted. */
+  /** HELD - The host is in a hold: a cooldown after a run, during which sightings do not queue it again. */
   HELD: 3,
-  /** BACKING_OFF - It waits until it may be tried again. */
+  /** BACKING_OFF - The host is waiting for a backoff or a deferral to end. */
   BACKING_OFF: 4,
-  /** RELEASED - The provisioner keeps no record of it; only its past is known. The next sighting admits it. */
+  /** RELEASED - The provisioner no longer tracks the host, and has only its history. The next sighting admits it again. */
   RELEASED: 5,
   UNRECOGNIZED: -1,
 } as const;
@@ -49,31 +49,34 @@ export namespace HostState {
   export type UNRECOGNIZED = typeof HostState.UNRECOGNIZED;
 }
 
-/** A step of the sequence, in the order in which a run takes them. */
+/**
+ * A step of a run. The steps run in this order, except that SHUTDOWN directly follows HELPER and ends the
+ * run. A run skips the steps that it does not need.
+ */
 export const Step = {
-  /** UNSPECIFIED - Not set by the provisioner; no step was reached. */
+  /** UNSPECIFIED - No step was reached. */
   UNSPECIFIED: 0,
-  /** IDENTIFY - Asks the node who it is. */
+  /** IDENTIFY - Checks the node's identity, mode and features. */
   IDENTIFY: 1,
-  /** GET_JWT - Fetches the provisioning token and checks it. */
+  /** GET_JWT - Fetches and verifies the provisioning token. */
   GET_JWT: 2,
-  /** GENERATE_KEY - Has the node make its ed25519 key and checks the proof of it. */
+  /** GENERATE_KEY - Requests a new ed25519 key from the node and verifies the proof of possession. */
   GENERATE_KEY: 3,
-  /** GET_INVENTORY - Fetches facts about the node. */
+  /** GET_INVENTORY - Fetches the node's inventory. */
   GET_INVENTORY: 4,
-  /** GENERATE_CSR - Has the node make a certificate signing request and checks it. */
+  /** GENERATE_CSR - Requests a certificate signing request from the node and validates it. */
   GENERATE_CSR: 5,
-  /** HELPER - Asks the site's helper what the node's configuration should be. */
+  /** HELPER - Runs the site's helper to get the node's configuration. */
   HELPER: 6,
-  /** CREDENTIALS - Makes the server token and encrypts the node's private key. */
+  /** CREDENTIALS - Signs the server token and encrypts the node's private key. */
   CREDENTIALS: 7,
-  /** UPDATE_RELEASE - Has the node replace its release. */
+  /** UPDATE_RELEASE - Upgrades the node to the release that the helper requested. */
   UPDATE_RELEASE: 8,
-  /** CONFIGURE - Writes configuration and credentials to the node. */
+  /** CONFIGURE - Sends the configuration and credentials to the node. */
   CONFIGURE: 9,
-  /** RESTART - Restarts the node into its configuration. */
+  /** RESTART - Restarts the node with its new configuration. */
   RESTART: 10,
-  /** SHUTDOWN - Stops the node, as the helper wished. */
+  /** SHUTDOWN - Stops the node at the helper's request. */
   SHUTDOWN: 11,
   UNRECOGNIZED: -1,
 } as const;
@@ -96,27 +99,30 @@ export namespace Step {
   export type UNRECOGNIZED = typeof Step.UNRECOGNIZED;
 }
 
-/** How a run ended. Every run ends with one. */
+/** The result of a run. Every finished run has exactly one. */
 export const Outcome = {
-  /** UNSPECIFIED - Not set by the provisioner; the run has not ended. */
+  /** UNSPECIFIED - The run has not finished. */
   UNSPECIFIED: 0,
   /** PROVISIONED - The node was configured and restarted. */
   PROVISIONED: 1,
-  /** UPGRADED - The node took another release and comes back in provisioning mode. */
+  /** UPGRADED - The node was upgraded, and restarts in provisioning mode. */
   UPGRADED: 2,
-  /** SHUT_DOWN - The node was stopped, as the helper wished. */
+  /** SHUT_DOWN - The node was stopped at the helper's request. */
   SHUT_DOWN: 3,
-  /** DEFERRED - The helper, or the node, wants to be asked later. */
+  /** DEFERRED - The helper or the node requested a later attempt. */
   DEFERRED: 4,
   /** UPGRADE_FAILED - The node could not be upgraded, and the upgrade was not optional. */
   UPGRADE_FAILED: 5,
-  /** FAILED - The run failed; its reason says why. */
+  /** FAILED - The run failed. Its reason gives the cause. */
   FAILED: 6,
   /** SKIPPED_STALE - The host's last sighting was too old to act on. */
   SKIPPED_STALE: 7,
-  /** SUPERSEDED - Another boot of the node, or another provisioner, took the run's place. */
+  /** SUPERSEDED - The node rebooted during the run, or another provisioner took over the node with a higher fence. */
   SUPERSEDED: 8,
-  /** CANCELLED - The run was stopped before its point of no return; nothing is held against the host. */
+  /**
+   * CANCELLED - The run was cancelled before it sent Configure, UpdateRelease or Shutdown. This does not count as a
+   * failure of the host.
+   */
   CANCELLED: 9,
   UNRECOGNIZED: -1,
 } as const;
