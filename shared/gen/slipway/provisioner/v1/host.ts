@@ -120,7 +120,7 @@ export const Outcome = {
   /** SUPERSEDED - The node rebooted during the run, or another provisioner took over the node with a higher fence. */
   SUPERSEDED: 8,
   /**
-   * CANCELLED - The run was cancelled before it sent Configure, UpdateRelease or Shutdown. This does not count as a
+   * CANCELLED - The run was cancelled before it sent Configure, its point of no return. This does not count as a
    * failure of the host.
    */
   CANCELLED: 9,

@@ -23,37 +23,37 @@ export const protobufPackage = "slipway.provisioner.v1";
 
 export const protobufFileName = "slipway/provisioner/v1/provisioner.proto";
 
-/** What operators ask of the provisioner, and tell it. */
+/** The provisioner's status and control API for operators. */
 
-/** What a host waits for. */
+/** The kind of condition that a host is waiting for. */
 export const WaitCause = {
-  /** UNSPECIFIED - Not set by the provisioner. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
-  /** TURN - The host is queued. */
+  /** TURN - Queued: other hosts are ahead of it in the queue. */
   TURN: 1,
-  /** PAUSED - The end of a pause by an operator. */
+  /** PAUSED - An operator has paused the provisioner. */
   PAUSED: 2,
-  /** NOT_LEADER - This provisioner to become the leader. */
+  /** NOT_LEADER - This provisioner is not the leader. Reserved for leader election. */
   NOT_LEADER: 3,
-  /** BREAKER - The helper to work again. */
+  /** BREAKER - The helper's circuit breaker is open. */
   BREAKER: 4,
-  /** HOLD - The end of its hold. */
+  /** HOLD - The host's hold has not expired. */
   HOLD: 5,
-  /** BACKOFF - The end of its backing off after failures, or in a provision loop. */
+  /** BACKOFF - The host is backing off after failures or a provision loop. */
   BACKOFF: 6,
-  /** DEFERRED - The time that the helper, or the node, asked to be left. */
+  /** DEFERRED - The helper or the node requested a delay. */
   DEFERRED: 7,
-  /** SIGHTING - Its next sighting. */
+  /** SIGHTING - The host is waiting for its next sighting. */
   SIGHTING: 8,
-  /** NODE - A reply of the node to the run. */
+  /** NODE - The run is waiting for the node to reply, or to retry a call. */
   NODE: 9,
-  /** HELPER_SLOT - A free place to run the helper in. */
+  /** HELPER_SLOT - The run is waiting because the helper's concurrency limit is reached. */
   HELPER_SLOT: 10,
-  /** HELPER - The helper's reply. */
+  /** HELPER - The run is waiting for the helper's reply. */
   HELPER: 11,
-  /** CREDENTIALS - Signing credentials that are usable. */
+  /** CREDENTIALS - The run is waiting for usable signing credentials. */
   CREDENTIALS: 12,
-  /** CONFIRMATION - The node to come up and confirm its configuration. */
+  /** CONFIRMATION - The node has not yet confirmed its configuration. */
   CONFIRMATION: 13,
   UNRECOGNIZED: -1,
 } as const;
@@ -78,18 +78,18 @@ export namespace WaitCause {
   export type UNRECOGNIZED = typeof WaitCause.UNRECOGNIZED;
 }
 
-/** Whether a node said that it came up with the configuration of a run. */
+/** Whether a node has reported that it started with the configuration of a run. */
 export const Confirmation = {
   /**
-   * UNSPECIFIED - The run asks for none: it has not come to Configure, or ended without it. Of one of before the
-   * provisioner was started also: none was heard.
+   * UNSPECIFIED - No confirmation is expected, because the run has not sent Configure. For a run from a previous
+   * provisioner process, it can also mean that none was received.
    */
   UNSPECIFIED: 0,
-  /** PENDING - It is waited for. */
+  /** PENDING - The provisioner is waiting for the node's report. */
   PENDING: 1,
-  /** CONFIRMED - It did. */
+  /** CONFIRMED - The node reported that it started with the configuration. */
   CONFIRMED: 2,
-  /** MISSED - It did not in time. */
+  /** MISSED - The node did not report within the timeout. */
   MISSED: 3,
   /** ACTIVATION_FAILED - The node could not activate the configuration, and rolled it back. */
   ACTIVATION_FAILED: 4,
@@ -107,123 +107,123 @@ export namespace Confirmation {
   export type UNRECOGNIZED = typeof Confirmation.UNRECOGNIZED;
 }
 
-/** Asks how the provisioner does. */
+/** The request for GetStatus. */
 export interface GetStatusRequest {
 }
 
-/** How the provisioner does, at the moment of the call. Counts are since its start. */
+/** The provisioner's current status. Counters start at 0 when the process starts. */
 export interface GetStatusResponse {
   /** The provisioner's site. */
   site: string;
-  /** The provisioner's instance id. */
+  /** The provisioner's instance ID. */
   provisioner: string;
-  /** Version of Slipway that it runs. */
+  /** The Slipway version. */
   version: string;
   /** When the process started. */
   startedAt:
     | Date
     | undefined;
-  /** Whether it does its job; the same as its readiness. */
+  /** True if the provisioner is ready. Matches its readiness check. */
   ready: boolean;
-  /** Why it is not ready, a sentence for people; empty where it is. */
+  /** The human-readable reason why the provisioner is not ready. Empty if it is ready. */
   notReadyBecause: string;
-  /** Whether it is paused, and why. */
+  /** The pause state. */
   pause:
     | PauseStatus
     | undefined;
-  /** The queue. */
+  /** The state of the queue. */
   queue:
     | QueueStatus
     | undefined;
-  /** The workers. */
+  /** The state of the worker pool. */
   workers:
     | WorkerStatus
     | undefined;
-  /** Known hosts by state. */
+  /** The number of tracked hosts in each state. */
   hosts:
     | HostCounts
     | undefined;
-  /** How fast it works. */
+  /** Recent throughput. */
   rates:
     | Rates
     | undefined;
-  /** Finished runs by outcome; an outcome that has not occurred is left out. */
+  /** The number of finished runs by outcome. Outcomes that have not occurred are omitted. */
   outcomes: OutcomeCount[];
-  /** Confirmations. */
+  /** The confirmation counters. */
   confirmations:
     | ConfirmationStatus
     | undefined;
-  /** The helper's breaker. */
+  /** The state of the helper's circuit breaker. */
   breaker:
     | BreakerStatus
     | undefined;
-  /** The discovery services that it watches, in the order of its configuration. */
+  /** The watched discovery services, in configuration order. */
   discoveries: DiscoveryStatus[];
-  /** The event log. */
+  /** The state of the event log. */
   log:
     | LogStatus
     | undefined;
-  /** Keys and certificates that it works with. */
+  /** The state of the provisioner's keys and certificates. */
   credentials: CredentialStatus[];
 }
 
-/** Whether the provisioner is paused. It is while an operator has paused it or it is not the leader. */
+/** The pause state. The provisioner is paused if an operator paused it or if it is not the leader. */
 export interface PauseStatus {
-  /** True where either of the two below is. */
+  /** True if by_operator or not_leader is true. */
   paused: boolean;
-  /** An operator paused it. */
+  /** True if an operator paused the provisioner. */
   byOperator: boolean;
-  /** Leader election is on and another provisioner is the leader. */
+  /** True if another provisioner is the leader. Always false in this version, which has no leader election. */
   notLeader: boolean;
-  /** Since when; not set where it is not paused. */
+  /** When the pause started. Not set if the provisioner is not paused. */
   since:
     | Date
     | undefined;
-  /** Who paused it, as far as is known; empty where no operator did. */
+  /** The name of the operator who paused it, if it is known. Empty if no operator did. */
   by: string;
-  /** What they said about it; may be empty. */
+  /** The operator's comment. May be empty. */
   message: string;
 }
 
-/** The queue. */
+/** The state of the queue. */
 export interface QueueStatus {
-  /** Hosts that wait for their turn. */
+  /** The number of queued hosts. */
   entries: number;
-  /** Hosts that fit. */
+  /** The queue's capacity. */
   limit: number;
-  /** Time for which the oldest has waited; not set where the queue is empty. */
+  /** How long the oldest entry has waited. Not set if the queue is empty. */
   oldest:
     | Duration
     | undefined;
-  /** Sightings of hosts that did not fit. */
+  /** The number of sightings that were dropped because the queue was full. */
   dropped: bigint;
 }
 
-/** The workers. */
+/** The state of the worker pool. */
 export interface WorkerStatus {
-  /** Runs going on. */
+  /** The number of runs in progress. */
   busy: number;
-  /** Runs that may go on at once. */
+  /** The maximum number of concurrent runs. */
   total: number;
 }
 
-/** Known hosts by state. */
+/** The number of tracked hosts in each state. */
 export interface HostCounts {
-  /** Those in HOST_STATE_QUEUED. */
+  /** Hosts in HOST_STATE_QUEUED. */
   queued: number;
-  /** Those in HOST_STATE_RUNNING. */
+  /** Hosts in HOST_STATE_RUNNING. */
   running: number;
-  /** Those in HOST_STATE_HELD. */
+  /** Hosts in HOST_STATE_HELD. */
   held: number;
-  /** Those in HOST_STATE_BACKING_OFF. */
+  /** Hosts in HOST_STATE_BACKING_OFF. */
   backingOff: number;
 }
 
-/** How fast the provisioner works: means over the last minute, per second. */
+/** Throughput per second, averaged over the last minute. */
 export interface Rates {
-  /** Sightings heard of. */
+  /** Sightings received. */
   sightings: number;
-  /** Runs finished, whatever their outcome. */
+  /** Runs finished, with any outcome. */
   runs: number;
   /** Runs that ended as PROVISIONED. */
   provisioned: number;
@@ -233,115 +233,118 @@ export interface Rates {
   confirmed: number;
 }
 
-/** How often runs ended in one way. */
+/** The number of runs with one combination of outcome and reason. */
 export interface OutcomeCount {
   /** The outcome. */
   outcome: Outcome;
-  /** Why, for FAILED and UPGRADE_FAILED; for others empty. One entry for each. */
+  /** The failure reason for FAILED and UPGRADE_FAILED, otherwise empty. host.proto lists the reasons. */
   reason: string;
-  /** How often. */
+  /** The number of runs. */
   count: bigint;
 }
 
-/** Confirmations. */
+/** The confirmation counters. */
 export interface ConfirmationStatus {
-  /** Runs whose nodes are still to say that they came up. */
+  /** The number of runs that are waiting for confirmation. */
   pending: number;
-  /** Nodes that said so. */
+  /** The number of confirmations received. */
   confirmed: bigint;
-  /** Nodes that did not in time. */
+  /** The number of confirmations that timed out. */
   missed: bigint;
 }
 
-/** The helper's breaker. While it is open no runs start but probes. */
+/** The state of the helper's circuit breaker. While it is open, only probe runs start. */
 export interface BreakerStatus {
-  /** True where it is open. */
+  /** True if the breaker is open. */
   open: boolean;
-  /** Failures of the helper in a row. */
+  /** The number of consecutive helper failures. */
   failures: number;
-  /** Failures in a row at which it opens. */
+  /** The number of consecutive failures that opens the breaker. */
   limit: number;
-  /** Since when it is open; not set where it is closed. */
+  /** When the breaker opened. Not set if it is closed. */
   since:
     | Date
     | undefined;
-  /** When the next probe may start; not set where it is closed. */
+  /** The earliest start of the next probe run. Not set if the breaker is closed. */
   nextProbeAt:
     | Date
     | undefined;
-  /** Reason of the last failure (HELPER_*); empty where there was none. */
+  /** The reason of the last failure (HELPER_*). Empty if there was none. */
   reason: string;
-  /** Message of the last failure; empty where there was none. */
+  /** The message of the last failure. Empty if there was none. */
   message: string;
 }
 
-/** One discovery service that is watched. */
+/** The state of the watch on one discovery service. */
 export interface DiscoveryStatus {
-  /** Its address as configured: host and port. */
+  /** The configured host and port. */
   address: string;
-  /** True where the watch stands and its snapshot is complete. */
+  /** True if the watch is open and its snapshot is complete. */
   connected: boolean;
-  /** Since when it is, or is not, connected. */
+  /** When `connected` last changed. */
   since:
     | Date
     | undefined;
-  /** Epoch of the discovery process (UUID); empty before the first message. */
+  /** The epoch: a UUID that identifies the discovery process. Empty until the first message arrives. */
   epoch: string;
-  /** Revision of its last event. */
+  /** The revision of the last event received. */
   revision: bigint;
-  /** Its interval; not set before it said so. */
+  /** Discovery's interval. Not set until discovery has sent it. */
   interval:
     | Duration
     | undefined;
-  /** Events of it that could not be understood and were passed over. */
+  /** The number of invalid events that were skipped. */
   skipped: bigint;
-  /** Why the last connection ended, a sentence for people; empty where none did. */
+  /** The human-readable reason why the last connection ended. Empty if none has ended. */
   lastError: string;
 }
 
-/** The event log. */
+/** The state of the event log. */
 export interface LogStatus {
-  /** Its id (UUID). */
+  /** The log's ID (UUID). */
   logId: string;
-  /** Number of the oldest event that it has; 0 where it is empty. */
+  /** The sequence number of the oldest retained event. 0 if the log is empty. */
   first: bigint;
-  /** Number of the newest event that is committed; 0 where there is none. */
+  /** The sequence number of the newest committed event. 0 if there is none. */
   last: bigint;
-  /** Bytes of events that are not committed yet. */
+  /** The size of the buffered events that are not yet committed. */
   uncommittedBytes: bigint;
   /** True while events cannot be written. */
   failing: boolean;
-  /** Why, a sentence for people; empty where it is not failing. */
+  /** The human-readable write error. Empty unless `failing` is true. */
   error: string;
-  /** Events that could not be written. Subscribers are told of them as gaps. */
+  /** The number of events that could not be written. Subscribers receive gaps for them. */
   lost: bigint;
-  /** Watches that are open. */
+  /** The number of open WatchEvents streams. */
   subscribers: number;
 }
 
-/** A key or certificate that the provisioner works with. */
+/** The state of one of the provisioner's keys or certificates. */
 export interface CredentialStatus {
-  /** Its setting's name, for instance "jwt_signing_token". */
+  /** The name of its setting, such as "jwt_signing_token". */
   name: string;
-  /** When it expires; not set where it does not. */
+  /** When it expires. Not set if it does not expire. */
   expiresAt:
     | Date
     | undefined;
-  /** False where it has expired or cannot be read, and runs wait for it. */
+  /** False if it has expired or cannot be read. Runs that need it wait until it is usable. */
   usable: boolean;
-  /** Why it is not usable, a sentence for people; empty where it is. */
+  /** The human-readable reason why it is unusable. Empty if it is usable. */
   message: string;
 }
 
-/** Asks for the hosts that are known. */
+/** The request for ListHosts. */
 export interface ListHostsRequest {
-  /** Hosts per page; 0 means 100, and more than 1000 means 1000. A page of large hosts has fewer. */
+  /**
+   * The maximum number of hosts per page. 0 means 100, and values above 1000 mean 1000. A page has fewer if
+   * the hosts are large.
+   */
   pageSize: number;
-  /** next_page_token of the page before; empty for the first. */
+  /** The next_page_token of the previous page. Empty for the first page. */
   pageToken: string;
-  /** States, of which one must match; empty matches all. RELEASED matches none. At most 100. */
+  /** The host's state must be one of these. Empty matches all. RELEASED matches no host. At most 100. */
   states: HostState[];
-  /** The identity must begin with this; empty matches all. */
+  /** The identity must start with this prefix. Empty matches all. */
   identityPrefix: string;
 }
 
@@ -349,7 +352,7 @@ export interface ListHostsRequest {
 export interface ListHostsResponse {
   /** The hosts, ordered by identity. */
   hosts: Host[];
-  /** Token of the next page; empty on the last. */
+  /** The token for the next page. Empty on the last page. */
   nextPageToken: string;
 }
 
@@ -357,128 +360,140 @@ export interface ListHostsResponse {
 export interface Host {
   /** The node's identity. */
   identity: string;
-  /** Its state. For RELEASED, what follows is of its last run, as far as is known. */
+  /** The host's state. For RELEASED, the other fields describe its last run, if that is known. */
   state: HostState;
-  /** Since when it is in that state. */
+  /** When the host entered this state. */
   stateSince:
     | Date
     | undefined;
-  /** When the state ends by itself; set for HELD and BACKING_OFF. */
+  /** When the state expires. Set for HELD and BACKING_OFF. */
   stateUntil:
     | Date
     | undefined;
-  /** Where the node serves the node contract: IP address and port, IPv6 in brackets. */
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
   address: string;
-  /** UUID of the boot last heard of. */
+  /** The ID of the most recently seen boot (UUID). */
   bootId: string;
-  /** Version of the agent's release, from the inventory; empty where it was not fetched. */
+  /** The version of the node's release, from its inventory. Empty if the inventory has not been fetched. */
   version: string;
-  /** SHA-256 of the boot certificate (DER), 32 bytes; empty where the node has none. */
+  /** The SHA-256 of the boot certificate (DER), 32 bytes. Empty if the node has none. */
   certificateSha256: Buffer;
-  /** The discovery service that named it: its address as configured, or "operator". */
+  /** The source of the sighting: the configured address of a discovery service, or "operator". */
   discovery: string;
-  /** When it was admitted. */
+  /** When the host was admitted. */
   admittedAt:
     | Date
     | undefined;
-  /** When it was last sighted. */
+  /** When the host was last sighted. */
   lastSightedAt:
     | Date
     | undefined;
   /**
-   * Its place in the queue, 1 for the next; 0 where it is not queued. An estimate where turns go round
-   * the sources.
+   * The queue position, starting at 1. 0 if the host is not queued. It is an estimate if the queue serves
+   * several sources round-robin.
    */
   queuePlace: number;
-  /** The run that works on it; empty where none does (UUIDv7). */
+  /** The ID of the run in progress (UUIDv7). Empty if there is none. */
   runId: string;
-  /** The step that the run is at; not set where none works on it. */
+  /** The current step. Not set if no run is in progress. */
   step: Step;
-  /** Consecutive runs that failed or whose activation failed. */
+  /**
+   * The number of consecutive runs that failed or whose activation failed. The log field is
+   * failures_in_row.
+   */
   failuresInARow: number;
-  /** Outcome of its last run; not set where there was none. */
+  /** The outcome of the last run. Not set if there was none. */
   lastOutcome: Outcome;
-  /** Reason of its last run, for FAILED and UPGRADE_FAILED; else empty. */
+  /** The failure reason of the last run for FAILED and UPGRADE_FAILED, otherwise empty. */
   lastReason: string;
-  /** Message of its last run; may be empty. */
+  /** The message of the last run. May be empty. */
   lastMessage: string;
   /** How the confirmation of its last run ended. Not set if it is pending, or if the run needs none. */
   lastConfirmation?: Confirmation | undefined;
 }
 
-/** Asks for one host. */
+/** The request for GetHost. */
 export interface GetHostRequest {
   /** The node's identity. */
   identity: string;
 }
 
-/** One host with its past and what it waits for. Its whole timeline is ListEvents with its identity. */
+/**
+ * A host with its recent runs and wait conditions. For its full timeline, call ListEvents with its
+ * identity.
+ */
 export interface GetHostResponse {
   /** The host. */
   host:
     | Host
     | undefined;
   /**
-   * What it waits for. The first decides; others follow where they would make it wait as well. Empty
-   * where it waits for nothing.
+   * The conditions that the host is waiting for. The first is the primary one, and the others would also
+   * block it. Empty if the host is not waiting.
    */
   waits: Wait[];
   /**
-   * Its last runs, newest first, at most 8; one that goes on comes first. Those that this provisioner does
-   * not remember are told by the event log.
+   * The most recent runs, newest first, at most 8. Includes a run in progress. Runs that are no longer in
+   * memory are read from the event log.
    */
   runs: Run[];
   /** When this provisioner started. */
   provisionerStartedAt: Date | undefined;
 }
 
-/** Something that a host waits for. */
+/** A condition that a host is waiting for. */
 export interface Wait {
-  /** What. */
+  /** The kind of condition. */
   cause: WaitCause;
-  /** Until when at the latest; not set where that is not known. */
+  /** The latest time at which the wait ends. Not set if it is unknown. */
   until:
     | Date
     | undefined;
-  /** A sentence for people, with what they can do about it where they can. */
+  /** A human-readable explanation, with a suggested action if there is one. */
   message: string;
 }
 
-/** A run: one pass of the sequence over one host. */
+/** A run: one attempt to provision one host. */
 export interface Run {
-  /** Its id (UUIDv7). */
+  /** The run's ID (UUIDv7). */
   runId: string;
-  /** Its fence. */
+  /** The run's fence (fencing token). */
   fence: bigint;
-  /** UUID of the boot that it was for. */
+  /** The ID of the boot that the run targeted (UUID). */
   bootId: string;
-  /** When it started. */
+  /** When the run started. */
   startedAt:
     | Date
     | undefined;
-  /** Time that it took, or has taken so far; not set where it was broken off. */
+  /**
+   * The run's duration, or the elapsed time if it is in progress. Not set if the provisioner exited
+   * mid-run.
+   */
   duration:
     | Duration
     | undefined;
-  /** How it ended; not set while it goes on, or where it was broken off. */
+  /** The run's outcome. Not set if the run is in progress or the provisioner exited mid-run. */
   outcome: Outcome;
-  /** Why, for FAILED and UPGRADE_FAILED; for others empty. host.proto lists the reasons. */
+  /** The failure reason for FAILED and UPGRADE_FAILED, otherwise empty. host.proto lists the reasons. */
   reason: string;
-  /** A sentence for people; may be empty. */
+  /** A human-readable message. May be empty. */
   message: string;
-  /** The last step that it came to. */
+  /** The last step that the run reached. */
   lastStep: Step;
-  /** For PROVISIONED: the node's word on the restart is missing, and only its confirmation will tell. */
+  /**
+   * For PROVISIONED: true if Restart was not acknowledged, so its outcome is unknown until the node is
+   * confirmed.
+   */
   unsettled: boolean;
-  /** Whether the node came up with its configuration. */
+  /** The state of the run's confirmation. */
   confirmation: Confirmation;
-  /** When the confirmation came or was given up; for PENDING, when it will be. */
+  /** When the confirmation arrived or timed out. For PENDING, the deadline. */
   confirmationAt:
     | Date
     | undefined;
   /**
-   * True for a run of before this provisioner was started. One without an outcome was broken off by the end
-   * of the provisioner that made it.
+   * True if a previous provisioner process started this run. If `outcome` is not set, that process exited
+   * mid-run.
    */
   earlier: boolean;
   /**
@@ -488,159 +503,164 @@ export interface Run {
   activationMessage?: string | undefined;
 }
 
-/** Pauses the provisioner. */
+/** The request for Pause. */
 export interface PauseRequest {
-  /** What to tell others about it; may be empty. At most 1024 characters. */
+  /** An optional comment for other operators, at most 1024 characters. */
   message: string;
 }
 
-/** The provisioner is paused. */
+/** The response to Pause. */
 export interface PauseResponse {
-  /** The pause, as it stands. */
+  /** The resulting pause state. */
   pause: PauseStatus | undefined;
 }
 
-/** Ends a pause. */
+/** The request for Resume. */
 export interface ResumeRequest {
-  /** What to tell others about it; may be empty. At most 1024 characters. */
+  /** An optional comment for other operators, at most 1024 characters. */
   message: string;
 }
 
-/** The operator's pause is over. */
+/** The response to Resume. */
 export interface ResumeResponse {
-  /** What is left of it: a provisioner that is not the leader stays paused. */
+  /** The resulting pause state. A provisioner that is not the leader stays paused. */
   pause: PauseStatus | undefined;
 }
 
-/** Asks for a host to be provisioned now. */
+/** The request for ProvisionHost. */
 export interface ProvisionHostRequest {
   /** The node's identity. */
   identity: string;
   /**
-   * Where it serves the node contract: host and port, IPv6 in brackets. Needed where the host is not
-   * known; where it is known, it takes the place of the address that is. The certificate that the node
-   * answers with there is the one accepted for that boot, as for static targets.
+   * The agent's host and port, with an IPv6 address in brackets. Required if the host is unknown, and
+   * otherwise overrides the recorded address. The certificate presented at this address is trusted on first
+   * use for that boot, as for a static target.
    */
   address: string;
-  /** Overtake a fence on the node that is far ahead of this provisioner's clock (FENCE_AHEAD). */
+  /**
+   * If true, overrides a fence on the node that is more than a day ahead of this provisioner's clock
+   * (FENCE_AHEAD).
+   */
   force: boolean;
 }
 
-/** The host is queued, or a run works on it already. */
+/** Acknowledges that the host is queued or already has a run in progress. */
 export interface ProvisionHostResponse {
-  /** The host, as it stands. */
+  /** The host's current record. */
   host: Host | undefined;
 }
 
-/** Asks for a node to go back into provisioning mode. */
+/** The request for ReprovisionHost. */
 export interface ReprovisionHostRequest {
   /** The node's identity. */
   identity: string;
   /**
-   * Where it serves the node contract: host and port, IPv6 in brackets. Needed where it is not known.
-   * The certificate that the node answers with there is the one accepted for that boot, as for static
-   * targets.
+   * The agent's host and port, with an IPv6 address in brackets. Required if the host is unknown. The
+   * certificate presented at this address is trusted on first use for that boot, as for a static target.
    */
   address: string;
 }
 
-/** The node accepted. */
+/** Acknowledges that the node accepted the request. */
 export interface ReprovisionHostResponse {
-  /** The id (UUIDv7) under which the node was asked. */
+  /** The run ID that the call to the node used (UUIDv7). */
   runId: string;
-  /** The node's sentence for people. */
+  /** The node's human-readable message. */
   message: string;
-  /** Time until the node restarts; not set where its reply was lost and it said so otherwise. */
+  /**
+   * The time until the node restarts. Not set if the node's reply was lost and a later check showed that it
+   * had accepted the call.
+   */
   restartingIn: Duration | undefined;
 }
 
-/** Asks for a host to be forgotten. */
+/** The request for ReleaseHost. */
 export interface ReleaseHostRequest {
   /** The node's identity. */
   identity: string;
 }
 
-/** The host is no longer known. */
+/** Acknowledges that the host is no longer tracked. */
 export interface ReleaseHostResponse {
-  /** The state that it was in. */
+  /** The host's state before the call. */
   previousState: HostState;
-  /** The run that worked on it; empty where none did (UUIDv7). */
+  /** The ID of the run that was in progress (UUIDv7). Empty if there was none. */
   runId: string;
-  /** How that run ended; not set where none worked on it. */
+  /** The outcome of that run. Not set if there was none. */
   outcome: Outcome;
 }
 
-/** Asks what the helper would do. */
+/** The request for TestHelper. */
 export interface TestHelperRequest {
-  /** What the helper is given. */
+  /** The source of the helper's input. */
   input:
     | //
-    /** A host of this identity: what its last run fetched. FAILED_PRECONDITION where nothing was. */
+    /** Uses the data that this host's last run fetched. Fails with FAILED_PRECONDITION if there is none. */
     { $case: "identity"; value: string }
     | //
-    /** The helper's input itself: one JSON object, passed on as it is. */
+    /** A JSON object that is passed to the helper unchanged. */
     { $case: "inputJson"; value: string }
     | undefined;
 }
 
-/** What the helper did and what would follow. */
+/** The result of a dry run. */
 export interface TestHelperResponse {
   /**
-   * How a run would end with this reply, if the node did all it was asked. UPGRADED: the node would be
-   * upgraded, and asked about again.
+   * The predicted outcome, assuming that every call to the node succeeds. UPGRADED means that the node
+   * would be upgraded and the helper would then run again.
    */
   outcome: Outcome;
-  /** Why, for FAILED and UPGRADE_FAILED; for others empty. host.proto lists the reasons. */
+  /** The failure reason for FAILED and UPGRADE_FAILED, otherwise empty. host.proto lists the reasons. */
   reason: string;
-  /** What would follow, a sentence for people. */
+  /** A human-readable description of the predicted outcome. */
   message: string;
-  /** What the helper was given, JSON. */
+  /** The helper's input, as JSON. */
   inputJson: string;
-  /** Time that the helper took. */
+  /** The helper's running time. */
   duration:
     | Duration
     | undefined;
-  /** Its exit code; -1 where it was killed, did not start or is not asked to exit. */
+  /** The helper's exit code. -1 if it was killed, did not start, or is persistent and still running. */
   exitCode: number;
-  /** The last 2 KiB of what it wrote to stderr. */
+  /** The last 2 KiB of the helper's standard error. */
   stderr: string;
-  /** What it replied, as understood; not set where the reply was not usable. */
+  /** The parsed reply. Not set if the reply was invalid. */
   reply:
     | HelperReply
     | undefined;
-  /** Claims of the server token that would be made, JSON; empty where none would. */
+  /** The claims of the server token that would be issued, as JSON. Empty if none would be issued. */
   serverClaimsJson: string;
-  /** The node's release as it is, from the inventory; empty where it is not known. */
+  /** The node's current version, from the inventory. Empty if it is unknown. */
   currentVersion: string;
-  /** What is odd about the reply and would not stop the run, for instance keys that are not known. */
+  /** Problems in the reply that would not fail the run, such as unknown keys. */
   warnings: string[];
 }
 
-/** The helper's reply, as understood. Private keys are left out. */
+/** The helper's parsed reply. The private key is omitted. */
 export interface HelperReply {
-  /** It wants to be asked later. */
+  /** True if the helper requests a later attempt. */
   defer: boolean;
-  /** It wants the node stopped. */
+  /** True if the helper requests that the node shut down. */
   shutdown: boolean;
-  /** Why, or anything else that it wants said. */
+  /** The helper's human-readable message. */
   msg: string;
-  /** Release that the node is to have; empty for the one it has. */
+  /** The version that the node should run. Empty keeps the current version. */
   upgrade: string;
-  /** The node's configuration. */
+  /** The node's settings. */
   configuration: { [key: string]: string };
   /** Action policies by file name. */
   actionPolicies: { [key: string]: string };
   /** Open Policy Agent policies by file name. */
   opaPolicies: { [key: string]: string };
-  /** True where it gave a private key, which is not shown. */
+  /** True if the reply contains a private key. */
   hasKey: boolean;
-  /** Certificate, PEM; empty where it gave none. */
+  /** The node's certificate in PEM format. Empty if the reply has none. */
   certificate: string;
-  /** Certificate authorities, PEM; empty where it gave none. */
+  /** The CA certificates in PEM format. Empty if the reply has none. */
   ca: string;
-  /** Directory for key and certificates; empty where it gave none. */
+  /** The directory for the key and certificates. Empty if the reply has none. */
   sslDir: string;
-  /** When to ask again, after a deferral; not set where it did not say. */
+  /** The delay before the next attempt after a deferral. Not set if the reply has none. */
   retryAfter:
     | Duration
     | undefined;
@@ -4610,12 +4630,12 @@ export const HelperFile: MessageFns<HelperFile> = {
 };
 
 /**
- * Status and control of one provisioner. What only looks is open to the role viewer, all else to
- * operator.
+ * Status and control of one provisioner. GetStatus, ListHosts and GetHost require the viewer or operator
+ * role. All other RPCs require the operator role.
  */
 export type ProvisionerServiceService = typeof ProvisionerServiceService;
 export const ProvisionerServiceService = {
-  /** Says how the provisioner does. */
+  /** Returns the provisioner's status. */
   getStatus: {
     path: "/slipway.provisioner.v1.ProvisionerService/GetStatus" as const,
     requestStream: false as const,
@@ -4625,7 +4645,7 @@ export const ProvisionerServiceService = {
     responseSerialize: (value: GetStatusResponse): Buffer => Buffer.from(GetStatusResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetStatusResponse => GetStatusResponse.decode(value),
   },
-  /** Lists the hosts that the provisioner knows, ordered by identity. */
+  /** Lists the tracked hosts, ordered by identity. */
   listHosts: {
     path: "/slipway.provisioner.v1.ProvisionerService/ListHosts" as const,
     requestStream: false as const,
@@ -4636,8 +4656,8 @@ export const ProvisionerServiceService = {
     responseDeserialize: (value: Buffer): ListHostsResponse => ListHostsResponse.decode(value),
   },
   /**
-   * Says where one node stands, what happened to it of late, what it waits for and until when. Also for
-   * a host that was released; NOT_FOUND where nothing at all is known of it.
+   * Returns a host's state, its recent runs and the conditions that it is waiting for. Also works for a
+   * released host. Fails with NOT_FOUND if there is no record of the identity.
    */
   getHost: {
     path: "/slipway.provisioner.v1.ProvisionerService/GetHost" as const,
@@ -4649,9 +4669,11 @@ export const ProvisionerServiceService = {
     responseDeserialize: (value: Buffer): GetHostResponse => GetHostResponse.decode(value),
   },
   /**
-   * Stops admitting hosts and starting runs. Runs past their point of no return finish; others go back to
-   * the head of the queue. It survives a restart of the provisioner; DATA_LOSS, PAUSE_NOT_KEPT, says that it
-   * took effect and would not. Pausing twice is the same as once.
+   * Stops admitting hosts and starting runs. Runs that have sent Configure finish. Other runs are
+   * cancelled, and their hosts return to the head of the queue. Idempotent.
+   *
+   * The pause is persisted across restarts. DATA_LOSS with the reason PAUSE_NOT_KEPT means that it took
+   * effect but could not be persisted.
    */
   pause: {
     path: "/slipway.provisioner.v1.ProvisionerService/Pause" as const,
@@ -4662,7 +4684,7 @@ export const ProvisionerServiceService = {
     responseSerialize: (value: PauseResponse): Buffer => Buffer.from(PauseResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): PauseResponse => PauseResponse.decode(value),
   },
-  /** Ends a pause. Resuming what is not paused changes nothing. DATA_LOSS as for Pause. */
+  /** Ends a pause. Idempotent. Can fail with DATA_LOSS in the same way as Pause. */
   resume: {
     path: "/slipway.provisioner.v1.ProvisionerService/Resume" as const,
     requestStream: false as const,
@@ -4673,10 +4695,11 @@ export const ProvisionerServiceService = {
     responseDeserialize: (value: Buffer): ResumeResponse => ResumeResponse.decode(value),
   },
   /**
-   * Queues a host now: admits it where it is not known, ends its hold or backing off where it is.
-   * NOT_FOUND where it is not known and no address is given; FAILED_PRECONDITION while paused, or where the
-   * node wants no provisioning; RESOURCE_EXHAUSTED where the queue is full; UNAVAILABLE where the node has to
-   * be asked and does not answer.
+   * Queues a host immediately. Admits an untracked host, and ends the hold or backoff of a tracked one.
+   *
+   * Fails with NOT_FOUND if the host is unknown and the request has no address; FAILED_PRECONDITION if the
+   * provisioner is paused or the node is not in provisioning mode; RESOURCE_EXHAUSTED if the queue is full;
+   * UNAVAILABLE if the node must be contacted and does not respond.
    */
   provisionHost: {
     path: "/slipway.provisioner.v1.ProvisionerService/ProvisionHost" as const,
@@ -4689,10 +4712,12 @@ export const ProvisionerServiceService = {
     responseDeserialize: (value: Buffer): ProvisionHostResponse => ProvisionHostResponse.decode(value),
   },
   /**
-   * Puts a configured node back into provisioning mode, in which it will be sighted and provisioned anew.
-   * NOT_FOUND where it is not known and no address is given; FAILED_PRECONDITION where it is in provisioning
-   * mode already, a run works on it, or it refuses; UNAVAILABLE where it does not answer, or nobody knows
-   * what became of the call (UNSETTLED); ABORTED where another site or provisioner works on it.
+   * Returns a configured node to provisioning mode, so that it is sighted and provisioned again.
+   *
+   * Fails with NOT_FOUND if the host is unknown and the request has no address; FAILED_PRECONDITION if the
+   * node is already in provisioning mode, has a run in progress or refuses the call; UNAVAILABLE if the
+   * node does not respond or the call's outcome is unknown (reason UNSETTLED); ABORTED if another site or
+   * provisioner has locked the node.
    */
   reprovisionHost: {
     path: "/slipway.provisioner.v1.ProvisionerService/ReprovisionHost" as const,
@@ -4706,8 +4731,9 @@ export const ProvisionerServiceService = {
     responseDeserialize: (value: Buffer): ReprovisionHostResponse => ReprovisionHostResponse.decode(value),
   },
   /**
-   * Forgets a host, so that its next sighting admits it. A run is cancelled and its end waited for; past
-   * its point of no return it finishes first. NOT_FOUND where the host is not known.
+   * Stops tracking a host, so that its next sighting admits it again. Cancels a run in progress and waits
+   * for it to end. A run that has sent Configure finishes first. Fails with NOT_FOUND if the host is not
+   * tracked.
    */
   releaseHost: {
     path: "/slipway.provisioner.v1.ProvisionerService/ReleaseHost" as const,
@@ -4719,10 +4745,12 @@ export const ProvisionerServiceService = {
     responseDeserialize: (value: Buffer): ReleaseHostResponse => ReleaseHostResponse.decode(value),
   },
   /**
-   * Runs the helper on a given input, or on what is known of a host, and says what would follow. No node
-   * is called and nothing is changed. The answer has the input and the helper's reply in it: a client must
-   * take messages of up to 16 MiB (40 MiB with features.files).
-   * RESOURCE_EXHAUSTED where too much waits to be tried.
+   * Performs a dry run: runs the helper on the given input, or on a host's cached input, and predicts the
+   * outcome. Does not call the node or change any state.
+   *
+   * The response includes the helper's input and reply, so the client must accept messages of up to 16 MiB
+   * (40 MiB with features.files). Fails with RESOURCE_EXHAUSTED (reason TRIALS_LIMIT) if the limit on
+   * pending dry runs is reached.
    */
   testHelper: {
     path: "/slipway.provisioner.v1.ProvisionerService/TestHelper" as const,
@@ -4736,53 +4764,61 @@ export const ProvisionerServiceService = {
 } as const;
 
 export interface ProvisionerServiceServer extends UntypedServiceImplementation {
-  /** Says how the provisioner does. */
+  /** Returns the provisioner's status. */
   getStatus: handleUnaryCall<GetStatusRequest, GetStatusResponse>;
-  /** Lists the hosts that the provisioner knows, ordered by identity. */
+  /** Lists the tracked hosts, ordered by identity. */
   listHosts: handleUnaryCall<ListHostsRequest, ListHostsResponse>;
   /**
-   * Says where one node stands, what happened to it of late, what it waits for and until when. Also for
-   * a host that was released; NOT_FOUND where nothing at all is known of it.
+   * Returns a host's state, its recent runs and the conditions that it is waiting for. Also works for a
+   * released host. Fails with NOT_FOUND if there is no record of the identity.
    */
   getHost: handleUnaryCall<GetHostRequest, GetHostResponse>;
   /**
-   * Stops admitting hosts and starting runs. Runs past their point of no return finish; others go back to
-   * the head of the queue. It survives a restart of the provisioner; DATA_LOSS, PAUSE_NOT_KEPT, says that it
-   * took effect and would not. Pausing twice is the same as once.
+   * Stops admitting hosts and starting runs. Runs that have sent Configure finish. Other runs are
+   * cancelled, and their hosts return to the head of the queue. Idempotent.
+   *
+   * The pause is persisted across restarts. DATA_LOSS with the reason PAUSE_NOT_KEPT means that it took
+   * effect but could not be persisted.
    */
   pause: handleUnaryCall<PauseRequest, PauseResponse>;
-  /** Ends a pause. Resuming what is not paused changes nothing. DATA_LOSS as for Pause. */
+  /** Ends a pause. Idempotent. Can fail with DATA_LOSS in the same way as Pause. */
   resume: handleUnaryCall<ResumeRequest, ResumeResponse>;
   /**
-   * Queues a host now: admits it where it is not known, ends its hold or backing off where it is.
-   * NOT_FOUND where it is not known and no address is given; FAILED_PRECONDITION while paused, or where the
-   * node wants no provisioning; RESOURCE_EXHAUSTED where the queue is full; UNAVAILABLE where the node has to
-   * be asked and does not answer.
+   * Queues a host immediately. Admits an untracked host, and ends the hold or backoff of a tracked one.
+   *
+   * Fails with NOT_FOUND if the host is unknown and the request has no address; FAILED_PRECONDITION if the
+   * provisioner is paused or the node is not in provisioning mode; RESOURCE_EXHAUSTED if the queue is full;
+   * UNAVAILABLE if the node must be contacted and does not respond.
    */
   provisionHost: handleUnaryCall<ProvisionHostRequest, ProvisionHostResponse>;
   /**
-   * Puts a configured node back into provisioning mode, in which it will be sighted and provisioned anew.
-   * NOT_FOUND where it is not known and no address is given; FAILED_PRECONDITION where it is in provisioning
-   * mode already, a run works on it, or it refuses; UNAVAILABLE where it does not answer, or nobody knows
-   * what became of the call (UNSETTLED); ABORTED where another site or provisioner works on it.
+   * Returns a configured node to provisioning mode, so that it is sighted and provisioned again.
+   *
+   * Fails with NOT_FOUND if the host is unknown and the request has no address; FAILED_PRECONDITION if the
+   * node is already in provisioning mode, has a run in progress or refuses the call; UNAVAILABLE if the
+   * node does not respond or the call's outcome is unknown (reason UNSETTLED); ABORTED if another site or
+   * provisioner has locked the node.
    */
   reprovisionHost: handleUnaryCall<ReprovisionHostRequest, ReprovisionHostResponse>;
   /**
-   * Forgets a host, so that its next sighting admits it. A run is cancelled and its end waited for; past
-   * its point of no return it finishes first. NOT_FOUND where the host is not known.
+   * Stops tracking a host, so that its next sighting admits it again. Cancels a run in progress and waits
+   * for it to end. A run that has sent Configure finishes first. Fails with NOT_FOUND if the host is not
+   * tracked.
    */
   releaseHost: handleUnaryCall<ReleaseHostRequest, ReleaseHostResponse>;
   /**
-   * Runs the helper on a given input, or on what is known of a host, and says what would follow. No node
-   * is called and nothing is changed. The answer has the input and the helper's reply in it: a client must
-   * take messages of up to 16 MiB (40 MiB with features.files).
-   * RESOURCE_EXHAUSTED where too much waits to be tried.
+   * Performs a dry run: runs the helper on the given input, or on a host's cached input, and predicts the
+   * outcome. Does not call the node or change any state.
+   *
+   * The response includes the helper's input and reply, so the client must accept messages of up to 16 MiB
+   * (40 MiB with features.files). Fails with RESOURCE_EXHAUSTED (reason TRIALS_LIMIT) if the limit on
+   * pending dry runs is reached.
    */
   testHelper: handleUnaryCall<TestHelperRequest, TestHelperResponse>;
 }
 
 export interface ProvisionerServiceClient extends Client {
-  /** Says how the provisioner does. */
+  /** Returns the provisioner's status. */
   getStatus(
     request: GetStatusRequest,
     callback: (error: ServiceError | null, response: GetStatusResponse) => void,
@@ -4798,7 +4834,7 @@ export interface ProvisionerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetStatusResponse) => void,
   ): ClientUnaryCall;
-  /** Lists the hosts that the provisioner knows, ordered by identity. */
+  /** Lists the tracked hosts, ordered by identity. */
   listHosts(
     request: ListHostsRequest,
     callback: (error: ServiceError | null, response: ListHostsResponse) => void,
@@ -4815,8 +4851,8 @@ export interface ProvisionerServiceClient extends Client {
     callback: (error: ServiceError | null, response: ListHostsResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Says where one node stands, what happened to it of late, what it waits for and until when. Also for
-   * a host that was released; NOT_FOUND where nothing at all is known of it.
+   * Returns a host's state, its recent runs and the conditions that it is waiting for. Also works for a
+   * released host. Fails with NOT_FOUND if there is no record of the identity.
    */
   getHost(
     request: GetHostRequest,
@@ -4834,9 +4870,11 @@ export interface ProvisionerServiceClient extends Client {
     callback: (error: ServiceError | null, response: GetHostResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Stops admitting hosts and starting runs. Runs past their point of no return finish; others go back to
-   * the head of the queue. It survives a restart of the provisioner; DATA_LOSS, PAUSE_NOT_KEPT, says that it
-   * took effect and would not. Pausing twice is the same as once.
+   * Stops admitting hosts and starting runs. Runs that have sent Configure finish. Other runs are
+   * cancelled, and their hosts return to the head of the queue. Idempotent.
+   *
+   * The pause is persisted across restarts. DATA_LOSS with the reason PAUSE_NOT_KEPT means that it took
+   * effect but could not be persisted.
    */
   pause(
     request: PauseRequest,
@@ -4853,7 +4891,7 @@ export interface ProvisionerServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: PauseResponse) => void,
   ): ClientUnaryCall;
-  /** Ends a pause. Resuming what is not paused changes nothing. DATA_LOSS as for Pause. */
+  /** Ends a pause. Idempotent. Can fail with DATA_LOSS in the same way as Pause. */
   resume(
     request: ResumeRequest,
     callback: (error: ServiceError | null, response: ResumeResponse) => void,
@@ -4870,10 +4908,11 @@ export interface ProvisionerServiceClient extends Client {
     callback: (error: ServiceError | null, response: ResumeResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Queues a host now: admits it where it is not known, ends its hold or backing off where it is.
-   * NOT_FOUND where it is not known and no address is given; FAILED_PRECONDITION while paused, or where the
-   * node wants no provisioning; RESOURCE_EXHAUSTED where the queue is full; UNAVAILABLE where the node has to
-   * be asked and does not answer.
+   * Queues a host immediately. Admits an untracked host, and ends the hold or backoff of a tracked one.
+   *
+   * Fails with NOT_FOUND if the host is unknown and the request has no address; FAILED_PRECONDITION if the
+   * provisioner is paused or the node is not in provisioning mode; RESOURCE_EXHAUSTED if the queue is full;
+   * UNAVAILABLE if the node must be contacted and does not respond.
    */
   provisionHost(
     request: ProvisionHostRequest,
@@ -4891,10 +4930,12 @@ export interface ProvisionerServiceClient extends Client {
     callback: (error: ServiceError | null, response: ProvisionHostResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Puts a configured node back into provisioning mode, in which it will be sighted and provisioned anew.
-   * NOT_FOUND where it is not known and no address is given; FAILED_PRECONDITION where it is in provisioning
-   * mode already, a run works on it, or it refuses; UNAVAILABLE where it does not answer, or nobody knows
-   * what became of the call (UNSETTLED); ABORTED where another site or provisioner works on it.
+   * Returns a configured node to provisioning mode, so that it is sighted and provisioned again.
+   *
+   * Fails with NOT_FOUND if the host is unknown and the request has no address; FAILED_PRECONDITION if the
+   * node is already in provisioning mode, has a run in progress or refuses the call; UNAVAILABLE if the
+   * node does not respond or the call's outcome is unknown (reason UNSETTLED); ABORTED if another site or
+   * provisioner has locked the node.
    */
   reprovisionHost(
     request: ReprovisionHostRequest,
@@ -4912,8 +4953,9 @@ export interface ProvisionerServiceClient extends Client {
     callback: (error: ServiceError | null, response: ReprovisionHostResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Forgets a host, so that its next sighting admits it. A run is cancelled and its end waited for; past
-   * its point of no return it finishes first. NOT_FOUND where the host is not known.
+   * Stops tracking a host, so that its next sighting admits it again. Cancels a run in progress and waits
+   * for it to end. A run that has sent Configure finishes first. Fails with NOT_FOUND if the host is not
+   * tracked.
    */
   releaseHost(
     request: ReleaseHostRequest,
@@ -4931,10 +4973,12 @@ export interface ProvisionerServiceClient extends Client {
     callback: (error: ServiceError | null, response: ReleaseHostResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Runs the helper on a given input, or on what is known of a host, and says what would follow. No node
-   * is called and nothing is changed. The answer has the input and the helper's reply in it: a client must
-   * take messages of up to 16 MiB (40 MiB with features.files).
-   * RESOURCE_EXHAUSTED where too much waits to be tried.
+   * Performs a dry run: runs the helper on the given input, or on a host's cached input, and predicts the
+   * outcome. Does not call the node or change any state.
+   *
+   * The response includes the helper's input and reply, so the client must accept messages of up to 16 MiB
+   * (40 MiB with features.files). Fails with RESOURCE_EXHAUSTED (reason TRIALS_LIMIT) if the limit on
+   * pending dry runs is reached.
    */
   testHelper(
     request: TestHelperRequest,
