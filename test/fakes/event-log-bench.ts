@@ -20,14 +20,10 @@ class Disk implements LogStore {
   room = Number.POSITIVE_INFINITY;
   /** Whether nothing can be read until something is written, as where the file could not be opened again. */
   isShut = false;
-  /** What becomes of the file when memory may be given back. Opening it again takes as long as the disk likes, whatever the clock says. */
-  refreshing: 'NOTHING' | 'REOPENED' | 'SHUT' = 'NOTHING';
   /** Told when a write is prepared. */
   preparing: () => void = () => {};
   /** Told of each write. */
   writing: (change: Change) => void = () => {};
-  /** Told each time that memory may be given back. */
-  mayRefresh: (touched: number) => void = () => {};
   #held: Promise<void> | undefined;
   readonly #store: LogStore;
 
@@ -83,14 +79,6 @@ class Disk implements LogStore {
       throw new StoreError('no space is left');
     this.isShut = false;
     await this.#store.write(change);
-  }
-
-  async refresh(touched: number) {
-    this.mayRefresh(touched);
-    if (this.refreshing === 'REOPENED') await this.#store.refresh(touched);
-    if (this.refreshing !== 'SHUT') return;
-    this.isShut = true;
-    throw new StoreError('not open');
   }
 
   close() {

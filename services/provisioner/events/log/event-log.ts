@@ -49,10 +49,8 @@ const defaultGatherMs = 50;
 const retryMs = 1_000;
 /** How long an event waits for a log that cannot be written: a short failure loses nothing. */
 const patienceMs = 5_000;
-/** How often age is looked at while nothing happens, and memory of the file is given back. */
+/** How often age is looked at while nothing happens. */
 const restLookMs = 60_000;
-/** After how many records memory is given back: some 40 MB, in 2 ms. Not after each few: LMDB leaks some 3 KB each time. */
-const records = { muchHappens: 5_000, rest: 500 } as const;
 
 export class EventLog implements EventSink, EventLogReader {
   readonly #options: EventLogOptions;
@@ -191,30 +189,18 @@ export class EventLog implements EventSink, EventLogReader {
     }
   }
 
-  /** @param refreshAfter records, of which memory is given back first */
-  #wake(refreshAfter: number = records.muchHappens): void {
+  #wake(): void {
     if (this.#working !== undefined || this.#closed) return;
     this.#working = new Promise((resolve) => {
       this.#pace.next(() => {
-        void this.#refresh(refreshAfter)
-          .then(() => this.#work())
-          .then((hasWritten) => {
-            this.#working = undefined;
-            resolve();
-            // What was published meanwhile, and what is too much since.
-            if ((hasWritten || this.#pending.size > 0) && this.#error === undefined) this.#wake();
-          });
+        void this.#work().then((hasWritten) => {
+          this.#working = undefined;
+          resolve();
+          // What was published meanwhile, and what is too much since.
+          if ((hasWritten || this.#pending.size > 0) && this.#error === undefined) this.#wake();
+        });
       });
     });
-  }
-
-  async #refresh(touched: number): Promise<void> {
-    if (this.#error !== undefined || this.#closed) return;
-    try {
-      await this.#store.refresh(touched);
-    } catch (error) {
-      this.#failed(error);
-    }
   }
 
   /** Writes until what waits is less than is written at once, or writing fails. @returns whether it wrote something */
@@ -294,7 +280,7 @@ export class EventLog implements EventSink, EventLogReader {
     this.#timer?.cancel();
     this.#timer = this.#options.clock.setTimer(ms, () => {
       this.#lookAgainIn(restLookMs);
-      this.#wake(records.rest);
+      this.#wake();
     });
   }
 }

@@ -1,7 +1,5 @@
 // The file of a log as LMDB has it: opened, and marked as open. What is in it is lmdb-store.ts's matter.
 
-import { type Stats, statSync } from 'node:fs';
-import { join } from 'node:path';
 import { type Database, open, type RootDatabase } from 'lmdb';
 import type { LogOrigin } from './origin.js';
 import type { Extent } from './reserve.js';
@@ -22,7 +20,6 @@ const mapBytes = 4 * 1024 ** 3;
 export class LmdbFile {
   readonly folder: string;
   readonly root: RootDatabase<Buffer, string>;
-  readonly #stats: Stats | undefined;
 
   /** @throws what LMDB throws where it is none of its files */
   constructor(folder: string) {
@@ -30,7 +27,6 @@ export class LmdbFile {
     // Committed means synced, and what is written together is one transaction.
     const safety = { overlappingSync: false, eventTurnBatching: false } as const;
     this.root = open({ path: folder, noSubdir: false, encoding: 'binary', mapSize: mapBytes, ...safety });
-    this.#stats = statsIn(folder);
   }
 
   /** Of records, by number and by node; made where they are missing. */
@@ -46,12 +42,6 @@ export class LmdbFile {
       readonly lastPageNumber: number;
     };
     return { lastPage: lastPageNumber, pageBytes: pageSize };
-  }
-
-  /** Whether opening it again would open the same one, and not what was put in its place. */
-  get isInPlace(): boolean {
-    const found = statsIn(this.folder);
-    return found !== undefined && found.dev === this.#stats?.dev && found.ino === this.#stats.ino;
   }
 
   /** Whether nothing was ever written to it. */
@@ -110,13 +100,4 @@ function readersOf(root: RootDatabase<Buffer, string>): number {
     .readerList()
     .split('\n')
     .filter((line) => /^\s*\d/.test(line)).length;
-}
-
-/** @returns undefined where there is none, or none that can be looked at */
-function statsIn(folder: string): Stats | undefined {
-  try {
-    return statSync(join(folder, 'data.mdb'));
-  } catch {
-    return undefined;
-  }
 }

@@ -29,10 +29,6 @@ export class LmdbStore implements LogStore {
   #mayBeBroken = false;
   /** The last number that may be in the file: LMDB may have written what it was given, and not have said so. */
   #given: number;
-  /** Whether another process had it open when it was opened again. */
-  #mayBeTaken = false;
-  /** Records that were read or written since the file was opened. */
-  #touched = 0;
   /** Whether the disk was tried for the next write, and took it. */
   #isPrepared = false;
 
@@ -59,16 +55,15 @@ export class LmdbStore implements LogStore {
 
   read(from: number, max: number): StoredRecord[] {
     const { events } = this.#tables;
-    const records = this.#records(events.getRange({ start: from, limit: max }));
+    const records = readRecords(events.getRange({ start: from, limit: max }));
     if (records[0] !== undefined && firstOf(records[0].item) === from) return records;
-    const [before] = this.#records(events.getRange({ start: from, reverse: true, limit: 1 }));
+    const [before] = readRecords(events.getRange({ start: from, reverse: true, limit: 1 }));
     if (before === undefined || lastOf(before.item) < from) return records;
     return [before, ...records].slice(0, max);
   }
 
   record(first: number): StoredRecord | undefined {
     const value = this.#tables.events.get(first);
-    this.#touched += 1;
     return value && readRecord(first, value);
   }
 
@@ -91,9 +86,8 @@ export class LmdbStore implements LogStore {
     try {
       if (this.#mayBeBroken) {
         await this.#reserve.close();
-        await this.#reopen('CLOSE');
+        await this.#reopen();
       }
-      if (this.#mayBeTaken) this.#lookWhetherTaken();
       const { file, tables } = this.#usable;
       const { extent } = file;
       if (!isPrepared || !this.#reserve.fits(extent, change)) await this.#reserve.take(extent, change);
@@ -104,20 +98,8 @@ export class LmdbStore implements LogStore {
     } catch (error) {
       throw storeError(this.#folder, error);
     }
-    this.#touched += added.length + removed.length;
     this.#removed = endOf(removed) ?? this.#removed;
     if (newest !== undefined) this.#last = lastOf(newest);
-  }
-
-  async refresh(touched: number): Promise<void> {
-    if (this.#touched < touched || this.#mayBeBroken || !(await this.#canBeOpenedAgain())) return;
-    this.#mayBeBroken = true;
-    try {
-      await this.#reopen('KEEP');
-    } catch (error) {
-      throw storeError(this.#folder, error);
-    }
-    this.#mayBeBroken = false;
   }
 
   /**
@@ -164,16 +146,9 @@ export class LmdbStore implements LogStore {
     return this.#usable.tables;
   }
 
-  /** A disk that takes nothing just now might not let the file be opened: what can still be read is kept open then. */
-  async #canBeOpenedAgain(): Promise<boolean> {
-    const { file } = this.#usable;
-    // It may have been exchanged meanwhile.
-    return file.isInPlace && (await this.#diskTakesWrites()) && file.isInPlace;
-  }
-
   /** False without a try where the file is not ours to write to just now. */
   async #diskTakesWrites(): Promise<boolean> {
-    if (this.#mayBeBroken || this.#mayBeTaken) return false;
+    if (this.#mayBeBroken) return false;
     try {
       await this.#reserve.take(this.#usable.file.extent, { added: [], removed: [] });
       return true;
@@ -185,35 +160,19 @@ export class LmdbStore implements LogStore {
   /**
    * Where LMDB could not write one of the pages that describe the file it takes nothing more, and does not even say so
    * of what it is given after that. Where the disk was mounted anew meanwhile it is another file.
-   *
-   * From when the old one is closed to when the new one is open there is no more than promises that are kept already:
-   * nothing else in this process runs in between. Another that starts may find it free just then, and look whether it
-   * is sound. It goes away again if it sees that this one is still there: so what was ours until then is kept open.
    */
-  async #reopen(whereTaken: 'CLOSE' | 'KEEP'): Promise<void> {
+  async #reopen(): Promise<void> {
     await this.#closeFile();
     const file = new LmdbFile(this.#folder);
     try {
-      this.#mayBeTaken = file.isTaken();
-      if (this.#mayBeTaken && whereTaken === 'CLOSE') throw this.#taken();
+      if (file.isTaken()) throw new StoreError(`${this.#folder} is open in another process`);
       const tables = file.tables();
       this.#mustBeOurs(tables);
       this.#opened = { file, tables };
-      this.#touched = 0;
     } catch (error) {
       await file.close();
       throw error;
     }
-  }
-
-  /** @throws StoreError where it is, or was and is not what it was */
-  #lookWhetherTaken(): void {
-    const { file, tables } = this.#usable;
-    if (file.isTaken()) throw this.#taken();
-    // Else it would be read as it was a moment ago, when the other may not have written yet.
-    tables.root.resetReadTxn();
-    this.#mustBeOurs(tables);
-    this.#mayBeTaken = false;
   }
 
   /** @throws StoreError where another process has written to it, or it is another: numbers would be given twice */
@@ -223,20 +182,14 @@ export class LmdbStore implements LogStore {
     throw new StoreError(`${this.#folder} was changed by others; start the provisioner again`);
   }
 
-  #taken(): StoreError {
-    return new StoreError(`${this.#folder} is open in another process`);
-  }
-
   #lastIn(tables: Tables): number {
-    const [newest] = this.#records(tables.events.getRange({ reverse: true, limit: 1 }));
+    const [newest] = readRecords(tables.events.getRange({ reverse: true, limit: 1 }));
     return newest === undefined ? removedIn(tables) : lastOf(newest.item);
   }
+}
 
-  #records(entries: Iterable<{ key: number; value: Buffer }>): StoredRecord[] {
-    const records = Array.from(entries, ({ key, value }) => readRecord(key, value));
-    this.#touched += records.length;
-    return records;
-  }
+function readRecords(entries: Iterable<{ key: number; value: Buffer }>): StoredRecord[] {
+  return Array.from(entries, ({ key, value }) => readRecord(key, value));
 }
 
 function removedIn({ root }: Tables): number {
