@@ -2,7 +2,6 @@
 
 import { randomUUID } from 'node:crypto';
 import { type Clock, systemClock } from '../../shared/clock.js';
-import { framedOnce } from '../../shared/grpc/framed-once.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server.js';
 import type { Logger } from '../../shared/logger.js';
 import type { Metrics } from '../../shared/metrics/registry.js';
@@ -90,7 +89,6 @@ export async function createApp(
         authenticator: trust.tls.authenticator,
       }),
       serving: false,
-      options: { interceptors: [framedOnce()] },
       log,
     });
     const { setServing } = server;

@@ -10,7 +10,6 @@ import {
   status,
 } from '@grpc/grpc-js';
 import type { Logger } from '../logger.js';
-import { Waiting } from '../waiting.js';
 import { type CallContext, CallLife } from './context.js';
 import { RpcError, toStatus } from './errors.js';
 
@@ -92,12 +91,18 @@ function writerOf<Res>(
   signal: AbortSignal,
   ahead: boolean,
 ): (message: Res) => Promise<void> {
-  const waiting = new Waiting(signal);
-  if (!ahead) return (message) => waiting.begin(() => call.write(message, waiting.end));
-  call.on('drain', waiting.end);
   return (message) =>
-    waiting.begin(() => {
-      if (call.write(message)) waiting.end();
+    new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const onAbort = () => reject(signal.reason);
+      const onWritable = () => {
+        signal.removeEventListener('abort', onAbort);
+        resolve();
+      };
+      signal.addEventListener('abort', onAbort, { once: true });
+      if (!ahead) call.write(message, onWritable);
+      else if (call.write(message)) onWritable();
+      else call.once('drain', onWritable);
     });
 }
 

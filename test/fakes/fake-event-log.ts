@@ -5,7 +5,6 @@ import type {
   EventLogReader,
   GapCause,
   LogItem,
-  OnCommitted,
   Stretch,
 } from '../../services/provisioner/events/watch/log-reader.js';
 import { Event, EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
@@ -15,9 +14,7 @@ export class FakeEventLog implements EventLogReader {
   #items: LogItem[] = [];
   #last = 0;
   #removed = 0;
-  readonly #listeners = new Set<OnCommitted>();
-  /** When what is appended happened, monotonic milliseconds; undefined: just then. */
-  since: number | undefined;
+  readonly #listeners = new Set<() => void>();
   /** How often it was read. */
   reads = 0;
 
@@ -40,7 +37,7 @@ export class FakeEventLog implements EventLogReader {
         header: { type: 'HOST_QUEUED', identity: '', runId: '', outcome: '', ...header },
       });
     }
-    for (const listener of this.#listeners) listener(this.since);
+    for (const listener of this.#listeners) listener();
   }
 
   /** Commits that so many events could not be written. */
@@ -76,7 +73,7 @@ export class FakeEventLog implements EventLogReader {
     return [...removed, ...following].slice(0, max);
   }
 
-  onCommitted(listener: OnCommitted): () => void {
+  onCommitted(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/clock.js';
 import type { Logger } from '../../../../shared/logger.js';
 import type { EventSink, ProvisioningEvent } from '../event.js';
-import type { EventHeader, EventLogReader, LogItem, OnCommitted, Stretch } from '../watch/log-reader.js';
+import type { EventHeader, EventLogReader, LogItem, Stretch } from '../watch/log-reader.js';
 import { headerOf } from './header.js';
 import { Pace } from './pace.js';
 import { type Moment, Pending } from './pending.js';
@@ -58,7 +58,7 @@ export class EventLog implements EventSink, EventLogReader {
   readonly #pending: Pending;
   readonly #retention: Retention;
   readonly #pace: Pace;
-  readonly #listeners = new Set<OnCommitted>();
+  readonly #listeners = new Set<() => void>();
   #given: number;
   #first: number;
   #last: number;
@@ -150,7 +150,7 @@ export class EventLog implements EventSink, EventLogReader {
     }
   }
 
-  onCommitted(listener: OnCommitted): () => void {
+  onCommitted(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -226,12 +226,12 @@ export class EventLog implements EventSink, EventLogReader {
       }
       hasWritten = true;
       this.#batchSize = Math.min(batch.most, this.#batchSize * 2);
-      const since = this.#pending.written();
+      this.#pending.written();
       this.#first = this.#store.removed + 1;
       const newest = added.at(-1);
       if (newest !== undefined) this.#last = lastOf(newest);
       this.#succeeded();
-      for (const listener of this.#listeners) listener(since);
+      for (const listener of this.#listeners) listener();
       if (added.length < most && removed.length < most) return true;
     }
   }

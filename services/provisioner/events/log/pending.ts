@@ -88,13 +88,11 @@ export class Pending {
     return records;
   }
 
-  /** What was taken is in the log. @returns since when the oldest of it has waited, monotonic milliseconds */
-  written(): number | undefined {
-    const since = this.#taken > 0 ? this.#waiting[0]?.since : undefined;
+  /** What was taken is in the log. */
+  written(): void {
     for (const { record } of this.#waiting.splice(0, this.#taken)) this.#bytes -= costOf(record);
     this.#taken = 0;
     this.#lostBehindTaken = false;
-    return since;
   }
 
   /**

@@ -41,9 +41,6 @@ export interface Stretch {
   readonly max: number;
 }
 
-/** @param since when the oldest event of the commit happened, monotonic milliseconds; absent where it has none */
-export type OnCommitted = (since?: number) => void;
-
 export interface EventLogReader {
   readonly logId: string;
   readonly first: number;
@@ -54,5 +51,5 @@ export interface EventLogReader {
    * not.
    */
   readOf(identity: string, stretch: Stretch): LogItem[];
-  onCommitted(listener: OnCommitted): () => void;
+  onCommitted(listener: () => void): () => void;
 }

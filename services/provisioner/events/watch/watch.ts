@@ -4,7 +4,6 @@
 
 import type { Clock, Timer } from '../../../../shared/clock.js';
 import type { Turns } from '../../../../shared/turns.js';
-import { Waiting } from '../../../../shared/waiting.js';
 import type { Commits } from './commits.js';
 import type { EventFilter } from './filter.js';
 import type { EventLogReader } from './log-reader.js';
@@ -42,7 +41,8 @@ const bookmarkMs = 9_000;
  */
 export async function watch(options: WatchOptions): Promise<never> {
   const { log, passages, commits, turns, clock, beginning, filter, send, signal } = options;
-  const waiting = new Waiting(signal);
+  let resume: (() => void) | undefined;
+  const wake = () => resume?.();
   let { after } = beginning;
   let due = false;
   let timer: Timer | undefined;
@@ -51,14 +51,16 @@ export async function watch(options: WatchOptions): Promise<never> {
     timer?.cancel();
     timer = clock.setTimer(bookmarkMs, () => {
       due = true;
-      waiting.end();
+      wake();
     });
     await send({ kind: 'BOOKMARK', position });
   };
   const read = () => {
     signal.throwIfAborted();
-    return passages.between(after, commits.told);
+    return passages.between(after, commits.flushed);
   };
+  const unsubscribe = commits.onFlush(wake);
+  signal.addEventListener('abort', wake);
   try {
     await bookmark(beginning.place);
     if (beginning.replaced !== undefined) {
@@ -67,16 +69,20 @@ export async function watch(options: WatchOptions): Promise<never> {
     }
     for (;;) {
       if (due) await bookmark({ logId: log.logId, sequence: after });
-      const passage = after < commits.told ? (passages.kept(after) ?? (await turns.take(read))) : undefined;
+      const passage =
+        after < commits.flushed ? (passages.kept(after) ?? (await turns.take(read))) : undefined;
       if (passage === undefined) {
+        signal.throwIfAborted();
         // While a bookmark was sent the next may have fallen due.
-        if (!due) await commits.next(waiting);
+        if (!due) await new Promise<void>((resolve) => (resume = resolve));
       } else {
         for (const part of selected(passage, filter)) await send(part);
         after = passage.last;
       }
     }
   } finally {
+    unsubscribe();
+    signal.removeEventListener('abort', wake);
     timer?.cancel();
   }
 }
