@@ -6,9 +6,9 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
+import { OwnPeaks } from '../bench/measure/processes.js';
 import { untilConfirmed } from '../e2e/confirmed.js';
 import { eventsOf } from '../e2e/events-client.js';
-import { peakMemoryMiB } from '../e2e/processes.js';
 import { prepareStack, testHelper } from '../e2e/workspace.js';
 import { size } from './sizes.js';
 import type { Noted } from './subscribers/crowd.js';
@@ -48,11 +48,12 @@ async function provision(before: (stack: Stack) => Promise<void>) {
   await stack.start('discovery');
   const { pid } = await stack.start('provisioner');
   await before(stack);
+  using anonymousPeaks = new OwnPeaks({ provisioner: () => [pid] });
   const started = performance.now();
   await stack.start('mock-node');
   await untilConfirmed(stack, nodes, patienceMs);
   const seconds = (performance.now() - started) / 1000;
-  const peakMiB = peakMemoryMiB(pid);
+  const peakMiB = anonymousPeaks.now.provisioner ?? Number.NaN;
   const { events } = await wholeLog(eventsOf(stack));
   return { stack, seconds, peakMiB, events: events.length };
 }

@@ -2,6 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { until } from '../../../cli/launch/until.js';
+import { rounded } from '../statistics.js';
 
 /** Linux counts processor time in hundredths of a second, whatever the machine. */
 const tickMs = 10;
@@ -49,19 +50,24 @@ export class Costs {
 /** Looks every second at what is each part's own memory, of which the system remembers no peak. */
 export class OwnPeaks implements Disposable {
   readonly #peaks = new Map<string, number>();
+  readonly #parts: Parts;
   readonly #timer: NodeJS.Timeout;
 
   constructor(parts: Parts) {
-    this.#timer = setInterval(() => {
-      for (const [name, pids] of Object.entries(parts)) {
-        this.#peaks.set(name, Math.max(mibOf(pids(), 'RssAnon'), this.#peaks.get(name) ?? 0));
-      }
-    }, 1_000);
+    this.#parts = parts;
+    this.#timer = setInterval(() => this.#sample(), 1_000);
   }
 
   /** @returns the most that was seen of each part: MiB */
   get now(): Readonly<Record<string, number>> {
+    this.#sample();
     return Object.fromEntries(this.#peaks);
+  }
+
+  #sample(): void {
+    for (const [name, pids] of Object.entries(this.#parts)) {
+      this.#peaks.set(name, Math.max(rounded(mibOf(pids(), 'RssAnon')), this.#peaks.get(name) ?? 0));
+    }
   }
 
   [Symbol.dispose](): void {

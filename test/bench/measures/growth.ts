@@ -9,7 +9,9 @@ import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sid
 import { rounded } from '../statistics.js';
 import { type RatioOfCpu, withRatios } from './growth-ratios.js';
 
-export interface Grown extends Rested, Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'latencyMs'> {
+export interface Grown
+  extends Rested,
+    Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'peakOwnMiB' | 'latencyMs'> {
   readonly nodes: number;
   /** All of them started within it: seconds. */
   readonly within: number;
@@ -20,8 +22,6 @@ export interface Grown extends Rested, Pick<ProvisionFigures, 'cpuMsPerNode' | '
   readonly mostRunsPerNode: number;
   /** Of the services before there was any node: MiB. */
   readonly startMiB: Readonly<Record<string, number>>;
-  /** The most that was each part's own, and not of files: MiB. */
-  readonly peakOwnMiB: Readonly<Record<string, number>>;
 }
 
 interface Rested {
@@ -95,10 +95,10 @@ async function rest(
 
 function figuresOf(
   { nodes, withinMs }: FleetOptions,
-  { figures, atStart, ownPeaksMiB }: Provisioned,
+  { figures, atStart }: Provisioned,
   rested: Rested,
 ): Grown {
-  const { seconds, nodesPerSecond, cpuMsPerNode, peakMiB, latencyMs, runs } = figures;
+  const { seconds, nodesPerSecond, cpuMsPerNode, peakMiB, peakOwnMiB, latencyMs, runs } = figures;
   return {
     nodes,
     within: withinMs / 1000,
@@ -107,7 +107,7 @@ function figuresOf(
     cpuMsPerNode,
     peakMiB,
     startMiB: memoryOf(atStart, 'residentMiB'),
-    peakOwnMiB: roundedAll(Object.entries(ownPeaksMiB())),
+    peakOwnMiB,
     ...rested,
     latencyMs,
     failedAttempts: runs.failedAttempts,
@@ -116,9 +116,5 @@ function figuresOf(
 }
 
 function memoryOf(costs: Readonly<Record<string, Cost>>, what: 'residentMiB' | 'ownMiB') {
-  return roundedAll(Object.entries(costs).map(([part, cost]) => [part, cost[what]]));
-}
-
-function roundedAll(figures: readonly (readonly [string, number])[]): Readonly<Record<string, number>> {
-  return Object.fromEntries(figures.map(([name, figure]) => [name, rounded(figure)]));
+  return Object.fromEntries(Object.entries(costs).map(([part, cost]) => [part, rounded(cost[what])]));
 }

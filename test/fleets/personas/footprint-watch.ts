@@ -10,7 +10,7 @@ import type { Site } from './storm.js';
 
 export const services = ['discovery', 'provisioner', 'mock-node'] as const satisfies ServiceName[];
 
-/** Memory of one process, MiB. */
+/** Anonymous memory (RssAnon) of one process, MiB. */
 export interface Memory {
   readonly service: ServiceName;
   readonly pid: number;
@@ -70,7 +70,7 @@ export class FootprintWatch {
       const pid = this.#site.pidOf(service);
       const found = pid === undefined ? undefined : footprintOf(pid);
       if (pid === undefined || found === undefined || Number.isNaN(found.rssMiB)) continue;
-      const { rssMiB, files, sockets, children } = found;
+      const { rssMiB, anonMiB, files, sockets, children } = found;
       const heapMiB = await this.#heapOf(service);
       const time = new Date(this.#clock.now()).toISOString();
       const mib = [rssMiB, heapMiB].map((value) => (value === undefined ? '' : Math.round(value)));
@@ -79,14 +79,14 @@ export class FootprintWatch {
         `${[time, service, pid, ...mib, files, sockets, children.length].join(',')}\n`,
       );
       const before = this.#memory.get(pid);
-      const { first = rssMiB, peak = rssMiB, leastHeap } = before ?? {};
+      const { first = anonMiB, peak = anonMiB, leastHeap } = before ?? {};
       const least = this.#isCalm ? lesser(leastHeap, heapMiB) : undefined;
       this.#memory.set(pid, {
         service,
         pid,
         first,
-        peak: Math.max(peak, rssMiB),
-        last: rssMiB,
+        peak: Math.max(peak, anonMiB),
+        last: anonMiB,
         leastHeap: least,
       });
     }

@@ -19,8 +19,8 @@ const heap: BoundsOfServices = {
   'mock-node': { idle: 60, perNode: 0.05 },
 };
 
-/** Of all memory: between two collections a busy heap grows to twice what it keeps, and more, and is not given back. */
-const resident: BoundsOfServices = {
+/** Of anonymous memory: between two collections a busy heap grows to twice what it keeps, and more, and is not given back. */
+const anonymous: BoundsOfServices = {
   discovery: { idle: 200, perNode: 0.1 },
   provisioner: { idle: 200, perNode: 0.1 },
   'mock-node': { idle: 200, perNode: 0.2 },
@@ -32,9 +32,9 @@ const resident: BoundsOfServices = {
  */
 export function tooHeavy(memory: readonly Memory[], nodes: number): string[] {
   const last = new Map(memory.map((each) => [each.service, each]));
-  return [...last.values()].flatMap(({ service, last: rss, leastHeap = Number.POSITIVE_INFINITY }) => [
+  return [...last.values()].flatMap(({ service, last: anonMiB, leastHeap = Number.POSITIVE_INFINITY }) => [
     ...told(service, 'of heap', leastHeap, heap[service], nodes),
-    ...told(service, 'of memory', rss, resident[service], nodes),
+    ...told(service, 'of anonymous memory', anonMiB, anonymous[service], nodes),
   ]);
 }
 

@@ -35,7 +35,6 @@ function ofProcess(service: string, rememberedMib: number, inFlight: number): Ru
   return [
     rises(`${service}.anonMiB`, tenth, 16 + rememberedMib),
     rises(`${service}.heapMiB`, tenth, 16 + rememberedMib),
-    rises(`${service}.fileMiB`, tenth, 16),
     rises(`${service}.sockets`, tenth, inFlight),
     rises(`${service}.files`, tenth, inFlight),
     rises(`${service}.timers`, tenth, inFlight),

@@ -13,6 +13,8 @@ import { firstReports, positionNow } from './first-reports.js';
 
 export interface ProvisionFigures extends SideFigures {
   readonly runs: Course['runs'];
+  /** Peak anonymous memory (RssAnon) of each part until the last node was confirmed, in MiB. */
+  readonly peakOwnMiB: Readonly<Record<string, number>>;
 }
 
 /** A stack whose nodes are all confirmed, and which still runs. */
@@ -21,8 +23,6 @@ export interface Provisioned {
   readonly stack: Stack;
   /** What the services held before there was any node. */
   readonly atStart: Readonly<Record<string, Cost>>;
-  /** The most that was each part's own memory: MiB. */
-  ownPeaksMiB(): Readonly<Record<string, number>>;
 }
 
 export interface ProvisionOptions {
@@ -84,6 +84,7 @@ export async function withProvisioned<T>(
     using peaks = new OwnPeaks(parts);
     await untilConfirmed(stack, running, confirmed, warmNodes);
     const spent = costs.now;
+    const peakOwnMiB = peaks.now;
     const samples = await running.metrics();
     await afterNodes?.(stack, costs);
     const course = await readCourse(stack, tls, (identity) => identity.endsWith(warmingDomain));
@@ -93,13 +94,8 @@ export async function withProvisioned<T>(
       ([identity, at]) => at - (reported.get(identity) ?? course.queuedAt.get(identity) ?? Number.NaN),
     );
     const measured = { latenciesMs, costs: spent, swarm: samples };
-    const figures = { ...figuresOf(confirmed, course.times, measured), runs: course.runs };
-    return await use({
-      figures,
-      stack,
-      atStart,
-      ownPeaksMiB: () => peaks.now,
-    });
+    const figures = { ...figuresOf(confirmed, course.times, measured), peakOwnMiB, runs: course.runs };
+    return await use({ figures, stack, atStart });
   } finally {
     await swarm?.kill();
     dispose(stack, keep);
