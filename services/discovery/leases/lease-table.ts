@@ -47,10 +47,6 @@ export class LeaseTable {
     }
   }
 
-  get size(): number {
-    return this.#leases.size;
-  }
-
   /** How many leases are in a phase. */
   count(phase: Phase): number {
     return this.#phases[phase];
