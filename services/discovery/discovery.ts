@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from 'node:events';
 import { v4 } from 'uuid';
+import { Semaphore } from '../../shared/async/semaphore.js';
 import type { Clock } from '../../shared/clock.js';
 import type { Logger } from '../../shared/logger.js';
 import type { Metrics } from '../../shared/metrics/registry.js';
@@ -17,7 +18,6 @@ import { SightingSlots } from './leases/sighting-slots.js';
 import { type DiscoveryMetrics, discoveryMetrics } from './metrics.js';
 import type { RefusalReason } from './nodes/announcement.js';
 import type { NodeEvent } from './nodes/node-event.js';
-import { Limiter } from './probes/limiter.js';
 import { cachedLookup } from './probes/name-cache.js';
 import type { Prober } from './probes/prober.js';
 import { Intake } from './reports/intake.js';
@@ -77,7 +77,7 @@ export class Discovery {
       provisionedRetentionMs: config.provisioned_retention,
       slots,
       prober,
-      limiter: new Limiter(config.probe_concurrency * incumbentsPerTarget),
+      limiter: new Semaphore(config.probe_concurrency * incumbentsPerTarget),
       tellEveryMs: config.interval,
       signal,
       tell: (event) => {
@@ -124,7 +124,7 @@ export class Discovery {
       probes: new TargetProbes({
         registry: this.registry,
         prober,
-        limiter: new Limiter(config.probe_concurrency),
+        limiter: new Semaphore(config.probe_concurrency),
         nodeNetworks,
         lookup,
         intervalMs: config.interval,

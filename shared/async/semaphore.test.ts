@@ -11,7 +11,7 @@ test('limits concurrency and grants permits in FIFO order', async () => {
     releases.push(release);
   });
   await Promise.all(callers.slice(0, 2));
-  expect(semaphore.waiting).toBe(2);
+  expect([semaphore.held, semaphore.waiting]).toEqual([2, 2]);
   releases[0]?.();
   await callers[2];
   expect(entered).toEqual([1, 2, 3]);
@@ -36,6 +36,22 @@ test('an aborted waiter leaves the queue', async () => {
   await expect(waiting).rejects.toThrow('gave up');
   release();
   await semaphore.use(async () => {});
+});
+
+test('an already aborted signal takes no permit', async () => {
+  const semaphore = new Semaphore(1);
+  await expect(semaphore.acquire(AbortSignal.abort(new Error('gone')))).rejects.toThrow('gone');
+  expect(semaphore.held).toBe(0);
+});
+
+test('an abort after the grant does not release the permit', async () => {
+  const semaphore = new Semaphore(1);
+  const abort = new AbortController();
+  const release = await semaphore.acquire(abort.signal);
+  abort.abort();
+  expect(semaphore.held).toBe(1);
+  release();
+  expect(semaphore.held).toBe(0);
 });
 
 test('releases the permit if the work fails', async () => {

@@ -5,12 +5,19 @@ interface Waiter {
 }
 
 export class Semaphore {
+  readonly #permits: number;
   #available: number;
   // A Set keeps insertion order and lets an aborted waiter be removed from the middle.
   readonly #waiters = new Set<Waiter>();
 
   constructor(permits: number) {
+    this.#permits = permits;
     this.#available = permits;
+  }
+
+  /** The number of permits in use. */
+  get held(): number {
+    return this.#permits - this.#available;
   }
 
   /** The number of callers that are waiting for a permit. */

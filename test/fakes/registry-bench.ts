@@ -5,7 +5,7 @@ import { Registry } from '../../services/discovery/leases/registry.js';
 import { SightingSlots } from '../../services/discovery/leases/sighting-slots.js';
 import type { Announcement, Outcome } from '../../services/discovery/nodes/announcement.js';
 import type { NodeEvent } from '../../services/discovery/nodes/node-event.js';
-import { Limiter } from '../../services/discovery/probes/limiter.js';
+import { Semaphore } from '../../shared/async/semaphore.js';
 import { type BootId, type Identity, newBootId, newRunId, parseIdentity } from '../../shared/identity.js';
 import { FakeClock, settle } from './fake-clock.js';
 import { FakeProber } from './fake-prober.js';
@@ -47,7 +47,7 @@ export class RegistryBench {
       provisionedRetentionMs: options.provisionedRetentionMs ?? 600_000,
       slots: new SightingSlots(options.slots ?? 10),
       prober: this.prober,
-      limiter: new Limiter(4),
+      limiter: new Semaphore(4),
       tellEveryMs: 60_000,
       signal: this.stop.signal,
       tell: options.tell ?? ((event) => this.events.push(event)),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import { RegistryBench } from '../../../test/fakes/registry-bench.js';
-import { Limiter } from '../probes/limiter.js';
 import { Cycles } from './cycles.js';
 import { TargetProbes } from './target-probes.js';
 import { Targets } from './targets.js';
@@ -22,7 +22,7 @@ function setUp(targets: string[] = []) {
     probes: new TargetProbes({
       registry: bench.registry,
       prober: bench.prober,
-      limiter: new Limiter(8),
+      limiter: new Semaphore(8),
       nodeNetworks: [],
       lookup: async () => [],
       intervalMs,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import { RegistryBench } from '../../../test/fakes/registry-bench.js';
-import { Limiter } from '../probes/limiter.js';
 import { TargetProbes } from './target-probes.js';
 
 function setUp(networks: string[] = []) {
@@ -11,7 +11,7 @@ function setUp(networks: string[] = []) {
   const probes = new TargetProbes({
     registry: bench.registry,
     prober: bench.prober,
-    limiter: new Limiter(3),
+    limiter: new Semaphore(3),
     nodeNetworks: networks.map(parseCidr),
     lookup: async (host) => (host === 'a.example' ? ['127.0.0.1', '10.0.0.1'] : []),
     intervalMs: 60_000,

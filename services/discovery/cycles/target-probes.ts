@@ -1,17 +1,17 @@
 // Finds the nodes at static targets, for fleets whose agents cannot report: asks each once in an interval, so
 // many at once and no more.
 
+import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Cidr, Lookup } from '../../../shared/net/dial-policy.js';
 import { resolveDialable } from '../../../shared/net/dial-policy.js';
 import type { Registry } from '../leases/registry.js';
 import { defaultComponent } from '../nodes/node.js';
-import type { Limiter } from '../probes/limiter.js';
 import type { Answer, Prober } from '../probes/prober.js';
 
 export interface TargetProbesOptions {
   readonly registry: Pick<Registry, 'take' | 'probedElsewise'>;
   readonly prober: Prober;
-  readonly limiter: Limiter;
+  readonly limiter: Semaphore;
   readonly nodeNetworks: readonly Cidr[];
   readonly lookup: Lookup;
   /** A probed lease lasts three of it: milliseconds. */
@@ -35,8 +35,9 @@ export class TargetProbes {
     const { limiter, signal, failed } = this.#options;
     if (this.#pending.has(target)) return;
     this.#pending.add(target);
+    // The signal is not passed to the semaphore: adding a listener is O(n), and all probes share one signal.
     limiter
-      .run(() => this.#probe(target), signal)
+      .use(() => this.#probe(target))
       .catch((error: unknown) => {
         if (!signal.aborted) failed(target, error instanceof Error ? error.message : String(error));
       })
@@ -50,6 +51,7 @@ export class TargetProbes {
 
   async #probe(target: string): Promise<void> {
     const { prober, nodeNetworks, lookup, signal, failed } = this.#options;
+    signal.throwIfAborted();
     const found = await resolveDialable(target, nodeNetworks, lookup);
     if (!found.ok) {
       failed(target, found.message);

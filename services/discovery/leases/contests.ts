@@ -2,11 +2,11 @@
 // kept waiting for that: its report is answered, and remembered here until the answer is known. One probe at a
 // time for an identity, and a pause between them, so that machines that share a name cause no storm.
 
+import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Clock } from '../../../shared/clock.js';
 import type { Identity } from '../../../shared/identity.js';
 import type { Announcement, Outcome } from '../nodes/announcement.js';
 import { isSameBoot } from '../nodes/boot.js';
-import type { Limiter } from '../probes/limiter.js';
 import type { Prober } from '../probes/prober.js';
 import { preferred } from './candidate.js';
 import { isKeptFrom, type Speaker, sequenceClaim } from './claim.js';
@@ -29,7 +29,7 @@ export interface ContestResults {
 export interface ContestOptions {
   readonly clock: Clock;
   readonly prober: Prober;
-  readonly limiter: Limiter;
+  readonly limiter: Semaphore;
   readonly signal: AbortSignal;
   /** How often one newcomer is told of as a conflict, at most: milliseconds. */
   readonly tellEveryMs: number;
@@ -135,7 +135,11 @@ export class Contests {
     const { bootId, address, certificateSha256 } = lease;
     const asked = { bootId, address, certificateSha256 };
     contest.state = 'PROBING';
-    const answers = limiter.run(() => prober.identify(address, certificateSha256, signal), signal);
+    // The signal is not passed to the semaphore: adding a listener is O(n), and all probes share one signal.
+    const answers = limiter.use(() => {
+      signal.throwIfAborted();
+      return prober.identify(address, certificateSha256, signal);
+    });
     answers.then(
       (result) => {
         const there =

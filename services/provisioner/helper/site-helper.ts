@@ -1,6 +1,7 @@
 // The site's helper (design, section 7): waits for a slot, has the spawner run the program on the input, and judges what
 // came of it.
 
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Clock } from '../../../shared/clock.js';
 import type { Identity } from '../../../shared/identity.js';
 import type { Logger } from '../../../shared/logger.js';
@@ -11,7 +12,6 @@ import { describeLoss, isInOrder } from './coprocess/loss.js';
 import { type AskOptions, type Helper, HelperError, type HelperInput, type HelperReply } from './helper.js';
 import { encodeInput } from './input.js';
 import { isForAnother, judge, maxOutputBytes } from './judge.js';
-import { Slots } from './slots.js';
 import { type ProgramRunner, Spawner } from './spawner/client.js';
 import { type ProgramResult, SpawnerLostError } from './spawner/connection.js';
 import type { HelperMode } from './spawner/protocol.js';
@@ -86,8 +86,8 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
   readonly #options: SiteHelperOptions;
   readonly #env: Readonly<Record<string, string>>;
   readonly #runner: ProgramRunner;
-  readonly #slots: Slots;
-  readonly #trials = new Slots(1);
+  readonly #slots: Semaphore;
+  readonly #trials = new Semaphore(1);
   #filesWarnedAt = Number.NEGATIVE_INFINITY;
 
   /** Use {@link createHelper}; a runner of one's own is for tests. */
@@ -95,12 +95,12 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
     this.#options = options;
     this.#env = env;
     this.#runner = runner;
-    this.#slots = new Slots(options.concurrency);
+    this.#slots = new Semaphore(options.concurrency);
   }
 
   /** Helpers that run. */
   get busy(): number {
-    return this.#slots.busy;
+    return this.#slots.held;
   }
 
   /** Callers that wait for a slot. */

@@ -10,7 +10,6 @@ import { Registry } from '../../../services/discovery/leases/registry.js';
 import { SightingSlots } from '../../../services/discovery/leases/sighting-slots.js';
 import type { Report } from '../../../services/discovery/nodes/announcement.js';
 import { defaultComponent } from '../../../services/discovery/nodes/node.js';
-import { Limiter } from '../../../services/discovery/probes/limiter.js';
 import type { Prober } from '../../../services/discovery/probes/prober.js';
 import { Intake } from '../../../services/discovery/reports/intake.js';
 import { Load } from '../../../services/discovery/reports/load.js';
@@ -20,6 +19,7 @@ import { EventLog, type Position } from '../../../services/discovery/watch/event
 import { everyNode } from '../../../services/discovery/watch/filter.js';
 import { type WatchItem, watch } from '../../../services/discovery/watch/watch.js';
 import type { Report as NodeReport } from '../../../shared/agent/reports/report.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Clock } from '../../../shared/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { Life } from './life.js';
@@ -67,7 +67,7 @@ export class WorldDiscovery {
       clock,
       slots: new SightingSlots(slots),
       prober,
-      limiter: new Limiter(512),
+      limiter: new Semaphore(512),
       tellEveryMs: intervalMs,
       signal,
       tell: (event) => this.#log.append(event),
@@ -90,7 +90,7 @@ export class WorldDiscovery {
       probes: new TargetProbes({
         registry: this.registry,
         prober,
-        limiter: new Limiter(64),
+        limiter: new Semaphore(64),
         nodeNetworks: [],
         lookup,
         intervalMs,
