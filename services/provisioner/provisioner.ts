@@ -2,7 +2,7 @@
 // nodes, and what happens into logs and metrics. How a part is made of the settings is in its create-*.ts; listening and
 // stopping are app.ts's matter.
 
-import type { Clock, Timer } from '../../shared/clock.js';
+import type { Clock } from '../../shared/clock.js';
 import type { Logger } from '../../shared/logger.js';
 import { Metrics } from '../../shared/metrics/registry.js';
 import type { Readiness } from '../../shared/monitor.js';
@@ -37,7 +37,6 @@ import type { Sightings } from './sightings/sightings.js';
 import { watchLog } from './sightings/watch-log.js';
 import type { Overview } from './standing/overview.js';
 import type { LogStanding } from './standing/status.js';
-import { keepTidying } from './tidying.js';
 import { secondsToExpiry, type Trust } from './trust.js';
 
 /** What comes from the machine, and from tests something else. */
@@ -72,7 +71,6 @@ export class Provisioner {
   readonly #breaker: Breaker;
   readonly #trust: Trust;
   readonly #eventLog: EventLog;
-  readonly #tidying: Timer;
   #stopping = false;
 
   constructor(config: ProvisionerConfig, trust: Trust, log: Logger, given: Given) {
@@ -163,7 +161,6 @@ export class Provisioner {
     });
     this.#sightings = createSightings(config, trust, { listener, clock, random, log });
 
-    this.#tidying = keepTidying(clock, [fleet, confirmations, this.overview]);
     showState(this.metrics, {
       fleet: () => fleet.status,
       paused: () => this.pause.note !== undefined,
@@ -204,7 +201,6 @@ export class Provisioner {
 
   /** Lets go of what it holds outside the process. */
   async close(): Promise<void> {
-    this.#tidying.cancel();
     this.#confirmations.close();
     await Promise.all([this.#sightings.stop(), this.#helper.close()]);
   }

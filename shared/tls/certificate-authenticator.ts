@@ -2,6 +2,7 @@
 // was verified in the handshake; here it is judged for each call, for connections outlive certificates.
 
 import { status } from '@grpc/grpc-js';
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../clock.js';
 import type { Authenticator } from '../grpc/access.js';
 import { RpcError } from '../grpc/errors.js';
@@ -23,15 +24,13 @@ const mostKnown = 100;
  */
 export function certificateAuthenticator(patterns: RolePatterns, clock: Clock): Authenticator {
   const rolesOf = compileRoles(patterns);
-  const known = new Map<string, Known>();
+  const known = new LRUCache<string, Known>({ max: mostKnown });
 
   const recall = (der: Buffer, fingerprint: string): Known => {
     const found = known.get(fingerprint);
     if (found !== undefined) return found;
     const facts = read(der);
     const made = { ...facts, roles: rolesOf(facts.names) };
-    const [oldest] = known.keys();
-    if (known.size >= mostKnown && oldest !== undefined) known.delete(oldest);
     known.set(fingerprint, made);
     return made;
   };

@@ -40,11 +40,9 @@ test('keys that are not used are forgotten in time', async () => {
   keys.use('a', key);
   keys.use('b', key);
   await clock.advance(1_799_999);
-  keys.tick();
   expect(keys.size).toBe(2);
   keys.use('b', key);
   await clock.advance(1);
-  keys.tick();
   expect(keys.get('a')).toBeUndefined();
   expect(keys.size).toBe(1);
 });

@@ -2,8 +2,8 @@
 // and boots say again and again that they are there.
 
 import { createPublicKey, type JsonWebKey, KeyObject } from 'node:crypto';
+import { TtlCache } from '../async/ttl-cache.js';
 import type { Clock } from '../clock.js';
-import { OldestFirst } from '../oldest-first.js';
 
 /** How long a key is kept that is not asked for: as long as the lease of boots that say seldom that they are there. Milliseconds. */
 const keptMs = 1_800_000;
@@ -14,22 +14,13 @@ const keptMs = 1_800_000;
  */
 const mostReady = 2_000;
 
-interface Kept {
-  readonly key: KeyObject | JsonWebKey;
-  /** Monotonic. */
-  readonly usedAt: number;
-}
-
 /** Bounded in number and in time. */
 export class BootKeys {
-  readonly #clock: Clock;
-  readonly #capacity: number;
-  readonly #kept = new OldestFirst<string, Kept>();
+  readonly #kept: TtlCache<string, KeyObject | JsonWebKey>;
 
   /** @param capacity how many are kept: fewer than there are boots are of little use, for each comes round in its turn */
   constructor(clock: Clock, capacity: number) {
-    this.#clock = clock;
-    this.#capacity = capacity;
+    this.#kept = new TtlCache(clock, { maxEntries: capacity, ttlMs: keptMs });
   }
 
   get size(): number {
@@ -38,7 +29,7 @@ export class BootKeys {
 
   /** @param certificateSha256 lower case hex */
   get(certificateSha256: string): KeyObject | undefined {
-    const key = this.#kept.get(certificateSha256)?.key;
+    const key = this.#kept.get(certificateSha256);
     return key === undefined || key instanceof KeyObject ? key : createPublicKey({ format: 'jwk', key });
   }
 
@@ -49,19 +40,7 @@ export class BootKeys {
   use(certificateSha256: string, key: KeyObject): void {
     if (key.asymmetricKeyType === 'rsa') return;
     const kept =
-      this.#kept.get(certificateSha256)?.key ?? (this.size < mostReady ? key : key.export({ format: 'jwk' }));
-    this.#kept.set(certificateSha256, { key: kept, usedAt: this.#clock.monotonic() });
-    if (this.#kept.size > this.#capacity) this.#forgetOldest();
-  }
-
-  /** Forgets keys that were not used of late. */
-  tick(): void {
-    const until = this.#clock.monotonic() - keptMs;
-    while ((this.#kept.oldest?.value.usedAt ?? Number.POSITIVE_INFINITY) <= until) this.#forgetOldest();
-  }
-
-  #forgetOldest(): void {
-    const { oldest } = this.#kept;
-    if (oldest !== undefined) this.#kept.delete(oldest.key);
+      this.#kept.get(certificateSha256) ?? (this.size < mostReady ? key : key.export({ format: 'jwk' }));
+    this.#kept.set(certificateSha256, kept);
   }
 }

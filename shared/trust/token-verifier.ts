@@ -1,6 +1,7 @@
 // Verifies provisioning tokens that come again and again: a fleet shares one, and shows it with every report.
 
 import { createHash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import { checkTimes } from './claims.js';
 import { type ProvisioningClaims, verifyProvisioningToken } from './provisioning-token.js';
 import { isSignedBySeed } from './signed-by-seed.js';
@@ -13,8 +14,7 @@ const looksForSeed = 20;
 /** Remembers which tokens were good under the key as it is; when they are valid is looked at every time. */
 export class TokenVerifier {
   readonly #currentKey: () => Promise<VerificationKey>;
-  readonly #capacity: number;
-  readonly #good = new Map<string, ProvisioningClaims>();
+  readonly #good: LRUCache<string, ProvisioningClaims>;
   #goodUnder: VerificationKey | undefined;
   /** Of the key as it is: that it turned out to be the signer's seed, and how many more tokens may show that. */
   #isSeed = false;
@@ -23,7 +23,7 @@ export class TokenVerifier {
   /** @param capacity how many tokens are remembered */
   constructor(currentKey: () => Promise<VerificationKey>, capacity: number) {
     this.#currentKey = currentKey;
-    this.#capacity = capacity;
+    this.#good = new LRUCache({ max: capacity });
   }
 
   /**
@@ -50,7 +50,7 @@ export class TokenVerifier {
       throw await this.#explained(error, token, key);
     });
     // Meanwhile the key may have become another one.
-    if (key === this.#goodUnder) this.#remember(digest, claims);
+    if (key === this.#goodUnder) this.#good.set(digest, claims);
     return claims;
   }
 
@@ -67,11 +67,5 @@ export class TokenVerifier {
     const why =
       'that key (jwt_verify_cert) is the seed of a signer, a private key; its public key belongs there';
     return new TrustError('SIGNATURE', `${error.message}: ${why}`, { cause: error });
-  }
-
-  #remember(digest: string, claims: ProvisioningClaims): void {
-    this.#good.set(digest, claims);
-    const [oldest] = this.#good.keys();
-    if (this.#good.size > this.#capacity && oldest !== undefined) this.#good.delete(oldest);
   }
 }

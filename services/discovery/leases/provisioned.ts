@@ -1,5 +1,6 @@
 // Nodes that came up configured of late: a watcher that was away hears of them in its snapshot.
 
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Clock } from '../../../shared/clock.js';
 import type { Identity } from '../../../shared/identity.js';
 import type { Arrival } from '../nodes/node-event.js';
@@ -7,29 +8,18 @@ import type { Arrival } from '../nodes/node-event.js';
 interface Kept {
   readonly eventId: string;
   readonly arrival: Arrival;
-  /** Monotonic. */
-  readonly since: number;
 }
 
 export class ProvisionedNodes {
-  readonly #clock: Clock;
-  readonly #retentionMs: number;
-  readonly #limit: number;
-  /** Oldest first. */
-  readonly #kept = new Map<Identity, Kept>();
+  readonly #kept: TtlCache<Identity, Kept>;
 
   /** @param limit how many are kept; the oldest make room */
   constructor(clock: Clock, retentionMs: number, limit: number) {
-    this.#clock = clock;
-    this.#retentionMs = retentionMs;
-    this.#limit = limit;
+    this.#kept = new TtlCache(clock, { maxEntries: limit, ttlMs: retentionMs });
   }
 
   add(eventId: string, arrival: Arrival): void {
-    const { identity } = arrival.node;
-    this.#kept.delete(identity);
-    this.#kept.set(identity, { eventId, arrival, since: this.#clock.monotonic() });
-    if (this.#kept.size > this.#limit) this.#dropOldest();
+    this.#kept.set(arrival.node.identity, { eventId, arrival });
   }
 
   /** The last arrival of an identity, if it is still kept. */
@@ -40,23 +30,5 @@ export class ProvisionedNodes {
   /** What is kept. It may be walked slowly, while others come and go. */
   *arrivals(): Generator<Arrival> {
     for (const { arrival } of this.#kept.values()) yield arrival;
-  }
-
-  /** Forgets what was kept for its time. */
-  tick(): void {
-    const until = this.#clock.monotonic() - this.#retentionMs;
-    for (const { arrival, since } of this.#kept.values()) {
-      if (since > until) return;
-      this.#kept.delete(arrival.node.identity);
-    }
-  }
-
-  get size(): number {
-    return this.#kept.size;
-  }
-
-  #dropOldest(): void {
-    const oldest = this.#kept.keys().next().value;
-    if (oldest !== undefined) this.#kept.delete(oldest);
   }
 }

@@ -170,7 +170,6 @@ export class Registry {
   /** Lets leases expire and goes on with contests. To be called about once a second. */
   tick(leasesStandStill = false): void {
     this.#expiry.tick((lease) => this.#remove(lease, 'EXPIRED'), leasesStandStill);
-    this.#provisioned.tick();
     this.#contests.tick();
   }
 

@@ -22,6 +22,8 @@ test('a resolver that does not answer holds nobody up for long', async () => {
   await settle();
   await clock.advance(2000);
   expect(await found).toBe('no answer within 2000 ms');
+  // The cache's purge timer ends with the entry's TTL.
+  await clock.advance(13_000);
   expect(clock.pendingTimers).toBe(0);
 });
 

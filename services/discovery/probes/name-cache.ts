@@ -1,6 +1,7 @@
 // Addresses of names, kept for a moment: thousands of reports and probes ask for the same ones, and a resolver
 // that does not answer must hold nobody up for long.
 
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import { type Clock, sleep } from '../../../shared/clock.js';
 import type { Lookup } from '../../../shared/net/dial-policy.js';
 
@@ -28,17 +29,16 @@ export function cachedLookup(lookup: Lookup, clock: Clock): Lookup {
       asked--;
     }
   };
-  const cache = new Map<string, { readonly until: number; readonly found: Promise<readonly string[]> }>();
+  const cache = new TtlCache<string, Promise<readonly string[]>>(clock, {
+    maxEntries: mostNames,
+    ttlMs: keptMs,
+  });
   return (host) => {
-    const now = clock.monotonic();
     const known = cache.get(host);
-    if (known !== undefined && known.until > now) return known.found;
+    if (known !== undefined) return known;
     if (asked >= mostAsked) return Promise.reject(new Error('the resolver is behind'));
-    cache.delete(host);
     const found = within(ask(host), clock);
-    cache.set(host, { until: now + keptMs, found });
-    const oldest = cache.size > mostNames ? cache.keys().next().value : undefined;
-    if (oldest !== undefined) cache.delete(oldest);
+    cache.set(host, found);
     return found;
   };
 }

@@ -44,11 +44,6 @@ export class ReportTrust {
     this.#keys = new BootKeys(options.clock, options.mostBoots);
   }
 
-  /** Forgets what is known of boots that say nothing any more. */
-  tick(): void {
-    this.#keys.tick();
-  }
-
   async check(envelope: Envelope): Promise<Trusted> {
     try {
       const sender = this.#signedBy(envelope);

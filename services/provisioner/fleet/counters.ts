@@ -2,8 +2,8 @@
 // provisioned again and again, from which versions it was upgraded (design, section 5), and which run left it without
 // its restart. Bounded in number and in time.
 
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Clock } from '../../../shared/clock.js';
-import { CompressingMap } from '../../../shared/compression/compressing-map.js';
 import type { BootId, Identity, RunId } from '../../../shared/identity.js';
 
 /** How long an identity is remembered after it was last counted, and how many are. */
@@ -53,8 +53,6 @@ interface Rollbacks {
 }
 
 interface Entry {
-  /** Monotonic milliseconds. */
-  touchedAt: number;
   failuresInRow: number;
   /** Monotonic milliseconds, oldest first. */
   comebacks: readonly number[];
@@ -76,27 +74,25 @@ export class Counters {
   readonly #clock: Clock;
   readonly #limits: CountersLimits;
   /** Set anew whenever it is touched. */
-  readonly #entries: CompressingMap<Identity, Entry>;
+  readonly #entries: TtlCache<Identity, Entry>;
 
   constructor(clock: Clock, limits: CountersLimits = countersLimits) {
     this.#clock = clock;
     this.#limits = limits;
-    this.#entries = new CompressingMap(clock);
+    this.#entries = new TtlCache(clock, { maxEntries: limits.entries, ttlMs: limits.lifeMs });
   }
 
   get size(): number {
     return this.#entries.size;
   }
 
-  /** Forgets what is old, and compresses what is not in use. To be called about once a second. */
-  tidy(): void {
-    this.#forgetOld();
-    this.#entries.compressIdle();
+  stopPurging(): void {
+    this.#entries.stopPurging();
   }
 
   /** Returns the number of consecutive runs that failed or whose activation failed. */
   failuresInRow(identity: Identity): number {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     return (entry?.failuresInRow ?? 0) + (entry?.rollbacks?.count ?? 0);
   }
 
@@ -109,13 +105,13 @@ export class Counters {
 
   /** Ends a row of failures. */
   succeeded(identity: Identity): void {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     if (entry !== undefined) entry.failuresInRow = 0;
   }
 
   /** Returns the number of activation failures since the node's last confirmation. */
   activationFailures(identity: Identity): number {
-    return this.#live(identity)?.rollbacks?.count ?? 0;
+    return this.#entries.get(identity)?.rollbacks?.count ?? 0;
   }
 
   /** Counts an activation failure. The node's return to provisioning mode is then not a comeback. */
@@ -128,25 +124,25 @@ export class Counters {
   }
 
   wasRolledBack(identity: Identity, runId: RunId): boolean {
-    return this.#live(identity)?.rollbacks?.runId === runId;
+    return this.#entries.get(identity)?.rollbacks?.runId === runId;
   }
 
   /** Returns the remaining backoff after an activation failure in milliseconds, or undefined if none remains. */
   activationBackoffLeftMs(identity: Identity): number | undefined {
-    const retryAt = this.#live(identity)?.rollbacks?.retryAt;
+    const retryAt = this.#entries.get(identity)?.rollbacks?.retryAt;
     const now = this.#clock.monotonic();
     return retryAt !== undefined && retryAt > now ? retryAt - now : undefined;
   }
 
   /** Ends the backoff after an activation failure, but keeps the count. */
   endActivationBackoff(identity: Identity): void {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     if (entry?.rollbacks !== undefined) entry.rollbacks = { ...entry.rollbacks, retryAt: undefined };
   }
 
   /** Resets the count of activation failures. */
   confirmed(identity: Identity): void {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     if (entry !== undefined) entry.rollbacks = undefined;
   }
 
@@ -166,7 +162,7 @@ export class Counters {
 
   /** @returns the versions from which its upgrades since it was last provisioned started, oldest first */
   upgradedFrom(identity: Identity): readonly string[] {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     return entry === undefined ? [] : this.#upgradesOf(entry).map(({ from }) => from);
   }
 
@@ -177,7 +173,7 @@ export class Counters {
    * @returns how many comebacks there were within an hour, or 0 where this is none
    */
   sighted(identity: Identity, boot: BootId): number {
-    const before = this.#live(identity)?.provisionedBoot;
+    const before = this.#entries.get(identity)?.provisionedBoot;
     if (before === undefined || before === boot) return 0;
     return this.cameBack(identity);
   }
@@ -194,7 +190,7 @@ export class Counters {
 
   /** It was made to come back: its next boot in provisioning mode is no comeback. */
   expected(identity: Identity): void {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     if (entry !== undefined) entry.provisionedBoot = undefined;
   }
 
@@ -205,7 +201,7 @@ export class Counters {
 
   /** The node says that it came up configured. Snapshots say it again, also when it wants provisioning anew since. */
   cameUp(identity: Identity, boot: BootId): void {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     if (entry === undefined || entry.arrivedBoot === boot) return;
     entry.arrivedBoot = boot;
     this.restarted(identity);
@@ -213,7 +209,7 @@ export class Counters {
 
   /** The node has restarted into a configuration: whatever was left undone before is done. */
   restarted(identity: Identity): void {
-    const entry = this.#live(identity);
+    const entry = this.#entries.get(identity);
     if (entry === undefined) return;
     entry.cutOffRun = undefined;
     entry.upgrades = none;
@@ -221,7 +217,7 @@ export class Counters {
 
   /** @returns the run that left the node configured and not restarted, where it is now in this boot */
   cutOffRun(identity: Identity, boot: BootId): CutOffRun | undefined {
-    const run = this.#live(identity)?.cutOffRun;
+    const run = this.#entries.get(identity)?.cutOffRun;
     return run?.boot === undefined || run.boot === boot ? run : undefined;
   }
 
@@ -231,35 +227,16 @@ export class Counters {
     return upgrades.filter(({ at }) => at > since);
   }
 
-  #live(identity: Identity): Entry | undefined {
-    this.#forgetOld();
-    return this.#entries.get(identity);
-  }
-
   #touch(identity: Identity): Entry {
-    const entry = this.#live(identity) ?? newEntry();
-    entry.touchedAt = this.#clock.monotonic();
+    const entry = this.#entries.get(identity) ?? newEntry();
     this.#entries.set(identity, entry);
-    this.#forgetOld();
     return entry;
-  }
-
-  /** Forgets who was not touched for long, and the oldest where there are too many. */
-  #forgetOld(): void {
-    for (;;) {
-      const { oldest, size } = this.#entries;
-      if (oldest === undefined) return;
-      const age = this.#clock.monotonic() - oldest.value.touchedAt;
-      if (age < this.#limits.lifeMs && size <= this.#limits.entries) return;
-      this.#entries.delete(oldest.key);
-    }
   }
 }
 
 /** Entries of one shape: of those that are put together by spreading, each would have a shape of its own, as large as it. */
 function newEntry(): Entry {
   return {
-    touchedAt: 0,
     failuresInRow: 0,
     comebacks: none,
     provisionedBoot: undefined,

@@ -178,7 +178,8 @@ describe('a hold', () => {
     await bench.end(provisioned);
     fleet.handle(sighted('a', 2));
     expect(bench.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
-    expect(bench.clock.pendingTimers).toBe(0);
+    // The hold's timer is cancelled; only the purge timer of the counters remains.
+    expect(bench.clock.pendingTimers).toBe(1);
   });
 
   it('ends with a new boot that was sighted past the point of no return', async () => {

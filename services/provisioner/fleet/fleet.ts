@@ -142,16 +142,12 @@ export class Fleet {
     this.#workers.fill();
   }
 
-  /** Forgets what was counted of nodes long ago, and compresses the rest. */
-  tidy(): void {
-    this.#counters.tidy();
-    this.#upgradedBoots.forgetOld();
-  }
-
   /** Starts nothing any more and waits for the end of the runs, which are told that they have `graceMs`. */
   async stop(graceMs: number): Promise<void> {
     this.#stopping = true;
     await this.#workers.stop(graceMs);
+    this.#counters.stopPurging();
+    this.#upgradedBoots.stopPurging();
   }
 
   /** @param gone the boot that was asked and did not answer, where one was */

@@ -5,7 +5,6 @@ import { RecordingSink } from '../../../test/fakes/recording-sink.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
 import type { NodeSource } from '../fleet/node-event.js';
 import { Confirmations, confirmTimeoutMs, type PastRun } from './confirmations.js';
-import { Remembered } from './remembered.js';
 
 const identity = parseIdentity('n1.example.net') as Identity;
 const other = parseIdentity('n2.example.net') as Identity;
@@ -214,26 +213,6 @@ describe('confirmations', () => {
   it('have twice the interval, and at least a minute', () => {
     expect(confirmTimeoutMs(1_000)).toBe(60_000);
     expect(confirmTimeoutMs(45_000)).toBe(90_000);
-  });
-});
-
-describe('what is remembered', () => {
-  it('is forgotten after an hour', async () => {
-    const clock = new FakeClock();
-    const remembered = new Remembered<string, true>(clock);
-    remembered.set('a', true);
-    await clock.advance(3_599_999);
-    expect(remembered.get('a')).toBe(true);
-    await clock.advance(1);
-    expect(remembered.get('a')).toBeUndefined();
-    remembered.set('b', true);
-    expect(remembered.size).toBe(1);
-  });
-
-  it('makes room for what is newer', () => {
-    const remembered = new Remembered<number, true>(new FakeClock(), 3);
-    for (const key of [1, 2, 3, 1, 4]) remembered.set(key, true);
-    expect([1, 2, 3, 4].map((key) => remembered.get(key))).toEqual([true, undefined, true, true]);
   });
 });
 

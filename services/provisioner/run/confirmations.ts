@@ -1,12 +1,12 @@
 // Which runs still wait to hear that their node came up, apart from hosts, holds and workers (design,
 // section 6, "Confirmation").
 
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Clock, Timer } from '../../../shared/clock.js';
 import type { Identity, RunId } from '../../../shared/identity.js';
 import type { EventSink } from '../events/event.js';
 import type { SightedNode } from '../fleet/node-event.js';
 import type { CutOff } from './cut-off.js';
-import { Remembered } from './remembered.js';
 
 /** What is needed to recognise, or to ask a node for, the confirmation of a run. */
 export interface PendingConfirmation {
@@ -75,21 +75,23 @@ interface Pending extends PendingConfirmation {
   asking?: AbortController;
 }
 
+const cacheLimits = { maxEntries: 100_000, ttlMs: 3_600_000 } as const;
+
 export class Confirmations {
   readonly #options: ConfirmationsOptions;
   readonly #pending = new Map<RunId, Pending>();
   /** Runs that were confirmed or rolled back, so that each result is emitted once. */
-  readonly #settled: Remembered<RunId, true>;
+  readonly #settled: TtlCache<RunId, true>;
   /** Runs whose time is over: a node that is only late is still known for what it is. */
-  readonly #missed: Remembered<RunId, Pending>;
+  readonly #missed: TtlCache<RunId, Pending>;
   /** The rolled-back run that was last looked up for each node, so that repeated reports skip the event log. */
-  readonly #lookedUp: Remembered<Identity, RunId>;
+  readonly #lookedUp: TtlCache<Identity, RunId>;
 
   constructor(options: ConfirmationsOptions) {
     this.#options = options;
-    this.#settled = new Remembered(options.clock);
-    this.#missed = new Remembered(options.clock);
-    this.#lookedUp = new Remembered(options.clock);
+    this.#settled = new TtlCache(options.clock, cacheLimits);
+    this.#missed = new TtlCache(options.clock, cacheLimits);
+    this.#lookedUp = new TtlCache(options.clock, cacheLimits);
   }
 
   /** Confirmations that are waited for, those of runs under way included. Looks at all of them. */
@@ -173,17 +175,11 @@ export class Confirmations {
     return true;
   }
 
-  /** Forgets the runs that were confirmed, or given up, over an hour ago. */
-  tidy(): void {
-    this.#settled.tidy();
-    this.#missed.tidy();
-    this.#lookedUp.tidy();
-  }
-
   /** Stops waiting. */
   close(): void {
     for (const pending of this.#pending.values()) forget(pending);
     this.#pending.clear();
+    for (const cache of [this.#settled, this.#missed, this.#lookedUp]) cache.stopPurging();
   }
 
   #isUnsettledInLog(identity: Identity, runId: RunId): boolean {

@@ -66,24 +66,6 @@ describe('the past of a node', () => {
     expect(history.lastEnded(name)?.runId).toBe(first);
   });
 
-  it('is at hand while its host is known, and the same when it was compressed after that', async () => {
-    const { clock, known, history, run } = bench();
-    // The oldest are always at hand.
-    for (let index = 0; index < 300; index++) run(identity(`node-${index}`));
-    run(name, 'so and so');
-    const ended = history.lastEnded(name);
-    const later = async () => {
-      await clock.advance(60_000);
-      history.tidy();
-      return history.lastEnded(name);
-    };
-    known.add(name);
-    expect(await later()).toBe(ended);
-    known.clear();
-    expect(await later()).not.toBe(ended);
-    expect(await later()).toEqual(ended);
-  });
-
   it('has the last eight of them', () => {
     const { history, run } = bench();
     const ids = Array.from({ length: 11 }, () => run());

@@ -1,8 +1,8 @@
 // Remembers of each node its last runs and how its record ended, also after the fleet has forgotten it. Bounded in
 // number and in time; kept up by events and by the fleet, which tells what it forgets.
 
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Clock } from '../../../shared/clock.js';
-import { CompressingMap } from '../../../shared/compression/compressing-map.js';
 import type { Identity, RunId } from '../../../shared/identity.js';
 import type { EventSink, ProvisioningEvent } from '../events/event.js';
 import {
@@ -41,8 +41,6 @@ const longestMessage = { last: 1_000, earlier: 200 } as const;
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Entry {
-  /** Monotonic milliseconds. */
-  touchedAt: number;
   /** The newest, until the fleet forgets the node. */
   last: Writable<RunRecord> | undefined;
   /** Those before it, newest first. */
@@ -63,32 +61,26 @@ export interface HistoryOptions {
 
 export class History implements EventSink {
   readonly #clock: Clock;
-  readonly #isKnown: (identity: Identity) => boolean;
   readonly #limits: HistoryLimits;
   /** Set anew whenever it is touched. */
-  readonly #entries: CompressingMap<Identity, Entry>;
+  readonly #entries: TtlCache<Identity, Entry>;
 
   constructor({ clock, isKnown, limits = historyLimits }: HistoryOptions) {
     this.#clock = clock;
-    this.#isKnown = isKnown;
     this.#limits = limits;
-    this.#entries = new CompressingMap(clock);
+    this.#entries = new TtlCache(clock, {
+      maxEntries: limits.identities,
+      ttlMs: limits.lifeMs,
+      renew: isKnown,
+    });
   }
 
   get size(): number {
     return this.#entries.size;
   }
 
-  /** Forgets what is old, and compresses what is not in use. To be called about once a second. */
-  tidy(): void {
-    this.#forgetOld();
-    // A page of known hosts may have one of every block.
-    this.#entries.compressIdle(this.#isKnown);
-  }
-
   /** @returns undefined where nothing at all is known of the node */
   of(identity: Identity): Past | undefined {
-    this.#forgetOld();
     const entry = this.#entries.get(identity);
     if (entry === undefined) return undefined;
     const { left, loop, conflict } = entry;
@@ -206,32 +198,13 @@ export class History implements EventSink {
 
   #touch(identity: Identity): Entry {
     const entry = this.#entries.get(identity) ?? newEntry();
-    entry.touchedAt = this.#clock.monotonic();
     this.#entries.set(identity, entry);
-    this.#forgetOld();
     return entry;
-  }
-
-  /** Forgets who was not heard of for long, and the oldest where there are too many. */
-  #forgetOld(): void {
-    const now = this.#clock.monotonic();
-    for (;;) {
-      const { oldest, size } = this.#entries;
-      if (oldest === undefined) return;
-      const { key: identity, value: entry } = oldest;
-      const tooMany = size > this.#limits.identities;
-      if (!tooMany && now - entry.touchedAt < this.#limits.lifeMs) return;
-      this.#entries.delete(identity);
-      if (tooMany || !this.#isKnown(identity)) continue;
-      entry.touchedAt = now;
-      this.#entries.set(identity, entry);
-    }
   }
 }
 
 function newEntry(): Entry {
   return {
-    touchedAt: 0,
     last: undefined,
     earlier: noRuns,
     left: undefined,

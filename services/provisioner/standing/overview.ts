@@ -85,11 +85,6 @@ export class Overview implements EventSink {
     });
   }
 
-  /** Forgets the past of nodes that were not heard of for long, and compresses that of the others. */
-  tidy(): void {
-    this.#history.tidy();
-  }
-
   #circumstances(): Circumstances {
     const { clock, bounds, pause, breaker, fleet, intervalMs, discoveryMissing, helperWaiting } =
       this.#options;

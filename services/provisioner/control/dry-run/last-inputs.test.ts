@@ -44,5 +44,7 @@ test('the oldest are forgotten where they are too large altogether', async () =>
   const inputs = new LastInputs({ entries: 10, size: 1_000 });
   const facts = 'x'.repeat(400);
   expect(await asked(inputs, about('a', facts), about('b', facts), about('c', '1'))).toEqual([facts, '1']);
-  expect(await asked(inputs, about('b', 'y'.repeat(2_000)))).toEqual([]);
+  // An input over the limit is not stored, and evicts only its own node's previous input.
+  expect(await asked(inputs, about('b', 'y'.repeat(2_000)))).toEqual(['1']);
+  expect(inputs.of(about('b').identity)).toBeUndefined();
 });

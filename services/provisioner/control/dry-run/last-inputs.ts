@@ -1,6 +1,7 @@
 // What the helper was last asked about each of the last nodes, so that it can be asked again without them. It outlives
 // the host: whoever mends a helper wants to know about a node that was released or backs off. Bounded in number and size.
 
+import { LRUCache } from 'lru-cache';
 import type { Identity } from '../../../../shared/identity.js';
 import type { Helper, HelperInput } from '../../helper/helper.js';
 
@@ -12,51 +13,27 @@ export interface LastInputsLimits {
 
 const lastInputsLimits: LastInputsLimits = { entries: 1_000, size: 16 << 20 };
 
-interface Entry {
-  readonly input: HelperInput;
-  readonly size: number;
-}
-
 /** Remembers by watching the helper that runs ask. */
 export class LastInputs {
-  readonly #limits: LastInputsLimits;
-  /** The oldest first. */
-  readonly #entries = new Map<Identity, Entry>();
-  #size = 0;
+  readonly #inputs: LRUCache<Identity, HelperInput>;
 
   constructor(limits: LastInputsLimits = lastInputsLimits) {
-    this.#limits = limits;
+    this.#inputs = new LRUCache({ max: limits.entries, maxSize: limits.size, sizeCalculation: sizeOf });
   }
 
   /** @returns what the helper was last asked about a node; undefined where that is not known, or not any more */
   of(identity: Identity): HelperInput | undefined {
-    return this.#entries.get(identity)?.input;
+    return this.#inputs.peek(identity);
   }
 
   /** @returns the helper, of which each question is remembered */
   watching(helper: Helper): Helper {
     return {
       ask: (input, signal, options) => {
-        this.#remember(input);
+        this.#inputs.set(input.identity, input);
         return helper.ask(input, signal, options);
       },
     };
-  }
-
-  #remember(input: HelperInput): void {
-    this.#forget(input.identity);
-    const entry = { input, size: sizeOf(input) };
-    this.#entries.set(input.identity, entry);
-    this.#size += entry.size;
-    for (const identity of this.#entries.keys()) {
-      if (this.#entries.size <= this.#limits.entries && this.#size <= this.#limits.size) return;
-      this.#forget(identity);
-    }
-  }
-
-  #forget(identity: Identity): void {
-    this.#size -= this.#entries.get(identity)?.size ?? 0;
-    this.#entries.delete(identity);
   }
 }
 

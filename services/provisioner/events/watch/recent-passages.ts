@@ -1,6 +1,7 @@
 // The passages that were read last. Watches that keep up stand at the same places: they share what is read there, and
 // by that how it is written.
 
+import { LRUCache } from 'lru-cache';
 import type { EventLogReader } from './log-reader.js';
 import { type Passage, readPassage } from './passage.js';
 
@@ -11,8 +12,11 @@ const bounds = { passages: 32, bytes: 1 << 20 } as const;
 export class RecentPassages {
   readonly #log: EventLogReader;
   /** By the place that they follow, oldest first. What was committed does not change, so they stay true. */
-  readonly #kept = new Map<number, { readonly passage: Passage; readonly bytes: number }>();
-  #bytes = 0;
+  readonly #kept = new LRUCache<number, Passage>({
+    max: bounds.passages,
+    maxSize: bounds.bytes,
+    sizeCalculation: sizeOf,
+  });
 
   constructor(log: EventLogReader) {
     this.#log = log;
@@ -20,7 +24,7 @@ export class RecentPassages {
 
   /** @returns what follows a place, where it was read a moment ago: nothing else is to be read for it */
   kept(place: number): Passage | undefined {
-    return this.#kept.get(place)?.passage;
+    return this.#kept.peek(place);
   }
 
   /** @returns what follows a place, as readPassage has it */
@@ -28,21 +32,15 @@ export class RecentPassages {
     const kept = this.kept(place);
     if (kept !== undefined) return kept;
     const passage = readPassage(this.#log, place, last);
-    if (passage !== undefined) this.#keep(place, passage);
+    if (passage !== undefined) this.#kept.set(place, passage);
     return passage;
   }
+}
 
-  #keep(place: number, passage: Passage): void {
-    const bytes = passage.items.reduce(
-      (sum, item) => sum + (item.kind === 'EVENT' ? item.bytes.length : 0),
-      0,
-    );
-    this.#kept.set(place, { passage, bytes });
-    this.#bytes += bytes;
-    for (const [oldest, { bytes: freed }] of this.#kept) {
-      if (this.#kept.size <= bounds.passages && this.#bytes <= bounds.bytes) return;
-      this.#kept.delete(oldest);
-      this.#bytes -= freed;
-    }
-  }
+/** Returns the size of the passage's events in bytes, but at least 1, as lru-cache requires. */
+function sizeOf({ items }: Passage): number {
+  return Math.max(
+    1,
+    items.reduce((sum, item) => sum + (item.kind === 'EVENT' ? item.bytes.length : 0), 0),
+  );
 }
