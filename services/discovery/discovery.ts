@@ -141,7 +141,6 @@ export class Discovery {
     this.#ticker = new Ticker(clock, secondMs, 1, () => {
       this.#load.tick();
       this.registry.tick(this.#load.crowded);
-      this.events.compressOld(clock);
       this.#refusals.tick();
     });
   }

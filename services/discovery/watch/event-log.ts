@@ -1,8 +1,6 @@
 // The events of this process, newest last, as many as the ring holds.
 
-import type { Clock } from '../../../shared/clock.js';
-import { MemoryLog } from '../../../shared/replay-log/memory-log.js';
-import type { Cursor } from '../../../shared/replay-log/replay-log.js';
+import { EventEmitter, once } from 'node:events';
 import type { NodeEvent } from '../nodes/node-event.js';
 
 /** A place in the events of one discovery process. */
@@ -11,50 +9,78 @@ export interface Position {
   readonly revision: number;
 }
 
-/** Characters that nodes say of themselves, on average, up to which their events are compressed. */
-const shortLength = 256;
+/** Limits the events that a slow watcher keeps in memory after the ring has overwritten them. */
+const maxBatchSize = 256;
+
+/** The requested revision has been overwritten, or does not exist yet. */
+export class OutOfRangeError extends Error {
+  override readonly name = 'OutOfRangeError';
+}
 
 export class EventLog {
   /** Names this process's events: revisions mean nothing without it. */
   readonly epoch: string;
-  readonly #log: MemoryLog<NodeEvent>;
+  readonly #capacity: number;
+  /** Revision `r` is at index `(r - 1) % capacity`. */
+  readonly #ring: NodeEvent[] = [];
+  readonly #emitter = new EventEmitter<{ appended: [] }>().setMaxListeners(0);
+  #wakeScheduled = false;
+  #last = 0;
 
   /** @param capacity events that are kept */
   constructor(epoch: string, capacity: number) {
     this.epoch = epoch;
-    this.#log = new MemoryLog(capacity);
+    this.#capacity = capacity;
   }
 
   append(event: NodeEvent): void {
-    this.#log.append(event);
-  }
-
-  /** Compresses some of the events that only a watcher who was away may ask for. To be called about once a second. */
-  compressOld(clock: Clock): void {
-    this.#log.compressOld(clock, areShort);
+    this.#ring[this.#last % this.#capacity] = event;
+    this.#last += 1;
+    if (this.#wakeScheduled) return;
+    // Readers wake once per event-loop iteration, so that a burst reaches them as one batch.
+    this.#wakeScheduled = true;
+    setImmediate(() => {
+      this.#wakeScheduled = false;
+      this.#emitter.emit('appended');
+    });
   }
 
   /** Revision of the newest event; 0 where there is none yet. */
   get last(): number {
-    return this.#log.last;
+    return this.#last;
   }
 
   /** Whether everything that followed a position is still there. */
   holds(position: Position): boolean {
     const { epoch, revision } = position;
-    return epoch === this.epoch && revision >= this.#log.first - 1 && revision <= this.#log.last;
+    return epoch === this.epoch && this.#canReadAfter(revision);
   }
 
-  /** @throws OutOfRangeError where what follows is not kept any more */
-  cursor(after: number): Cursor<NodeEvent> {
-    return this.#log.cursor(after);
+  /** @throws OutOfRangeError unless the ring has every event after this revision */
+  checkRange(after: number): void {
+    if (this.#canReadAfter(after)) return;
+    const first = this.#last - this.#ring.length + 1;
+    throw new OutOfRangeError(`cannot read after revision ${after}: the log has ${first} to ${this.#last}`);
   }
-}
 
-/** All events of a node share its labels, and compressed ones do not: long ones would take more memory so. */
-function areShort(events: readonly NodeEvent[]): boolean {
-  const texts = events
-    .flatMap((event) => (event.type === 'CONFLICT' ? [event.node, event.newcomer] : event.node))
-    .flatMap(({ version, component, labels }) => [version, component, ...Object.entries(labels).flat()]);
-  return texts.reduce((sum, text) => sum + text.length, 0) <= shortLength * events.length;
+  /**
+   * Returns the next batch of events after a revision, waiting until there is at least one.
+   *
+   * @throws OutOfRangeError if the next event has been overwritten; the signal's reason if it is aborted
+   */
+  async read(after: number, signal: AbortSignal): Promise<NodeEvent[]> {
+    signal.throwIfAborted();
+    while (after === this.#last) {
+      await once(this.#emitter, 'appended', { signal }).catch(() => signal.throwIfAborted());
+    }
+    this.checkRange(after);
+    const count = Math.min(this.#last - after, maxBatchSize);
+    const start = after % this.#capacity;
+    const head = this.#ring.slice(start, start + count);
+    return head.concat(this.#ring.slice(0, count - head.length));
+  }
+
+  #canReadAfter(revision: number): boolean {
+    return revision >= this.#last - this.#ring.length && revision <= this.#last;
+  }
 }

@@ -4,11 +4,9 @@
 // from which place to resume. Nothing is ever left out silently (design, section 4).
 
 import type { Clock } from '../../../shared/clock.js';
-import { pump } from '../../../shared/replay-log/pump.js';
-import { OutOfRangeError } from '../../../shared/replay-log/replay-log.js';
 import { type Lease, nodeOf } from '../leases/lease.js';
 import type { NodeEvent } from '../nodes/node-event.js';
-import type { EventLog, Position } from './event-log.js';
+import { type EventLog, OutOfRangeError, type Position } from './event-log.js';
 import { matches, type NodeFilter } from './filter.js';
 
 /** Where snapshots are taken. What it gives may be walked slowly, while it changes. */
@@ -110,19 +108,15 @@ async function follow(
   from: number,
   syncAt: number,
 ): Promise<never> {
-  const cursor = log.cursor(from);
+  log.checkRange(from);
   const synced = { kind: 'SYNCED', revision: syncAt } as const;
   if (from === syncAt) await send(synced);
-  return pump({
-    cursor,
-    signal,
-    write: send,
-    encode: function* ({ first, values }): Generator<WatchItem> {
-      for (const [index, event] of values.entries()) {
-        const revision = first + index;
-        if (matches(filter, event.node)) yield { kind: 'HAPPENED', revision, event };
-        if (revision === syncAt) yield synced;
-      }
-    },
-  });
+  let revision = from;
+  for (;;) {
+    for (const event of await log.read(revision, signal)) {
+      revision += 1;
+      if (matches(filter, event.node)) await send({ kind: 'HAPPENED', revision, event });
+      if (revision === syncAt) await send(synced);
+    }
+  }
 }
