@@ -4,10 +4,9 @@ import { randomUUID } from 'node:crypto';
 import { type Clock, systemClock } from '../../shared/clock.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server.js';
 import type { Logger } from '../../shared/logger.js';
-import type { Metrics } from '../../shared/metrics/registry.js';
+import { Metrics } from '../../shared/metrics/registry.js';
 import { type Monitor, startMonitor } from '../../shared/monitor.js';
 import type { App } from '../../shared/process/run-process.js';
-import { systemRandom } from '../../shared/random.js';
 import { Phases } from '../../shared/shutdown.js';
 import { eventEncoder } from './api/convert-event.js';
 import { provisioningEventService } from './api/events-service.js';
@@ -18,8 +17,8 @@ import { prepareDataDir } from './data-dir.js';
 import { EventLog } from './events/log/event-log.js';
 import { HeadNote } from './events/log/head.js';
 import { openStore } from './events/log/open.js';
-import { Provisioner, type Surroundings } from './provisioner.js';
 import { openTrust } from './trust.js';
+import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
 export interface ProvisionerApp extends App, AsyncDisposable {
   readonly metrics: Metrics;
@@ -32,29 +31,34 @@ const runsShare = 0.9;
  * Starts the provisioner. It listens when this resolves; whether it watches a discovery service yet is its
  * readiness.
  *
- * @param given the environment, which helpers inherit; clock and randomness are the machine's unless given
+ * @param options the environment that helpers inherit, and overrides for tests
  * @throws StartError, ListenError
  * @throws ConfigError where a key, token or certificate that a setting names cannot be used
  */
 export async function createApp(
   config: ProvisionerConfig,
   log: Logger,
-  given: Pick<Surroundings, 'env'> & Partial<Surroundings>,
+  { env, ...overrides }: Pick<Dependencies, 'env'> & Overrides,
 ): Promise<ProvisionerApp> {
-  const surroundings = { clock: systemClock, random: systemRandom, ...given };
+  const { clock = systemClock } = overrides;
   await prepareDataDir(config.data_dir);
-  const trust = await openTrust(config, { clock: surroundings.clock, log });
+  const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
-  const eventLog = await openEventLog(config, log, { clock: surroundings.clock, instance });
-  const head = new HeadNote(config.data_dir, eventLog, surroundings.clock);
-  const provisioner = new Provisioner(config, trust, log, { ...surroundings, instance, eventLog });
-  const events = provisioningEventService({ events: eventLog, clock: surroundings.clock, log });
-  provisioner.subscribers = () => events.subscribers;
-  const { metrics } = provisioner;
+  const eventLog = await openEventLog(config, log, { clock, instance });
+  const head = new HeadNote(config.data_dir, eventLog, clock);
+  const events = provisioningEventService({ events: eventLog, clock, log });
+  const metrics = new Metrics({ site: config.site, service: 'provisioner' });
   let server: RunningServer | undefined;
   let monitor: Monitor | undefined;
+  const subscribers = () => events.subscribers;
+  const onReadinessChange = () => server?.setServing(provisioner.readiness().ready);
+  const provisioner: Provisioner = createProvisioner(
+    config,
+    { instance, env, log, metrics, trust, eventLog, subscribers, onReadinessChange },
+    overrides,
+  );
 
-  const phases = new Phases(surroundings.clock)
+  const phases = new Phases(clock)
     .add('runs', (leftMs) => provisioner.stopRuns(leftMs * runsShare))
     .add('discovery, helpers and confirmations', () => provisioner.close())
     .add('api', (leftMs) => server?.stop(leftMs))
@@ -91,15 +95,12 @@ export async function createApp(
       serving: false,
       log,
     });
-    const { setServing } = server;
-    provisioner.readinessChanged = () => setServing(provisioner.readiness.ready);
     if (config.monitor_port > 0) {
-      const ready = () => provisioner.readiness;
       monitor = await startMonitor({
         host: config.monitor_host,
         port: config.monitor_port,
         metrics,
-        ready,
+        ready: provisioner.readiness,
         log,
       });
     }

@@ -55,15 +55,22 @@ interface Read<Reading> {
 /** Sets the values of a labelled gauge; those that it does not set are zero. */
 type ReadLabelled<Set> = (set: (labels: Set, value: number) => void) => void;
 
+interface MetricsOptions {
+  readonly site: string;
+  readonly service: string;
+  /** Default true. The collectors cannot be stopped, so a process that creates many registries turns them off. */
+  readonly processMetrics?: boolean;
+}
+
 /** The registry of one service, with `site` on every metric, the process's own metrics and build_info. */
 export class Metrics {
   readonly registry = new prometheus.Registry();
   readonly #prefix: string;
 
-  constructor(options: { readonly site: string; readonly service: string }) {
+  constructor(options: MetricsOptions) {
     this.#prefix = `slipway_${options.service.replaceAll('-', '_')}_`;
     this.registry.setDefaultLabels({ site: options.site });
-    prometheus.collectDefaultMetrics({ register: this.registry });
+    if (options.processMetrics ?? true) prometheus.collectDefaultMetrics({ register: this.registry });
     new prometheus.Gauge({
       name: 'slipway_build_info',
       help: 'The version of Slipway and of Node.js; always 1.',

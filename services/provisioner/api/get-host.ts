@@ -19,19 +19,19 @@ const requestSchema = z.object({ identity: identityArgument });
 
 /** @throws RpcError INVALID_ARGUMENT, NOT_FOUND */
 export function getHost(
-  { accounts, about, status: current }: Pick<Overview, 'accounts' | 'about' | 'status'>,
+  overview: Pick<Overview, 'accounts' | 'about' | 'status'>,
   recall: Recall,
   request: GetHostRequest,
 ): GetHostResponse {
   const { identity } = checked(requestSchema, request);
-  const account = accounts.of(identity, recall);
-  if (account === undefined) throw unknown(identity, current());
+  const account = overview.accounts.of(identity, recall);
+  if (account === undefined) throw unknown(identity, overview.status());
   const { host, waits, runs } = account;
   return {
     host: toHost(host),
     waits: waits.map(toWait),
     runs: runs.map(toRun),
-    provisionerStartedAt: toTimestamp(about.startedAt),
+    provisionerStartedAt: toTimestamp(overview.about.startedAt),
   };
 }
 

@@ -27,12 +27,18 @@ export interface WatchListener {
   lost(discovery: string, why: string, wasSynced: boolean): void;
 }
 
+/** One connection to a discovery service. */
+export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'>;
+
+/** Opens a connection to the discovery service at host:port. */
+export type ConnectDiscovery = (address: string) => DiscoveryConnection;
+
 export interface WatchOptions {
   /** host:port as configured. */
   readonly discovery: string;
   /** Components to hear of; empty for all. */
   readonly components: readonly string[];
-  readonly connect: (address: string) => DiscoveryClient;
+  readonly connect: ConnectDiscovery;
   readonly listener: WatchListener;
   readonly clock: Clock;
   readonly random: Random;
@@ -66,7 +72,7 @@ export class Watch {
   readonly #options: WatchOptions;
   /** Of this watch alone: with many services on one signal Node would take its listeners for a leak. */
   readonly #stop = new AbortController();
-  #client: DiscoveryClient | undefined;
+  #client: DiscoveryConnection | undefined;
   #position: Position | undefined;
   #synced = false;
   /** Unix milliseconds. */
@@ -148,7 +154,7 @@ export class Watch {
     }
   }
 
-  #follow(client: DiscoveryClient): Promise<string> {
+  #follow(client: DiscoveryConnection): Promise<string> {
     const { clock, components } = this.#options;
     const { signal } = this.#stop;
     return new Promise((resolve) => {

@@ -65,7 +65,7 @@ export interface PendingConfirmation {
 
 export interface AccountsOptions {
   readonly clock: Clock;
-  readonly roster: () => Roster;
+  readonly roster: Roster;
   readonly history: History;
   /** The confirmation of a run, where it is still waited for. */
   readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
@@ -82,7 +82,7 @@ export class Accounts {
   /** Known hosts, ordered by identity. */
   page(query: HostQuery): { readonly hosts: readonly HostAccount[]; readonly more: boolean } {
     const { history } = this.#options;
-    const roster = this.#options.roster();
+    const roster = this.#options.roster;
     const { hosts, more } = roster.page(query);
     const queued = hosts.filter(({ state }) => state === 'QUEUED').map(({ identity }) => identity);
     const places = roster.places(new Set(queued));
@@ -100,7 +100,7 @@ export class Accounts {
     identity: Identity,
     recall: (identity: Identity) => Past | undefined = () => undefined,
   ): FullAccount | undefined {
-    const roster = this.#options.roster();
+    const roster = this.#options.roster;
     const view = roster.get(identity);
     const remembered = this.#options.history.of(identity);
     const isWhole = remembered !== undefined && remembered.runs.length >= mostRuns;
@@ -130,7 +130,7 @@ export class Accounts {
       queuePlace,
       runId: run?.runId,
       step: run?.progress.step,
-      failuresInRow: this.#options.roster().failuresInRow(identity),
+      failuresInRow: this.#options.roster.failuresInRow(identity),
       lastRun,
     };
   }
@@ -148,7 +148,7 @@ export class Accounts {
       queuePlace: 0,
       runId: undefined,
       step: undefined,
-      failuresInRow: this.#options.roster().failuresInRow(identity),
+      failuresInRow: this.#options.roster.failuresInRow(identity),
       lastRun,
     };
     return this.#full(host, { state: 'RELEASED' }, past, undefined);

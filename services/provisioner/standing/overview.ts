@@ -2,36 +2,45 @@
 // events from the start, and asks the parts at the moment of a question.
 
 import type { Clock } from '../../../shared/clock.js';
-import type { RunId } from '../../../shared/identity.js';
+import type { Readiness } from '../../../shared/monitor.js';
 import type { EventSink, ProvisioningEvent, ReleaseCause } from '../events/event.js';
+import type { Breaker } from '../fleet/breaker.js';
+import type { Fleet } from '../fleet/fleet.js';
+import type { Freshness } from '../fleet/freshness.js';
 import type { NodeEvent } from '../fleet/node-event.js';
-import type { HostView, Roster } from '../fleet/roster.js';
-import { Accounts, type PendingConfirmation } from './accounts.js';
+import type { OperatorPause } from '../fleet/pause.js';
+import type { HostView } from '../fleet/roster.js';
+import type { SiteHelper } from '../helper/site-helper.js';
+import type { Confirmations } from '../run/confirmations.js';
+import type { Sightings } from '../sightings/sightings.js';
+import { Accounts } from './accounts.js';
+import type { CredentialStanding } from './credentials.js';
 import { History } from './history.js';
-import { type About, type Bounds, type ProvisionerStatus, type StatusSources, statusFrom } from './status.js';
+import type { About, Bounds, LogStanding, ProvisionerStatus } from './status.js';
 import { Tally } from './tally.js';
 import type { Circumstances } from './waits/wait.js';
 
-export interface OverviewOptions extends Omit<StatusSources, 'tally'> {
+export interface OverviewOptions {
+  readonly about: About;
   readonly clock: Clock;
   readonly bounds: Bounds & {
     /** Helpers that run at once. */
     readonly helperSlots: number;
     readonly helperTimeoutMs: number;
   };
-  readonly roster: () => Roster;
-  readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
-  /** Runs that wait to run the helper. */
-  readonly helperWaiting: () => number;
-  /** In which live nodes are sighted, milliseconds. */
-  readonly intervalMs: () => number;
-  /** Why no discovery service is watched; undefined where one is. */
-  readonly discoveryMissing: () => string | undefined;
+  readonly fleet: Pick<Fleet, 'status' | 'roster'>;
+  readonly freshness: Pick<Freshness, 'intervalMs'>;
+  readonly confirmations: Pick<Confirmations, 'pending' | 'waitsFor'>;
+  readonly helper: Pick<SiteHelper, 'waiting'>;
+  readonly breaker: Pick<Breaker, 'standing'>;
+  readonly sightings: Pick<Sightings, 'standings' | 'whyNone'>;
+  readonly pause: Pick<OperatorPause, 'note'>;
+  readonly readiness: () => Readiness;
+  readonly log: () => LogStanding;
+  readonly credentials: () => readonly CredentialStanding[];
 }
 
 export class Overview implements EventSink {
-  /** How the provisioner does at this moment. */
-  readonly status: () => ProvisionerStatus;
   readonly accounts: Accounts;
   /** Who this provisioner is. */
   readonly about: About;
@@ -40,22 +49,44 @@ export class Overview implements EventSink {
   readonly #history: History;
 
   constructor(options: OverviewOptions) {
-    const { clock, roster, pendingConfirmation } = options;
+    const { clock, confirmations } = options;
+    const { roster } = options.fleet;
     this.#options = options;
     this.about = options.about;
     this.#tally = new Tally(clock);
     this.#history = new History({
       clock,
-      isKnown: (identity) => roster().get(identity) !== undefined,
+      isKnown: (identity) => roster.get(identity) !== undefined,
     });
-    this.status = statusFrom({ ...options, tally: this.#tally });
     this.accounts = new Accounts({
       clock,
       roster,
       history: this.#history,
-      pendingConfirmation,
+      pendingConfirmation: (runId) => confirmations.waitsFor(runId),
       circumstances: () => this.#circumstances(),
     });
+  }
+
+  /** Returns the provisioner's current status. */
+  status(): ProvisionerStatus {
+    const { about, bounds, readiness, pause, fleet, confirmations, breaker, sightings, log, credentials } =
+      this.#options;
+    const { dropped, perSecond, outcomes, confirmed, missed } = this.#tally;
+    return {
+      ...about,
+      bounds,
+      readiness: readiness(),
+      pause: pause.note,
+      fleet: fleet.status,
+      dropped,
+      perSecond,
+      outcomes,
+      confirmations: { pending: confirmations.pending, confirmed, missed },
+      breaker: breaker.standing,
+      discoveries: sightings.standings,
+      log: log(),
+      credentials: credentials(),
+    };
   }
 
   publish(event: ProvisioningEvent): void {
@@ -86,21 +117,20 @@ export class Overview implements EventSink {
   }
 
   #circumstances(): Circumstances {
-    const { clock, bounds, pause, breaker, fleet, intervalMs, discoveryMissing, helperWaiting } =
-      this.#options;
+    const { clock, bounds, pause, breaker, fleet, freshness, sightings, helper } = this.#options;
     return {
       now: clock.now(),
-      pause: pause(),
-      breaker: breaker(),
-      workers: { busy: fleet().busyWorkers, total: bounds.workers },
+      pause: pause.note,
+      breaker: breaker.standing,
+      workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
       runsPerSecond: this.#tally.perSecond.runs,
-      intervalMs: intervalMs(),
-      discoveryMissing: discoveryMissing(),
+      intervalMs: freshness.intervalMs,
+      discoveryMissing: sightings.whyNone,
       queueLimit: bounds.queueLimit,
-      queueIsFull: fleet().queued >= bounds.queueLimit,
+      queueIsFull: fleet.status.queued >= bounds.queueLimit,
       helper: {
         slots: bounds.helperSlots,
-        waiting: helperWaiting(),
+        waiting: helper.waiting,
         timeoutMs: bounds.helperTimeoutMs,
       },
     };

@@ -7,7 +7,7 @@ import type { PauseNote } from '../fleet/pause.js';
 import type { WatchStanding } from '../sightings/watch.js';
 import type { CredentialStanding } from './credentials.js';
 import type { RateName } from './rates.js';
-import type { OutcomeCount, Tally } from './tally.js';
+import type { OutcomeCount } from './tally.js';
 
 /** The event log, as far as its status is told. */
 export interface LogStanding {
@@ -62,42 +62,4 @@ export interface ProvisionerStatus extends About {
   /** Undefined where there is none. */
   readonly log: LogStanding | undefined;
   readonly credentials: readonly CredentialStanding[];
-}
-
-export interface StatusSources {
-  readonly about: About;
-  readonly bounds: Bounds;
-  readonly tally: Tally;
-  readonly readiness: () => Readiness;
-  readonly pause: () => PauseNote | undefined;
-  readonly fleet: () => FleetStatus;
-  readonly breaker: () => BreakerStanding;
-  readonly pendingConfirmations: () => number;
-  readonly discoveries: () => readonly WatchStanding[];
-  readonly log: () => LogStanding | undefined;
-  readonly credentials: () => readonly CredentialStanding[];
-}
-
-/** @returns what tells how the provisioner does whenever it is called */
-export function statusFrom(sources: StatusSources): () => ProvisionerStatus {
-  const { about, bounds, tally } = sources;
-  return () => ({
-    ...about,
-    bounds,
-    readiness: sources.readiness(),
-    pause: sources.pause(),
-    fleet: sources.fleet(),
-    dropped: tally.dropped,
-    perSecond: tally.perSecond,
-    outcomes: tally.outcomes,
-    confirmations: {
-      pending: sources.pendingConfirmations(),
-      confirmed: tally.confirmed,
-      missed: tally.missed,
-    },
-    breaker: sources.breaker(),
-    discoveries: sources.discoveries(),
-    log: sources.log(),
-    credentials: sources.credentials(),
-  });
 }

@@ -8,7 +8,7 @@ const names = Array.from({ length: 12 }, (_, index) => `n${index}.example.net`);
 
 /** A site whose helper fails for every node while it says so. */
 async function siteWith(helper: { fails: boolean }) {
-  const world = await World.open({ settings: { workers: 4, helperBreaker: 3 } });
+  const world = await World.open({ settings: { workers: 4, helper_breaker: 3 } });
   world.faults.choose = ({ door }) => (door === 'Helper' && helper.fails ? [{ kind: 'LOSE_REQUEST' }] : []);
   const nodes = names.map((name) => world.addNode(name));
   for (const node of nodes) node.start();
@@ -26,7 +26,11 @@ test('no node fails while the helper fails for all, and all are configured withi
   expect(outcomes().filter((outcome) => outcome === 'FAILED')).toHaveLength(2);
   const failedBefore = outcomes().length;
   expect(world.provisioner?.overview.status().breaker).toMatchObject({ reason: 'HELPER_EXIT', open: {} });
-  expect(world.provisioner?.fleet.status.hosts).toMatchObject({ QUEUED: 12, BACKING_OFF: 0, HELD: 0 });
+  expect(world.provisioner?.overview.status().fleet.hosts).toMatchObject({
+    QUEUED: 12,
+    BACKING_OFF: 0,
+    HELD: 0,
+  });
 
   helper.fails = false;
   await world.until(() => nodes.every((node) => world.confirmed(node)), 30_000);

@@ -60,12 +60,14 @@ function missedSince({ world }: Trial, before: number): string[] {
 async function leftovers(trial: Trial): Promise<string[]> {
   const { world } = trial;
   const problems: string[] = [];
-  for (const [index, { life, fleet, pendingConfirmations }] of world.provisioners.entries()) {
+  for (const [index, { life, overview }] of world.provisioners.entries()) {
     if (life.isOver) continue;
-    const hosts = Object.entries(fleet.status.hosts).filter(([, count]) => count > 0);
+    const { fleet, confirmations } = overview.status();
+    const hosts = Object.entries(fleet.hosts).filter(([, count]) => count > 0);
     for (const [state, count] of hosts)
       problems.push(`${count} hosts are still ${state} (life ${index + 1})`);
-    if (pendingConfirmations > 0) problems.push(`${pendingConfirmations} confirmations are still waited for`);
+    if (confirmations.pending > 0)
+      problems.push(`${confirmations.pending} confirmations are still waited for`);
   }
   for (const node of await unconfirmed(trial)) {
     problems.push(`${node.identity} (${node.address}) is ${node.phase} again`);

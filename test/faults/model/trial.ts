@@ -54,13 +54,13 @@ export class Trial {
     const world = await World.open({
       features: setting.features,
       settings: {
-        intervalMs: times.intervalMs,
-        backoffMaxMs: times.backoffMaxMs,
-        holdMs: times.holdMs,
-        runTimeoutMs: times.runTimeoutMs,
+        interval: times.intervalMs,
+        backoff_max: times.backoffMaxMs,
+        hold: times.holdMs,
+        run_timeout: times.runTimeoutMs,
         workers: setting.workers,
-        queueLimit: setting.queueLimit,
-        helperBreaker: setting.helperBreaker,
+        queue_limit: setting.queueLimit,
+        helper_breaker: setting.helperBreaker,
       },
       decide: moods.decide,
     });

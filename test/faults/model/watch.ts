@@ -95,9 +95,9 @@ export class Watch {
   async #look(): Promise<void> {
     const { provisioners, clock } = this.#world;
     for (const fences of this.#fences) await fences.look();
-    for (const [index, { life, fleet }] of provisioners.entries()) {
+    for (const [index, { life, overview }] of provisioners.entries()) {
       if (life.isOver) continue;
-      const { status } = fleet;
+      const status = overview.status().fleet;
       this.#ledgers.get(index + 1)?.compare(status);
       if (status.busyWorkers > this.#setting.workers)
         this.#problems.add(`${status.busyWorkers} workers are busy`);

@@ -15,9 +15,9 @@ export class Invariants {
   }
 
   /** Records of a fleet agree with one another. */
-  lookAtFleet({ life, fleet }: WorldProvisioner): void {
+  lookAtFleet({ life, overview }: WorldProvisioner): void {
     if (life.isOver) return;
-    const { hosts, queued, busyWorkers } = fleet.status;
+    const { hosts, queued, busyWorkers } = overview.status().fleet;
     if (hosts.QUEUED !== queued) {
       this.#broken.add(`${hosts.QUEUED} hosts are QUEUED, and ${queued} in the queue`);
     }

@@ -1,45 +1,6 @@
-// What operators see of one life of the provisioner, wired as provisioner.ts wires it; and what they must always be told.
+// Checks that the status of a host always explains what it is waiting for.
 
-import type { Freshness } from '../../../services/provisioner/fleet/freshness.js';
 import type { FullAccount } from '../../../services/provisioner/standing/accounts.js';
-import { Overview, type OverviewOptions } from '../../../services/provisioner/standing/overview.js';
-import type { WorldSettings } from './provisioner.js';
-
-export interface LookingOn
-  extends Pick<
-    OverviewOptions,
-    | 'clock'
-    | 'pause'
-    | 'fleet'
-    | 'roster'
-    | 'breaker'
-    | 'pendingConfirmation'
-    | 'pendingConfirmations'
-    | 'helperWaiting'
-  > {
-  readonly settings: WorldSettings;
-  readonly freshness: Freshness;
-}
-
-export function worldOverview({ settings, freshness, ...parts }: LookingOn): Overview {
-  return new Overview({
-    ...parts,
-    about: { site: 'default', provisioner: '', version: '', startedAt: parts.clock.now() },
-    bounds: {
-      workers: settings.workers,
-      queueLimit: settings.queueLimit,
-      breakerLimit: settings.helperBreaker,
-      helperSlots: settings.helperConcurrency,
-      helperTimeoutMs: settings.helperTimeoutMs,
-    },
-    readiness: () => ({ ready: true }),
-    intervalMs: () => freshness.intervalMs,
-    discoveries: () => [],
-    discoveryMissing: () => undefined,
-    log: () => undefined,
-    credentials: () => [],
-  });
-}
 
 /**
  * What a host is not told of: why it is where it is, and what it waits for.

@@ -1,81 +1,47 @@
-// A provisioner's watch of discovery in the world: connects, takes the snapshot, follows, and comes back when discovery
-// is gone. What sightings/ does over the wire.
+// An in-process connection from the provisioner to the simulated discovery service, using the real wire encoding.
 
-import type { NodeEvent as DiscoveryEvent } from '../../../services/discovery/nodes/node-event.js';
-import type { Position } from '../../../services/discovery/watch/event-log.js';
-import type { NodeEvent, SightedNode } from '../../../services/provisioner/fleet/node-event.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { status } from '@grpc/grpc-js';
+import { domainPosition, encodeEvent, encodeSynced } from '../../../services/discovery/api/convert.js';
+import type { WatchItem } from '../../../services/discovery/watch/watch.js';
+import type { ConnectDiscovery } from '../../../services/provisioner/sightings/watch.js';
+import { WatchNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
 import type { WorldDiscovery } from './discovery.js';
+import type { Life } from './life.js';
 
-export interface WatchingOptions {
-  readonly clock: Clock;
-  /** @returns the discovery that runs now; undefined while it is down */
-  readonly discovery: () => WorldDiscovery | undefined;
-  readonly event: (event: NodeEvent) => void;
-  readonly synced: (intervalMs: number) => void;
-  readonly lost: () => void;
-  /** Aborted when the watch is to end. */
-  readonly signal: AbortSignal;
-}
-
-/** The address under which it is configured. */
-export const discoveryName = 'discovery:7412';
-
-const reconnectMs = 1_000;
-
-/** Watches until the signal is aborted. Never rejects. */
-export async function watchDiscovery(options: WatchingOptions): Promise<void> {
-  const { clock, signal } = options;
-  let position: Position | undefined;
-  while (!signal.aborted) {
-    await follow(options, position, (at) => {
-      position = at;
-    });
-    if (signal.aborted) return;
-    options.lost();
-    await sleep(clock, reconnectMs, signal).catch(() => {});
-  }
-}
-
-async function follow(
-  { discovery, event, synced, signal }: WatchingOptions,
-  from: Position | undefined,
-  reached: (position: Position) => void,
-): Promise<void> {
-  const service = discovery();
-  if (service === undefined) return;
-  const { epoch, intervalMs } = service;
-  const send: Parameters<WorldDiscovery['watch']>[1] = (item) => {
-    if (item.kind !== 'PRESENT') reached({ epoch, revision: item.revision });
-    if (item.kind === 'SYNCED') synced(intervalMs);
-    else event(eventOf(item.event, epoch));
+/**
+ * @param life of the provisioner; its streams end with it and call nothing back
+ * @param discovery returns the running discovery service, or undefined while it is down
+ */
+export function connectDiscovery(life: Life, discovery: () => WorldDiscovery | undefined): ConnectDiscovery {
+  return () => {
+    const service = discovery();
+    return {
+      watch: (request, message, ended) => {
+        const cancel = new AbortController();
+        const stream = async () => {
+          // Like a real stream, deliver nothing before watch() has returned.
+          await Promise.resolve();
+          if (service === undefined) return;
+          const send = (item: WatchItem) => message(WatchNodesResponse.decode(encode(service, item)));
+          await service.watch(
+            domainPosition(request.resume),
+            send,
+            AbortSignal.any([life.ended, cancel.signal]),
+          );
+        };
+        const end = () => ended(new RpcError(status.UNAVAILABLE, 'discovery is down'));
+        life.during(stream).then(end, end);
+        return () => cancel.abort();
+      },
+      discover: async () => void service?.cycles.discover(),
+      close: () => {},
+    };
   };
-  await service.watch(from, send, signal).catch(() => {});
 }
 
-/** As sightings/ reads it from the wire. */
-function eventOf(event: DiscoveryEvent, epoch: string): NodeEvent {
-  const node = nodeOf(event.node, epoch);
-  switch (event.type) {
-    case 'STARTUP':
-    case 'SIGHTED':
-    case 'UPGRADED':
-    case 'SHUTDOWN':
-    case 'EXPIRED':
-      return { type: event.type, node };
-    case 'PROVISIONED':
-      return { type: event.type, node, runId: event.runId, configurationDigest: event.configurationDigest };
-    case 'CONFLICT':
-      return {
-        type: event.type,
-        node,
-        newcomerAddress: event.newcomer.address,
-        newcomerBootId: event.newcomer.bootId,
-      };
-  }
-}
-
-function nodeOf(node: DiscoveryEvent['node'], epoch: string): SightedNode {
-  const { identity, bootId, address, certificateSha256, source } = node;
-  return { identity, bootId, address, certificateSha256, source, discovery: discoveryName, epoch };
+function encode({ epoch, intervalMs }: WorldDiscovery, item: WatchItem): Buffer {
+  return item.kind === 'SYNCED'
+    ? encodeSynced({ epoch, revision: item.revision }, intervalMs)
+    : encodeEvent(epoch, item.revision, item.event);
 }

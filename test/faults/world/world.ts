@@ -1,9 +1,11 @@
 // A site in one process: the provisioner's fleet and runs, discovery's registry and mock nodes on disks that can crash,
 // joined without a network under one fake clock. Faults are put between the parts; see World for how it is used.
 
+import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
 import type { PauseStore } from '../../../services/provisioner/fleet/pause.js';
 import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
 import { parseIdentity } from '../../../shared/identity.js';
+import { loggerTo } from '../../../shared/logger.js';
 import { FakeClock, settle } from '../../fakes/fake-clock.js';
 import { WorldDiscovery } from './discovery.js';
 import { Faults } from './faults.js';
@@ -12,7 +14,7 @@ import { RealWork } from './life.js';
 import { WorldNode } from './node.js';
 import { PauseInMemory } from './pause-store.js';
 import { worldProber } from './prober.js';
-import { defaultSettings, WorldProvisioner, type WorldSettings } from './provisioner.js';
+import { defaultSettings, WorldProvisioner } from './provisioner.js';
 import { reportOver } from './reporting.js';
 import { type Decide, Site } from './site.js';
 import { Story } from './story.js';
@@ -21,7 +23,8 @@ import { Wire } from './wire.js';
 export interface WorldOptions {
   /** Default: jwt and ed25519. */
   readonly features?: Partial<RunFeatures>;
-  readonly settings?: Partial<WorldSettings>;
+  /** Overrides of the default configuration. Durations are in milliseconds. */
+  readonly settings?: Partial<ProvisionerConfig>;
   /** What the helper prints of a node. Default: a configuration that leaves provisioning off. */
   readonly decide?: Decide;
 }
@@ -134,7 +137,7 @@ export class World {
       clock: this.clock,
       prober: worldProber(this.#nodeAt),
       epoch: `epoch-${this.#epochs}`,
-      intervalMs: this.#settings.intervalMs,
+      intervalMs: this.#config.interval,
     });
     void this.#discovery.start();
   }
@@ -159,12 +162,11 @@ export class World {
 
   #startProvisioner(pauseStore: PauseStore): WorldProvisioner {
     const life = this.provisioners.length + 1;
-    const { features, decide = this.#site.configures } = this.#options;
+    const { decide = this.#site.configures } = this.#options;
     const provisioner = new WorldProvisioner({
       clock: this.clock,
       random: middling,
-      settings: this.#settings,
-      features: { jwt: true, ed25519: true, pki: false, upgrades: false, ...features },
+      config: this.#config,
       site: this.#site,
       decide,
       wire: this.#wire,
@@ -173,11 +175,10 @@ export class World {
       discovery: () => this.#discovery,
       pauseStore,
       events: this.story.sink(life),
-      log: {
-        info: () => {},
-        warn: (_fields, message) => this.warnings.push(message),
-        error: ({ err }) => this.errors.push(err),
-      },
+      log: loggerTo(
+        { write: (line) => this.#logged(line) },
+        { service: 'provisioner', site: 'default', level: 'warn' },
+      ),
     });
     this.provisioners.push(provisioner);
     void provisioner.start();
@@ -258,8 +259,20 @@ export class World {
   readonly #nodeAt = (address: string): WorldNode | undefined =>
     this.nodes.find((node) => node.address === address);
 
-  get #settings(): WorldSettings {
-    return { ...defaultSettings, ...this.#options.settings };
+  #logged(line: string): void {
+    const { level, msg, err } = JSON.parse(line) as { level: string; msg: string; err?: unknown };
+    if (level === 'warn') this.warnings.push(msg);
+    else if (err !== undefined) this.errors.push(line);
+  }
+
+  get #config(): ProvisionerConfig {
+    const { features, settings } = this.#options;
+    return {
+      ...defaultSettings,
+      tokens: [this.#site.secret],
+      features: { ...defaultSettings.features, jwt: true, ed25519: true, ...features },
+      ...settings,
+    };
   }
 }
 

@@ -1,0 +1,32 @@
+// Derives the provisioner's readiness from the state of its components.
+
+import type { Readiness } from '../../../shared/monitor.js';
+import type { EventLog } from '../events/log/event-log.js';
+import type { Breaker } from '../fleet/breaker.js';
+import type { Sightings } from '../sightings/sightings.js';
+import type { CredentialSources } from './credentials.js';
+
+export interface ReadinessSources extends Pick<CredentialSources, 'certificate' | 'signer'> {
+  readonly stopping: boolean;
+  readonly sightings: Pick<Sightings, 'whyNone'>;
+  readonly eventLog: Pick<EventLog, 'status'>;
+  readonly breaker: Pick<Breaker, 'standing'>;
+}
+
+/** A failing event log, helper or signing key leaves the provisioner ready, with a warning in `but`. */
+export function readinessOf(sources: ReadinessSources): Readiness {
+  const { stopping, certificate, signer, sightings, eventLog, breaker } = sources;
+  const why = stopping ? 'stopping' : (certificate?.whyExpired ?? sightings.whyNone);
+  if (why !== undefined) return { ready: false, why };
+  const { failing, error } = eventLog.status;
+  const { open, reason } = breaker.standing;
+  const signing = signer?.lastSeen;
+  const warnings = [
+    ...(failing ? [`the event log is not written: ${error}`] : []),
+    ...(open === undefined ? [] : [`the helper fails for every node: ${reason}`]),
+    ...(signing?.kind === 'UNUSABLE'
+      ? [`runs wait for ${signing.setting}, which cannot be used: ${signing.why}`]
+      : []),
+  ];
+  return { ready: true, but: warnings.length === 0 ? undefined : warnings.join('; ') };
+}

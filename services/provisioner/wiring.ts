@@ -1,0 +1,327 @@
+// The provisioner's composition root: builds its components from the configuration and connects them.
+// app.ts adds storage, listeners and shutdown; the fault simulation calls it with overrides.
+
+import { randomBytes } from 'node:crypto';
+import { type Clock, systemClock } from '../../shared/clock.js';
+import { insecureNodeCredentials } from '../../shared/grpc/credentials.js';
+import type { Logger } from '../../shared/logger.js';
+import type { Metrics } from '../../shared/metrics/registry.js';
+import type { Readiness } from '../../shared/monitor.js';
+import { parseCidr } from '../../shared/net/dial-policy.js';
+import { systemLookup } from '../../shared/net/lookup.js';
+import { productVersion } from '../../shared/process/version.js';
+import { type Random, systemRandom } from '../../shared/random.js';
+import { serviceCredentials } from '../../shared/tls/channel-credentials.js';
+import type { ProvisionerConfig } from './config.js';
+import { OperatorControl } from './control/control.js';
+import { LastInputs } from './control/dry-run/last-inputs.js';
+import { Room } from './control/dry-run/room.js';
+import { FanOut } from './events/fan-out.js';
+import type { EventLog } from './events/log/event-log.js';
+import { PastRuns } from './events/log/past-runs.js';
+import { logLines } from './events/log-lines.js';
+import { Breaker } from './fleet/breaker.js';
+import { Fleet } from './fleet/fleet.js';
+import { Freshness } from './fleet/freshness.js';
+import type { Arrival } from './fleet/node-event.js';
+import { OperatorPause, type PauseStore } from './fleet/pause.js';
+import { PauseFile } from './fleet/pause-file.js';
+import { createHelper, SiteHelper, type SiteHelperOptions } from './helper/site-helper.js';
+import type { ProgramRunner } from './helper/spawner/client.js';
+import { createMeters, showState } from './metrics.js';
+import { Confirmations, confirmTimeoutMs } from './run/confirmations.js';
+import { createDialer, createFirstContact, type DialerOptions } from './run/dialer.js';
+import { Fences } from './run/fences.js';
+import type { Dial } from './run/node.js';
+import { createAskNode, createIncumbentCheck } from './run/probe.js';
+import { createRunner } from './run/runner.js';
+import { DiscoveryClient } from './sightings/discovery-client.js';
+import { Sightings } from './sightings/sightings.js';
+import type { ConnectDiscovery } from './sightings/watch.js';
+import { watchLog } from './sightings/watch-log.js';
+import { credentialStandings } from './standing/credentials.js';
+import { Overview } from './standing/overview.js';
+import { readinessOf } from './standing/readiness.js';
+import { secondsToExpiry, type Trust } from './trust.js';
+
+/** Resources that the caller opens and closes. */
+export interface Dependencies {
+  /** This provisioner's instance ID. */
+  readonly instance: string;
+  /** The environment that helpers inherit. */
+  readonly env: NodeJS.ProcessEnv;
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly trust: Trust;
+  readonly eventLog: Pick<EventLog, 'publish' | 'status' | 'newest'>;
+  /** Returns the number of open WatchEvents streams. */
+  readonly subscribers: () => number;
+  /** Called when readiness may have changed. */
+  readonly onReadinessChange: () => void;
+}
+
+/** Replacements for tests. Each defaults to the real implementation. */
+export interface Overrides {
+  readonly clock?: Clock;
+  readonly random?: Random;
+  /** Connects to a sighted node. */
+  readonly dial?: Dial;
+  readonly helperRunner?: ProgramRunner;
+  readonly pauseStore?: PauseStore;
+  readonly connectDiscovery?: ConnectDiscovery;
+}
+
+export interface Provisioner {
+  readonly pause: OperatorPause;
+  readonly overview: Overview;
+  readonly control: OperatorControl;
+  readiness(): Readiness;
+  /** Starts watching discovery. Restore the stored pause first. */
+  start(): void;
+  /** Reports not ready, starts no more runs, and gives active runs `graceMs` to finish. */
+  stopRuns(graceMs: number): Promise<void>;
+  /** Stops the discovery watches, helper processes and timers. */
+  close(): Promise<void>;
+}
+
+/** Builds a provisioner. It opens no connection until it is started. */
+export function createProvisioner(
+  config: ProvisionerConfig,
+  dependencies: Dependencies,
+  overrides: Overrides = {},
+): Provisioner {
+  const { instance, env, log, metrics, trust, eventLog, subscribers, onReadinessChange } = dependencies;
+  const { clock = systemClock, random = systemRandom } = overrides;
+  const { tls, tokens, enrolment, signing } = trust;
+  const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
+  const meters = createMeters(metrics);
+  const freshness = new Freshness(clock, config.interval);
+  const events = new FanOut((err, event) => log.error({ err, event: event.type }, 'an event was not taken'));
+
+  // Node connections and confirmations.
+  const dialing: DialerOptions = {
+    site: config.site,
+    provisioner: instance,
+    maxInventoryBytes: config.max_inventory,
+    networks: config.node_networks.map(parseCidr),
+    tlsMode: config.tls.mode,
+    clientCertificate: tls?.files,
+    clock,
+    observer: meters,
+  };
+  const dial = overrides.dial ?? createDialer(dialing);
+  const fences = new Fences(clock);
+  const confirmations = new Confirmations({
+    clock,
+    events,
+    askNode: createAskNode({ ...timeouts, dial, tokens, clock, random }),
+    timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(freshness.intervalMs),
+    pastRuns: new PastRuns(eventLog),
+  });
+  const confirm = ({ node, runId, configurationDigest }: Arrival, acceptUnknownRun: boolean) => {
+    if (runId === undefined) return;
+    confirmations.cameUp({ identity: node.identity, runId, configurationDigest }, acceptUnknownRun);
+  };
+
+  // The helper.
+  const helperOptions: SiteHelperOptions = {
+    command: config.helper,
+    mode: config.helper_mode,
+    timeoutMs: config.helper_timeout,
+    concurrency: config.helper_concurrency,
+    filesEnabled: config.features.files,
+    env,
+    clock,
+    log,
+    observe: (observation) => meters.helperRan(observation),
+  };
+  const helper = overrides.helperRunner
+    ? new SiteHelper(helperOptions, {}, overrides.helperRunner)
+    : createHelper(helperOptions);
+  const inputs = new LastInputs();
+  const breaker = new Breaker({ limit: config.helper_breaker, clock, random, sink: events });
+
+  // Runs, and the fleet that schedules them.
+  const startRun = createRunner({
+    settings: {
+      ...timeouts,
+      runTimeoutMs: config.run_timeout,
+      restartSplayMs: config.restart_splay,
+      upgrades: {
+        repository: config.upgrades_repository,
+        optional: config.upgrades_optional,
+        timeoutMs: config.upgrade_timeout,
+      },
+      features: config.features,
+    },
+    helper: inputs.watching(helper),
+    breaker,
+    dial,
+    fences,
+    confirmations,
+    enrolment,
+    tokens,
+    newNonce: () => randomBytes(32),
+    intervalMs: () => freshness.intervalMs,
+    events,
+    clock,
+    random,
+    log,
+  });
+  const fleet: Fleet = new Fleet({
+    workers: config.workers,
+    queueLimit: config.queue_limit,
+    holdMs: config.hold,
+    backoffMaxMs: config.backoff_max,
+    freshness,
+    breaker,
+    startRun,
+    isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
+    arrived: (arrival) => confirm(arrival, true),
+    rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
+    forgetting: (host, cause) => overview.forgetting(host, cause),
+    sink: events,
+    clock,
+    random,
+  });
+
+  // Discovery watches.
+  const discoveryLog = watchLog(log, clock);
+  const sightings = new Sightings({
+    discoveries: config.discovery,
+    components: config.lifecycle_component,
+    connect: overrides.connectDiscovery ?? discoveryConnector(trust, clock),
+    listener: {
+      event: (event) => {
+        meters.sighted(event.type);
+        overview.heard(event.type);
+        fleet.handle(event);
+        // The fleet withholds `arrived` while another machine may own the identity. A matching run ID and
+        // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
+        if (event.type === 'PROVISIONED') confirm(event, false);
+      },
+      skipped: (discovery, why) => {
+        meters.sighted('INVALID');
+        discoveryLog.skipped(discovery, why);
+      },
+      synced: (discovery, intervalMs) => {
+        freshness.synced(discovery, intervalMs);
+        discoveryLog.synced(discovery, intervalMs);
+        onReadinessChange();
+      },
+      lost: (discovery, why, wasSynced) => {
+        freshness.lost(discovery);
+        discoveryLog.lost(discovery, why, wasSynced);
+        onReadinessChange();
+      },
+    },
+    clock,
+    random,
+    log,
+  });
+
+  // Operator commands.
+  const pause = new OperatorPause({
+    store: overrides.pauseStore ?? new PauseFile(config.data_dir),
+    paused: () => fleet.pause(),
+    resumed: () => {
+      fleet.resume();
+      // Admit the nodes that were ignored during the pause without waiting for the next cycle.
+      void sightings.discover();
+    },
+    sink: events,
+    clock,
+  });
+  const control = new OperatorControl({
+    ...timeouts,
+    wishes: fleet.wishes,
+    roster: fleet.roster,
+    account: (identity) => overview.accounts.of(identity)?.host,
+    dial,
+    firstContact: createFirstContact(dialing),
+    networks: dialing.networks,
+    lookup: systemLookup,
+    tokens,
+    fences,
+    clock,
+    random,
+    dryRuns: {
+      trials: helper,
+      room: new Room(),
+      inputs,
+      upgradedFrom: (identity) => fleet.roster.upgradedFrom(identity),
+      features: config.features,
+      upgradesRepository: config.upgrades_repository,
+      upgradesOptional: config.upgrades_optional,
+      serverJwtValidityMs: enrolment.serverJwtValidityMs,
+      signing: enrolment.signing,
+      clock,
+    },
+  });
+
+  // Status and metrics.
+  let stopping = false;
+  const readiness = () =>
+    readinessOf({ stopping, certificate: tls?.files, signer: signing, sightings, eventLog, breaker });
+  const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
+  const hasSigningToken = config.jwt_signing_token !== undefined;
+  const overview: Overview = new Overview({
+    about: { site: config.site, provisioner: instance, version: productVersion(), startedAt: clock.now() },
+    bounds: {
+      workers: config.workers,
+      queueLimit: config.queue_limit,
+      breakerLimit: config.helper_breaker,
+      helperSlots: config.helper_concurrency,
+      helperTimeoutMs: config.helper_timeout,
+    },
+    fleet,
+    freshness,
+    confirmations,
+    helper,
+    breaker,
+    sightings,
+    pause,
+    readiness,
+    log: logStatus,
+    credentials: () => credentialStandings({ certificate: tls?.files, signer: signing, hasSigningToken }),
+    clock,
+  });
+  showState(metrics, {
+    fleet: () => fleet.status,
+    paused: () => pause.note !== undefined,
+    discoveriesConnected: () => sightings.connected,
+    eventLog: logStatus,
+    credentialExpiry: () => secondsToExpiry(trust, clock.now()),
+  });
+  tls?.files.onExpiryChange(onReadinessChange);
+
+  for (const sink of [logLines(log), meters, eventLog, overview]) events.add(sink);
+  events.add({
+    publish: (event) => {
+      if (event.type === 'NODE_CONFIRMED') fleet.confirmed(event.identity);
+    },
+  });
+
+  return {
+    pause,
+    overview,
+    control,
+    readiness,
+    start: () => sightings.start(),
+    stopRuns: async (graceMs) => {
+      stopping = true;
+      onReadinessChange();
+      await fleet.stop(graceMs);
+    },
+    close: async () => {
+      confirmations.close();
+      await Promise.all([sightings.stop(), helper.close()]);
+    },
+  };
+}
+
+function discoveryConnector({ tls }: Trust, clock: Clock): ConnectDiscovery {
+  const credentials =
+    tls === undefined ? insecureNodeCredentials(clock) : serviceCredentials(tls.files, 'discovery', clock);
+  return (address) => new DiscoveryClient(address, credentials);
+}
