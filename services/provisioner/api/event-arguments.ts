@@ -6,7 +6,7 @@ import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { parseIdentity, parseRunId } from '../../../shared/identity.js';
 import { type EventFilter, everyEvent } from '../events/watch/filter.js';
 import { choices } from './arguments.js';
-import { identityPrefixArgument } from './identity-argument.js';
+import { identityPrefixArgument, invalidIdentityMessage } from './identity-argument.js';
 
 const uuidPattern = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
@@ -25,7 +25,7 @@ export const filterSchema = z
     types: choices(named(EventType, 'type')).transform((types) => new Set<string>(types)),
     outcomes: choices(named(Outcome, 'outcome')).transform((outcomes) => new Set<string>(outcomes)),
     identityPrefix: identityPrefixArgument,
-    identity: emptyOr(parseIdentity, 'is no identity: 1 to 253 of a-z, 0-9, dot, hyphen and underscore'),
+    identity: emptyOr(parseIdentity, invalidIdentityMessage),
     runId: emptyOr(parseRunId, 'is no run id: a UUID'),
   })
   .optional()

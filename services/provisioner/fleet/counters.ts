@@ -5,6 +5,7 @@
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Clock } from '../../../shared/clock.js';
 import type { BootId, Identity, RunId } from '../../../shared/identity.js';
+import { mostUpgradesInRow } from '../run/decision.js';
 
 /** How long an identity is remembered after it was last counted, and how many are. */
 export interface CountersLimits {
@@ -22,9 +23,6 @@ export const loopThreshold = 3;
 
 /** Comebacks beyond this many make no difference any more. */
 const comebacksKept = 32;
-
-/** Upgrades in a row beyond this many make no difference any more. */
-const upgradesKept = 16;
 
 /** An upgrade that has ended well, as far as anybody knows. */
 interface Upgrade {
@@ -157,7 +155,7 @@ export class Counters {
   upgraded(identity: Identity, from: string): void {
     const entry = this.#touch(identity);
     const at = this.#clock.monotonic();
-    entry.upgrades = [...this.#upgradesOf(entry).slice(1 - upgradesKept), { from, at }];
+    entry.upgrades = [...this.#upgradesOf(entry).slice(1 - mostUpgradesInRow), { from, at }];
   }
 
   /** @returns the versions from which its upgrades since it was last provisioned started, oldest first */

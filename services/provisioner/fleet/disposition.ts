@@ -3,7 +3,7 @@
 
 import { backoffMs } from '../../../shared/backoff.js';
 import type { Random } from '../../../shared/random.js';
-import type { Outcome } from '../run/outcome.js';
+import { maxDeferralMs, type Outcome } from '../run/outcome.js';
 import { loopThreshold } from './counters.js';
 
 /** @returns what an outcome does to the row of failures of its node: adds to it, ends it, or leaves it as it is */
@@ -55,7 +55,6 @@ export interface Past {
 const freeFailures = 2;
 const fenceHoldMs = 60_000;
 const upgradeHoldMs = 60_000;
-const longestDeferralMs = 24 * 3_600_000;
 
 /** @returns what becomes of a host whose run ended so */
 export function afterRun(outcome: Outcome, past: Past, policy: DispositionPolicy, random: Random): Next {
@@ -64,7 +63,7 @@ export function afterRun(outcome: Outcome, past: Past, policy: DispositionPolicy
     case 'SHUT_DOWN':
       return { state: 'HELD', ms: policy.holdMs };
     case 'DEFERRED': {
-      const asked = Math.min(outcome.retryAfterMs ?? 0, longestDeferralMs);
+      const asked = Math.min(outcome.retryAfterMs ?? 0, maxDeferralMs);
       const pause = outcome.by === 'NODE' ? pauseAfterFailures(past, policy, random) : undefined;
       const ms = Math.max(asked, pause?.ms ?? 0);
       return ms > 0 ? { state: 'BACKING_OFF', ms } : { state: 'RELEASED' };

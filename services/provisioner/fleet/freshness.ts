@@ -3,6 +3,9 @@
 
 import type { Clock } from '../../../shared/clock.js';
 
+/** A node is stale once it has not been sighted for more than this many intervals. */
+export const staleAfterIntervals = 2;
+
 export class Freshness {
   readonly #clock: Clock;
   readonly #ownIntervalMs: number;
@@ -34,12 +37,12 @@ export class Freshness {
 
   /**
    * @param sightedAt monotonic milliseconds
-   * @returns whether a node was last sighted longer ago than twice the interval, where that can be judged
+   * @returns whether a node was last sighted longer ago than {@link staleAfterIntervals}, where that can be judged
    */
   isStale(sightedAt: number): boolean {
     if (this.#watching.size === 0) return false;
     const now = this.#clock.monotonic();
     if (now - this.#lastSyncedAt < this.intervalMs) return false;
-    return now - sightedAt > 2 * this.intervalMs;
+    return now - sightedAt > staleAfterIntervals * this.intervalMs;
   }
 }

@@ -7,7 +7,7 @@ import type { Interruption, Outcome } from '../run/outcome.js';
 import type { RunInProgress, RunResult, StartRun } from '../run/run.js';
 import type { Breaker } from './breaker.js';
 import type { Counters, CutOffRun } from './counters.js';
-import type { Freshness } from './freshness.js';
+import { type Freshness, staleAfterIntervals } from './freshness.js';
 import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
 
@@ -68,7 +68,7 @@ export class Workers {
     } else if (host.provisioned) {
       this.#endAtOnce(host, { kind: 'PROVISIONED', unsettled: false });
     } else if (host.wish === undefined && freshness.isStale(host.lastSightedAt)) {
-      const message = 'not sighted for more than twice the interval';
+      const message = `not sighted for more than ${staleAfterIntervals} intervals`;
       this.#endAtOnce(host, { kind: 'SKIPPED_STALE', message });
     } else {
       this.#begin(host);

@@ -4,6 +4,7 @@
 import { DurationError, durationMs } from '../../../shared/durations.js';
 import { type Identity, parseIdentity } from '../../../shared/identity.js';
 import { Secret } from '../../../shared/secret.js';
+import { maxDeferralMs } from '../run/outcome.js';
 import {
   booleanField,
   type Field,
@@ -27,8 +28,6 @@ export class OtherNodeError extends FieldError {
     super(`${path}: the answer is for ${shown}, and ${asked} was asked about`);
   }
 }
-
-const longestRetryAfterMs = 24 * 60 * 60 * 1000;
 
 export interface ReplyOptions {
   /** The node that a persistent helper was asked about. If set, a reply for another node is rejected. */
@@ -97,7 +96,7 @@ function readRetryAfter(field: Field | undefined): number | undefined {
   const text = field.value.value;
   if (text === '') return undefined;
   try {
-    return Math.min(durationMs(text), longestRetryAfterMs);
+    return Math.min(durationMs(text), maxDeferralMs);
   } catch (error) {
     if (error instanceof DurationError) throw noDuration(field);
     throw error;

@@ -34,6 +34,7 @@ import type {
   RunStage,
   RunStatus,
 } from './node.js';
+import { maxVersionLength } from './release-version.js';
 
 /** A reply that is not what the contract says. The message says what is wrong with it. */
 export class ReplyError extends Error {
@@ -45,8 +46,6 @@ const digestBytes = 32;
 const publicKeyBytes = 32;
 const signatureBytes = 64;
 const longestPath = 4_096;
-/** A version is a short name; it goes into events and lists. */
-const longestVersion = 256;
 const longestMessage = 2_048;
 
 /** @throws ReplyError */
@@ -190,7 +189,7 @@ function toCallCode(code: number): CallCode {
 }
 
 function checkVersion(version: string): string {
-  if (version.length > longestVersion) throw new ReplyError('its version is no version, but a long text');
+  if (version.length > maxVersionLength) throw new ReplyError('its version is no version, but a long text');
   return version;
 }
 

@@ -9,7 +9,7 @@ import { type ExpiryRule, serverClaimsOf } from '../enrolment/server-claims.js';
 import type { HelperReply } from '../helper/helper.js';
 import type { EncryptedKey } from './configuration.js';
 import type { Outcome } from './outcome.js';
-import { isSameRelease } from './release-version.js';
+import { isSameRelease, maxVersionLength } from './release-version.js';
 
 export interface CredentialsContext {
   readonly identity: string;
@@ -182,7 +182,7 @@ const none: UpgradeDecision = { kind: 'NONE' };
 const upgradesInLoop = 3;
 
 /** So many in a row are a loop wherever they started: a node that is never where it should be would go on for ever. */
-const mostUpgradesInRow = 16;
+export const mostUpgradesInRow = 16;
 
 /**
  * The table of upgrades, in its order, up to the call to the node (design, section 9). An older release is as good a
@@ -219,11 +219,9 @@ export function decideUpgrade(target: string, context: UpgradeContext): UpgradeD
   return { kind: 'UPGRADE', target, repository };
 }
 
-/** As long as that of an inventory. */
-const longestVersion = 256;
-
 /** What is no version may be anything, also a secret in the wrong place: it goes into no message. */
 function versionProblem(text: string): string | undefined {
-  if (text.length > longestVersion) return `it has ${text.length} characters, more than ${longestVersion}`;
+  if (text.length > maxVersionLength)
+    return `it has ${text.length} characters, more than ${maxVersionLength}`;
   return /\p{Cc}/u.test(text) ? 'it has a control character' : undefined;
 }

@@ -1,5 +1,8 @@
 // How a run ends. Every run ends with exactly one outcome (design, sections 5 and 6).
 
+/** The longest deferral that the helper or a node can request. */
+export const maxDeferralMs = 24 * 3_600_000;
+
 /** Why a run failed. Stable: operators and programs match on it. */
 export type FailureReason =
   | 'UNREACHABLE'

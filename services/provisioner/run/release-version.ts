@@ -1,6 +1,9 @@
 // The order of releases, as RPM has it: epoch:version-release, with tilde and caret (design, section 9). It decides
 // whether a node has the release that its helper wants; what follows is decision.ts's matter.
 
+/** Maximum length of a version from a node or the helper. Versions appear in events and lists. */
+export const maxVersionLength = 256;
+
 /** Before 0, after 0, or the same: what RPM (librpm 4.18) says of two releases, in time linear in their lengths. */
 export function compareReleases(a: string, b: string): -1 | 0 | 1 {
   const one = parse(a);

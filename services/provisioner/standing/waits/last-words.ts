@@ -1,5 +1,6 @@
 // How the last run of a host ended, in words, and what people can do about it: one line for each outcome.
 
+import { staleAfterIntervals } from '../../fleet/freshness.js';
 import type { OutcomeKind } from '../../run/outcome.js';
 import type { RunRecord } from '../past.js';
 import { colon, helpOn, say } from './words.js';
@@ -57,7 +58,7 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => LastWords>> = 
   FAILED: failed,
   UPGRADE_FAILED: failed,
   SKIPPED_STALE: () => ({
-    said: 'Its turn came when it had not been sighted for twice the interval',
+    said: `Its turn came when it had not been sighted for ${staleAfterIntervals} intervals`,
     help: 'See that the node runs and reports to discovery; where the queue is slow, raise workers',
   }),
   SUPERSEDED: ({ message }) => ({

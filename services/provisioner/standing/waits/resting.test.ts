@@ -137,7 +137,7 @@ describe('a host that was released', () => {
       UPGRADED: /was upgraded from 1 to 2 and restarts/,
       SHUT_DOWN: /wanted it stopped/,
       DEFERRED: /node asked to be left/,
-      SKIPPED_STALE: /not been sighted for twice the interval/,
+      SKIPPED_STALE: /not been sighted for 2 intervals/,
       SUPERSEDED: /superseded: from 1 to 2/,
       CANCELLED: /cancelled: from 1 to 2; nothing is held against/,
     };

@@ -1,6 +1,7 @@
 // What a host waits for that is held, backs off or was released: the time that its last run has left it to, or its next
 // sighting, and what stands in the way besides.
 
+import { staleAfterIntervals } from '../../fleet/freshness.js';
 import type { LeftHost, RunRecord } from '../past.js';
 import { deferredByHelper, lastWords } from './last-words.js';
 import {
@@ -151,7 +152,7 @@ function hearing(
     const full = `The queue is full (queue_limit ${queueLimit}), and what is sighted besides is dropped until there is room`;
     return { said: say(sighted, full), help: roomForMore };
   }
-  const isLong = ago > 2 * intervalMs && discoveryMissing === undefined;
+  const isLong = ago > staleAfterIntervals * intervalMs && discoveryMissing === undefined;
   return { said: sighted, help: isLong ? seeThatItReports : undefined };
 }
 
