@@ -4,7 +4,7 @@
 import type { Clock } from './clock.js';
 
 /** Calls back soon, after whatever else waits to be done. */
-export type Defer = (callback: () => void) => void;
+type Defer = (callback: () => void) => void;
 
 /** Time for all of them in one turn of the event loop: milliseconds. */
 const shareMs = 2;
