@@ -42,10 +42,11 @@ export function defaultIdentity(
 ): Identity {
   const host = usableName(names.hostname);
   const fqdn = usableName(names.fqdn ?? '');
-  // The result of the lookup depends on whether DNS is up. That must not rename, and so reprovision, a node.
-  const isOfHost = host !== undefined && (previous === host || previous?.startsWith(`${host}.`) === true);
-  if (isOfHost && previous !== undefined) return previous;
   const name = fqdn?.includes('.') ? fqdn : host;
+  // Whether the lookup finds a domain depends on DNS being up. That must not rename, and so reprovision, a node.
+  const gainsDomain = previous === host;
+  const losesDomain = name === host && previous?.startsWith(`${host}.`) === true;
+  if (previous !== undefined && (gainsDomain || losesDomain)) return previous;
   if (name !== undefined) return name;
 
   const problem = `the host name ${JSON.stringify(names.hostname)} cannot identify this machine`;

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { ConfigError } from '../../shared/config/config-error.js';
+import type { Identity } from '../../shared/identity.js';
+import { defaultIdentity } from './identity.js';
+
+const machineId = '0123456789abcdef0123456789abcdef';
+
+function choose(hostname: string, fqdn?: string, previous?: string, id = machineId) {
+  const warnings: string[] = [];
+  const identity = defaultIdentity({ hostname, fqdn, machineId: id }, previous as Identity, (line) =>
+    warnings.push(line),
+  );
+  return { identity, warnings };
+}
+
+test.each([
+  ['web1', 'Web1.Example.NET.', 'web1.example.net'],
+  ['web1', undefined, 'web1'],
+  ['web1', 'localhost.localdomain', 'web1'],
+  ['web1.example.net', 'web1', 'web1.example.net'],
+  ['localhosting', undefined, 'localhosting'],
+])('the host name %s with the FQDN %s gives %s', (hostname, fqdn, identity) => {
+  expect(choose(hostname, fqdn)).toEqual({ identity, warnings: [] });
+});
+
+test.each(['localhost', 'LOCALHOST.localdomain', 'localhost6', 'ip6-localhost', '(none)', ''])(
+  'the host name %j gives a stable name that does not reveal the machine ID',
+  (hostname) => {
+    const { identity, warnings } = choose(hostname, hostname);
+    expect(identity).toMatch(/^node-[0-9a-f]{16}$/);
+    expect(identity).toBe(choose('localhost').identity);
+    expect(identity).not.toBe(choose('localhost', undefined, undefined, 'f'.repeat(32)).identity);
+    expect(machineId).not.toContain(identity.slice(5));
+    expect(warnings).toEqual([expect.stringContaining(identity)]);
+  },
+);
+
+test('an outage of DNS does not rename the node, but a new name does', () => {
+  expect(choose('web1', undefined, 'web1.example.net').identity).toBe('web1.example.net');
+  expect(choose('web1', 'web1', 'web1.example.net').identity).toBe('web1.example.net');
+  expect(choose('web1', 'web1.example.net', 'web1').identity).toBe('web1');
+  expect(choose('web2', 'web2.example.net', 'web1.example.net').identity).toBe('web2.example.net');
+  expect(choose('web1', 'web1.site-b.net', 'web1.site-a.net').identity).toBe('web1.site-b.net');
+});
+
+test('a machine without a name or an ID needs the identity setting', () => {
+  expect(() => choose('localhost', undefined, undefined, '')).toThrow(ConfigError);
+});

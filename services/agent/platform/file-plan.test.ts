@@ -1,0 +1,122 @@
+import { mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import type { Configuration } from '../../../shared/agent/core/configuration.js';
+import { LinuxAgentBench } from '../../../test/fakes/linux-agent-bench.js';
+import { mayMount, SmallDisk } from '../../../test/fakes/small-disk.js';
+import { readState } from '../control/state-dir.js';
+
+const isRoot = process.geteuid?.() === 0;
+
+describe('Configure is refused, and nothing changes, for', () => {
+  type Case = [string, string, (bench: LinuxAgentBench) => Partial<Configuration>];
+  const files = (bench: LinuxAgentBench, path: string, changes = {}) => ({
+    files: [bench.file('good'), bench.file('other', 'x', { ...(path && { path }), ...changes })],
+  });
+  const link = (bench: LinuxAgentBench, target: string, path = 'link') => {
+    symlinkSync(target, join(bench.allowed, 'link'));
+    return files(bench, join(bench.allowed, path));
+  };
+
+  test.each<Case>([
+    ['a path outside allowed_paths', 'files[1].path', (b) => files(b, join(b.etc, 'passwd'))],
+    ['a sibling with the same prefix', 'files[1].path', (b) => files(b, `${b.allowed}-2/x`)],
+    ['an escape through ..', 'files[1].path', (b) => files(b, `${b.allowed}/../passwd`)],
+    ['a relative escape', 'files[1].path', (b) => files(b, '../passwd')],
+    ['a link to a directory outside', 'files[1].path', (b) => link(b, b.etc, 'link/new/passwd')],
+    ['a link to a file outside', 'files[1].path', (b) => link(b, join(b.etc, 'hosts'))],
+    ['a dangling link', 'files[1].path', (b) => link(b, join(b.etc, 'missing'))],
+    ['a link loop', 'files[1].path', (b) => link(b, 'link')],
+    ['a link into state_dir', 'files[1].path', (b) => link(b, b.stateDir, 'link/x')],
+    ['a directory as the target', 'files[1].path', (b) => files(b, join(b.allowed, 'folder'))],
+    ['a path below a regular file', 'files[1].path', (b) => files(b, join(b.allowed, 'plain/x'))],
+    ['two names for one file', 'files', (b) => link(b, '.', 'link/good')],
+    [
+      'a file that replaces the settings',
+      'files',
+      (b) => ({ ...files(b, 'server.conf'), configurationJson: '{"a":"1"}' }),
+    ],
+    ['an unknown owner', 'files[1].owner', (b) => files(b, '', { owner: 'no-such-user' })],
+    ['an unknown group', 'files[1].group', (b) => files(b, '', { group: 'no-such-group' })],
+    ['an ID out of range', 'files[1].owner', (b) => files(b, '', { owner: '4294967295' })],
+    ['an ssl_dir outside allowed_paths', 'ssl_dir', (b) => ({ files: [b.file('good')], sslDir: b.etc })],
+    ['an ssl_dir with ..', 'ssl_dir', (b) => ({ files: [b.file('good')], sslDir: `${b.allowed}/../app` })],
+    ['1,001 files', 'files', (b) => ({ files: Array.from({ length: 1001 }, (_, n) => b.file(`f${n}`)) })],
+    ['more than 16 MiB', 'files', (b) => ({ files: [b.file('big', 'x'.repeat(2 ** 24 + 1))] })],
+  ])('%s', async (_name, field, prepare) => {
+    const bench = new LinuxAgentBench();
+    bench.write('../hosts', 'old');
+    bench.write('plain', 'old');
+    bench.write('folder/inside', 'old');
+    const configuration = prepare(bench);
+    const before = bench.snapshot();
+    await expect(bench.configure(configuration)).rejects.toMatchObject({
+      refusal: { reason: 'ARGUMENT_INVALID', violations: [{ field }] },
+    });
+    expect(await bench.boot()).toBe(true);
+    expect(bench.snapshot()).toEqual(before);
+  });
+
+  test.runIf(mayMount).each(['allowed', 'stateDir'] as const)('a full disk under %s', async (directory) => {
+    const bench = new LinuxAgentBench();
+    SmallDisk.mount(bench[directory], '256k');
+    const before = bench.snapshot();
+    const files = [bench.file('small'), bench.file('big', 'x'.repeat(300_000))];
+    await expect(bench.configure({ files })).rejects.toMatchObject({ code: 'ENOSPC' });
+    expect((await readState(bench.stateDir))?.configuration).toBeUndefined();
+    expect(readdirSync(join(bench.stateDir, 'state'))).toEqual(['manifest.json']);
+    expect(bench.snapshot()).toEqual(before);
+  });
+});
+
+test('a link that stays inside allowed_paths is written through', async () => {
+  const bench = new LinuxAgentBench();
+  bench.write('available/site', 'old');
+  mkdirSync(join(bench.allowed, 'enabled'));
+  symlinkSync('../available/site', join(bench.allowed, 'enabled/site'));
+  await bench.provision({ files: [bench.file('enabled/site')] });
+  expect([bench.read('available/site'), bench.read('enabled/site')]).toEqual(['new', 'new']);
+});
+
+test('the mode is the given one, or that of the replaced file, or 0644', async () => {
+  const bench = new LinuxAgentBench();
+  bench.write('secret', 'old', 0o600);
+  await bench.provision({
+    files: [bench.file('secret'), bench.file('dir/fresh'), bench.file('tool', '', { mode: 0o2750 })],
+  });
+  const modeOf = (path: string) => statSync(join(bench.allowed, path)).mode & 0o7777;
+  expect(['secret', 'dir/fresh', 'dir', 'tool'].map(modeOf)).toEqual([0o600, 0o644, 0o755, 0o2750]);
+});
+
+test.runIf(isRoot)('the owner and group are set by name or ID, and kept if they are omitted', async () => {
+  const bench = new LinuxAgentBench();
+  const attributes = () => statSync(join(bench.allowed, 'a'));
+  await bench.provision({ files: [bench.file('a', '1', { owner: '12345', group: 'root', mode: 0o4755 })] });
+  expect(attributes()).toMatchObject({ uid: 12345, gid: 0, mode: 0o104755 });
+  await bench.provision({ files: [bench.file('a', '2', { group: '54321' })] });
+  expect(attributes()).toMatchObject({ uid: 12345, gid: 54321, mode: 0o100755 });
+});
+
+test("settings, keys and policies are installed in Choria Server's layout, and only at activation", async () => {
+  const bench = new LinuxAgentBench();
+  await bench.boot();
+  await bench.agent.generateEd25519Key(bench.newCall(), Buffer.alloc(32));
+  await bench.configure({
+    configurationJson: '{"a":"1"}',
+    caPem: 'ca',
+    actionPolicies: new Map([['x.policy', 'p']]),
+    opaPolicies: new Map([['y.rego', 'r']]),
+    files: [bench.file('', 'relative', { path: 'extra/z' })],
+  });
+  expect(Object.keys(bench.snapshot())).toEqual(['app']);
+  await bench.boot();
+  const installed = Object.entries(bench.snapshot()).filter(([, entry]) => entry.startsWith('100'));
+  expect(Object.fromEntries(installed.map(([path, entry]) => [path, entry.slice(3, 6)]))).toEqual({
+    'node/server.conf': '600',
+    'node/server.seed': '600',
+    'node/ssl/ca.pem': '644',
+    'node/policies/x.policy': '644',
+    'node/policies/rego/y.rego': '644',
+    'node/extra/z': '644',
+  });
+});

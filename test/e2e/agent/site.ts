@@ -1,0 +1,139 @@
+// Runs a site made by `slipway init`, and real agents for it, as processes on free loopback ports.
+
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { freePorts } from '../../../cli/launch/ports.js';
+import { builtFile } from '../../../cli/launch/project.js';
+import { until } from '../../../cli/launch/until.js';
+import { temporaryDirectory } from '../../fakes/temporary-directory.js';
+
+type Env = Readonly<Record<string, string>>;
+
+export const timeoutMs = 90_000;
+
+/** Runs a `slipway` command to its end. */
+export function slipway(args: readonly string[], env: Env = {}) {
+  return new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
+    const options = { env: { ...process.env, ...env } };
+    execFile(process.execPath, [builtFile('cli/main.js'), ...args], options, (error, stdout, stderr) =>
+      resolve({ code: error?.code ?? 0, stdout, stderr }),
+    );
+  });
+}
+
+export class Service {
+  readonly #child: ChildProcess;
+  /** Resolves to the exit code, or to the signal that ended the process. */
+  readonly exited: Promise<number | string>;
+  output = '';
+
+  constructor(args: readonly string[], env: Env) {
+    this.#child = spawn(process.execPath, [builtFile('cli/main.js'), ...args], {
+      env: { ...process.env, ...env },
+    });
+    for (const stream of [this.#child.stdout, this.#child.stderr]) {
+      stream?.on('data', (chunk) => {
+        this.output += chunk;
+      });
+    }
+    this.exited = once(this.#child, 'close').then(([code, signal]) => code ?? signal);
+    onTestFinished(async ({ task }) => {
+      await this.stop('SIGKILL');
+      if (task.result?.state === 'fail')
+        process.stderr.write(`${args.join(' ')}\n${this.output.slice(-3_000)}\n`);
+    });
+  }
+
+  async logged(pattern: RegExp, times = 1): Promise<void> {
+    const count = () => this.output.split('\n').filter((line) => pattern.test(line)).length;
+    await until(() => count() >= times, { what: `${pattern} in the log`, timeoutMs });
+  }
+
+  stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | string> {
+    this.#child.kill(signal);
+    return this.exited;
+  }
+}
+
+export class Site {
+  readonly root = temporaryDirectory();
+  readonly directory = join(this.root, 'site');
+  /** Discovery's address for nodes. */
+  nodes = '';
+  provisioner!: Service;
+  #api = '';
+
+  /** @param settings environment variables for the provisioner */
+  static async start(settings: Env = {}): Promise<Site> {
+    const site = new Site();
+    await slipway(['init', site.directory, '--host', '127.0.0.1']);
+    const ports = await freePorts(['nodes', 'discovery', 'api']);
+    const discovery = `127.0.0.1:${ports.discovery}`;
+    site.nodes = `127.0.0.1:${ports.nodes}`;
+    site.#api = `127.0.0.1:${ports.api}`;
+    const common = { SLIPWAY_MONITOR_PORT: '0' };
+    const registry = site.run('discovery', {
+      ...common,
+      SLIPWAY_LISTEN: discovery,
+      SLIPWAY_LISTEN_NODES: site.nodes,
+    });
+    await registry.logged(/"started"/);
+    site.provisioner = site.run('provisioner', {
+      ...common,
+      SLIPWAY_LISTEN: site.#api,
+      SLIPWAY_DISCOVERY: discovery,
+      SLIPWAY_RESTART_SPLAY: '0s',
+      SLIPWAY_IDENTIFY_TIMEOUT: '30s',
+      SLIPWAY_RPC_TIMEOUT: '30s',
+      ...settings,
+    });
+    await site.provisioner.logged(/watching a discovery service/);
+    return site;
+  }
+
+  run(name: string, env: Env): Service {
+    return new Service([name, '--config', join(this.directory, `${name}.yaml`)], env);
+  }
+
+  /** Starts an agent with the site's agent.yaml. */
+  agent(env: Env = {}): Service {
+    return this.run('agent', { SLIPWAY_DISCOVERY: this.nodes, SLIPWAY_LISTEN: '127.0.0.1:0', ...env });
+  }
+
+  /** Runs `slipway agent COMMAND`. */
+  local(...args: string[]) {
+    return slipway(['agent', ...args, '--config', join(this.directory, 'agent.yaml')]);
+  }
+
+  /** Runs a command as the operator. */
+  operator(...args: string[]) {
+    const file = (name: string) => join(this.directory, 'certs', name);
+    return slipway(args, {
+      SLIPWAY_PROVISIONER: this.#api,
+      SLIPWAY_TLS_CERT: file('operator.pem'),
+      SLIPWAY_TLS_KEY: file('operator-key.pem'),
+      SLIPWAY_TLS_CA: file('ca.pem'),
+    });
+  }
+
+  /** Replaces the helper with one that saves its input as input.json and prints this reply. */
+  reply(reply: object): void {
+    const helper = join(this.directory, 'helper.sh');
+    const script = `#!/bin/sh\ncat > '${this.root}/input.json'\ncat <<'END'\n${JSON.stringify(reply)}\nEND\n`;
+    writeFileSync(`${helper}.new`, script, { mode: 0o755 });
+    renameSync(`${helper}.new`, helper);
+  }
+
+  /** Creates a directory beside the site and returns its path. */
+  newDirectory(name: string): string {
+    mkdirSync(join(this.root, name), { recursive: true });
+    return join(this.root, name);
+  }
+
+  confirmed(times = 1): Promise<void> {
+    return this.provisioner.logged(/node came up with its configuration/, times);
+  }
+}
