@@ -24,7 +24,7 @@ import { Breaker } from './fleet/breaker.js';
 import { Fleet } from './fleet/fleet.js';
 import { Freshness } from './fleet/freshness.js';
 import type { Arrival } from './fleet/node-event.js';
-import { OperatorPause, type PauseStore } from './fleet/pause.js';
+import { OperatorPause } from './fleet/pause.js';
 import { PauseFile } from './fleet/pause-file.js';
 import { createHelper, SiteHelper, type SiteHelperOptions } from './helper/site-helper.js';
 import type { ProgramRunner } from './helper/spawner/client.js';
@@ -42,6 +42,7 @@ import { watchLog } from './sightings/watch-log.js';
 import { credentialStandings } from './standing/credentials.js';
 import { Overview } from './standing/overview.js';
 import { readinessOf } from './standing/readiness.js';
+import type { PauseStore } from './store/pause-store.js';
 import { secondsToExpiry, type Trust } from './trust.js';
 
 /** Resources that the caller opens and closes. */

@@ -1,7 +1,7 @@
 // The settings that every service has (design, section 11), with the meaning of each.
 
 import { resolve } from 'node:path';
-import type { TlsConfig } from '../tls/load-tls.js';
+import type { TlsConfig } from '../tls/tls-config.js';
 import { duration, enumOf, listenAddress, port, resolving, text } from './fields.js';
 import { tlsSettings } from './tls-settings.js';
 

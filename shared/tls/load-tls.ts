@@ -7,18 +7,9 @@ import type { Authenticator } from '../grpc/access.js';
 import type { Logger } from '../logger.js';
 import { certificateAuthenticator } from './certificate-authenticator.js';
 import { readCertificate } from './certificate-facts.js';
-import type { RolePatterns } from './roles.js';
 import { mutualServerCredentials } from './server-credentials.js';
+import type { TlsConfig } from './tls-config.js';
 import { TlsFiles } from './tls-files.js';
-
-/** The tls settings as they are loaded (shared/config/common.ts). */
-export interface TlsConfig {
-  readonly mode: 'required' | 'insecure';
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
-  readonly ca?: string | undefined;
-  readonly roles: RolePatterns;
-}
 
 export interface Tls {
   /** For credentials of other listeners and of channels. Closed by whoever loaded it. */

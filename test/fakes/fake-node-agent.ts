@@ -2,7 +2,7 @@
 // is told. No network.
 
 import { randomBytes } from 'node:crypto';
-import type { Configuration } from '../../services/provisioner/run/configuration.js';
+import type { Configuration } from '../../services/provisioner/model/configuration.js';
 import { configurationDigestOf } from '../../services/provisioner/run/convert.js';
 import type { Inventory } from '../../services/provisioner/run/inventory.js';
 import {

@@ -2,7 +2,7 @@
 
 import type { PauseStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toTimestamp } from '../../../shared/wire/time.js';
-import type { PauseNote } from '../fleet/pause.js';
+import type { PauseNote } from '../store/pause-store.js';
 
 /** @param note undefined where no operator has paused the provisioner */
 export function toPauseStatus(note: PauseNote | undefined): PauseStatus {

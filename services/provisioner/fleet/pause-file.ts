@@ -4,7 +4,7 @@
 import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { StartError } from '../../../shared/process/start-error.js';
-import type { PauseNote, PauseStore } from './pause.js';
+import type { PauseNote, PauseStore } from '../store/pause-store.js';
 
 const fileName = 'paused.json';
 

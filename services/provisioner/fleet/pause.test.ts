@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/fakes/recording-sink.js';
-import { OperatorPause, PauseNotKeptError, type PauseStore } from './pause.js';
+import type { PauseStore } from '../store/pause-store.js';
+import { OperatorPause, PauseNotKeptError } from './pause.js';
 import { PauseFile } from './pause-file.js';
 
 let folder: string;

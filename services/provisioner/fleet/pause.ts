@@ -3,23 +3,7 @@
 
 import type { Clock } from '../../../shared/clock.js';
 import type { EventSink } from '../events/event.js';
-
-/** What is known of a pause. */
-export interface PauseNote {
-  /** Unix milliseconds. */
-  readonly since: number;
-  /** Who asked for it, as far as is known. */
-  readonly by: string;
-  readonly message: string;
-}
-
-/** Where a pause is kept. */
-export interface PauseStore {
-  /** @returns undefined where none is kept */
-  load(): Promise<PauseNote | undefined>;
-  save(note: PauseNote): Promise<void>;
-  clear(): Promise<void>;
-}
+import type { PauseNote, PauseStore } from '../store/pause-store.js';
 
 export interface PauseOptions {
   readonly store: PauseStore;

@@ -1,26 +1,7 @@
 // What Configure sends: made once per pass of the sequence from the helper's reply, never per attempt.
 
-import type { NodeFile } from '../../../shared/node-files.js';
 import type { HelperReply } from '../helper/helper.js';
-
-/** Everything that a node needs to leave provisioning mode. An absent text is empty. */
-export interface Configuration {
-  /** JSON object of strings, in the helper's order. */
-  readonly configurationJson: string;
-  /** The key that the helper gave, encrypted for the node. */
-  readonly keyPem: string;
-  readonly certificatePem: string;
-  readonly caPem: string;
-  readonly sslDir: string;
-  /** The node's X25519 public key that the key was encrypted to, 32 bytes; empty without a key. */
-  readonly nodeEcdhPublic: Uint8Array;
-  /** The provisioner's own of that exchange; empty without a key. */
-  readonly provisionerEcdhPublic: Uint8Array;
-  readonly serverJwt: string;
-  readonly actionPolicies: ReadonlyMap<string, string>;
-  readonly opaPolicies: ReadonlyMap<string, string>;
-  readonly files: readonly NodeFile[];
-}
+import type { Configuration } from '../model/configuration.js';
 
 /** What was minted and encrypted for a node. */
 export interface IssuedCredentials {

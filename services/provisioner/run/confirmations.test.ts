@@ -4,7 +4,8 @@ import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/fakes/recording-sink.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
 import type { NodeSource } from '../fleet/node-event.js';
-import { Confirmations, confirmTimeoutMs, type PastRun } from './confirmations.js';
+import type { PastRun } from '../model/past-run.js';
+import { Confirmations, confirmTimeoutMs } from './confirmations.js';
 
 const identity = parseIdentity('n1.example.net') as Identity;
 const other = parseIdentity('n2.example.net') as Identity;

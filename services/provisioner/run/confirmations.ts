@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../../../shared/clock.js';
 import type { Identity, RunId } from '../../../shared/identity.js';
 import type { EventSink } from '../events/event.js';
 import type { SightedNode } from '../fleet/node-event.js';
+import type { PastRun } from '../model/past-run.js';
 import type { CutOff } from './cut-off.js';
 
 /** What is needed to recognise, or to ask a node for, the confirmation of a run. */
@@ -34,17 +35,6 @@ export interface EndOfRun {
 
 /** Asks a node, which does not report, until it confirms or the signal is aborted. Never rejects. */
 export type AskNode = (pending: PendingConfirmation, fence: bigint, signal: AbortSignal) => Promise<boolean>;
-
-/** What is known of a run of an earlier life of this process. */
-export type PastRun =
-  | { readonly confirmed: true }
-  | {
-      readonly confirmed: false;
-      /** Unix milliseconds. */
-      readonly endedAt: number;
-      /** Hex; empty where the run did not come to Configure. */
-      readonly configurationDigest: string;
-    };
 
 export interface ConfirmationsOptions {
   readonly clock: Clock;

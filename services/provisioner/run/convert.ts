@@ -21,7 +21,7 @@ import { Secret } from '../../../shared/secret.js';
 import { configurationDigest } from '../../../shared/trust/digest.js';
 import { isOfLowOrder } from '../../../shared/trust/low-order.js';
 import { fromDuration } from '../../../shared/wire/time.js';
-import type { Configuration } from './configuration.js';
+import type { Configuration } from '../model/configuration.js';
 import type { Inventory } from './inventory.js';
 import type {
   CallCode,

@@ -22,8 +22,8 @@ import type { DirectConnection } from '../../../shared/grpc/direct/connection.js
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import { toDuration } from '../../../shared/wire/time.js';
+import type { Configuration } from '../model/configuration.js';
 import { CallerProof } from './caller-proof.js';
-import type { Configuration } from './configuration.js';
 import {
   ReplyError,
   toCallFailure,

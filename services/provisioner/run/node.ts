@@ -3,7 +3,7 @@
 
 import type { BootId, Identity, RunId } from '../../../shared/identity.js';
 import type { Secret } from '../../../shared/secret.js';
-import type { Configuration } from './configuration.js';
+import type { Configuration } from '../model/configuration.js';
 import type { Inventory } from './inventory.js';
 
 /** What an agent can do. */

@@ -3,8 +3,8 @@
 import type { Readiness } from '../../../shared/monitor.js';
 import type { BreakerStanding } from '../fleet/breaker.js';
 import type { FleetStatus } from '../fleet/fleet.js';
-import type { PauseNote } from '../fleet/pause.js';
 import type { WatchStanding } from '../sightings/watch.js';
+import type { PauseNote } from '../store/pause-store.js';
 import type { CredentialStanding } from './credentials.js';
 import type { RateName } from './rates.js';
 import type { OutcomeCount } from './tally.js';

@@ -1,6 +1,6 @@
 // What data_dir keeps of an operator's pause, in memory: it outlives the provisioners of its world.
 
-import type { PauseNote, PauseStore } from '../../../services/provisioner/fleet/pause.js';
+import type { PauseNote, PauseStore } from '../../../services/provisioner/store/pause-store.js';
 
 export class PauseInMemory implements PauseStore {
   #note: PauseNote | undefined;

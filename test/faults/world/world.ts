@@ -2,8 +2,8 @@
 // joined without a network under one fake clock. Faults are put between the parts; see World for how it is used.
 
 import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
-import type { PauseStore } from '../../../services/provisioner/fleet/pause.js';
 import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
+import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { parseIdentity } from '../../../shared/identity.js';
 import { loggerTo } from '../../../shared/logger.js';
 import { FakeClock, settle } from '../../fakes/fake-clock.js';

@@ -1,7 +1,7 @@
 // Runs that the log knows and this process does not: those of its earlier lives.
 
 import type { Identity, RunId } from '../../../../shared/identity.js';
-import type { PastRun } from '../../run/confirmations.js';
+import type { PastRun } from '../../model/past-run.js';
 import type { EventLog } from './event-log.js';
 import { RecordError } from './record.js';
 import { StoreError } from './store.js';
