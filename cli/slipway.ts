@@ -1,8 +1,8 @@
 // The slipway command: it reads the command line, and says what became of it.
 
 import { Command, CommanderError } from 'commander';
-import { printable } from '../shared/printable.js';
-import { productVersion } from '../shared/process/version.js';
+import { printable } from '../shared/telemetry/printable.js';
+import { productVersion } from '../shared/telemetry/version.js';
 import { TrustError } from '../shared/trust/trust-error.js';
 import { CommandError, exitCodes, SaidError } from './command-error.js';
 import { commandTable } from './command-table.js';

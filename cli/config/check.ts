@@ -2,10 +2,10 @@
 // tokens, secrets.
 
 import { readFile } from 'node:fs/promises';
-import { systemClock } from '../../shared/clock.js';
-import type { Problem } from '../../shared/config/config-error.js';
+import { systemClock } from '../../shared/async/clock.js';
 import type { ConfigSource } from '../../shared/config/load.js';
-import { type Logger, loggerTo } from '../../shared/logger.js';
+import type { Problem } from '../../shared/config-error.js';
+import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
 
 /** Those that have a configuration; the mock node has flags. */
 export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;

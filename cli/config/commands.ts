@@ -1,8 +1,8 @@
 // slipway config check: whether a service would start with a configuration.
 
 import { Argument, type Command } from 'commander';
-import { ConfigError } from '../../shared/config/config-error.js';
 import { tellingVariables } from '../../shared/config/origin.js';
+import { ConfigError } from '../../shared/config-error.js';
 import { exitCodes, SaidError } from '../command-error.js';
 import { jsonDocument } from '../json/print.js';
 import type { Terminal } from '../terminal.js';

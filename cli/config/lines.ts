@@ -1,6 +1,6 @@
 // The result of a check of a configuration: every problem as the service would print it, and every warning.
 
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { paint } from '../text/paint.js';
 import type { View } from '../text/view.js';
 import type { Checked } from './check.js';

@@ -4,8 +4,8 @@ import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc
 import { NodeDiscoveryServiceClient } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary, type UnaryMethod } from '../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
+import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import type { Terminal } from '../terminal.js';
 import { failureOf } from './failure.js';

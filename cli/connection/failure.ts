@@ -1,10 +1,10 @@
 // What to say of a call that failed, and which exit code it comes to.
 
 import { status } from '@grpc/grpc-js';
-import { formatDuration } from '../../shared/durations.js';
+import { formatDuration } from '../../shared/config/durations.js';
+import { plainFailure } from '../../shared/grpc/client/describe-failure.js';
 import { type RpcError, statusName } from '../../shared/grpc/errors.js';
-import { plainFailure } from '../../shared/grpc/plain-failure.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
 import { type Peer, type Target, usualAddress, variable } from './options.js';
 

@@ -1,10 +1,10 @@
 // The certificate that whoever calls a command shows to a service, and the CA that the service is verified with.
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import { systemClock } from '../../shared/clock.js';
-import { ConfigError } from '../../shared/config/config-error.js';
-import { printable } from '../../shared/printable.js';
-import { serviceCredentials } from '../../shared/tls/channel-credentials.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { ConfigError } from '../../shared/config-error.js';
+import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { TlsFiles, type TlsFilesOptions, type TlsPaths } from '../../shared/tls/tls-files.js';
 import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';

@@ -2,7 +2,7 @@
 // is taken from the environment.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { DurationError, durationMs } from '../../shared/durations.js';
+import { DurationError, durationMs } from '../../shared/config/durations.js';
 import { AddressError, parseHostPort } from '../../shared/net/addresses.js';
 import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';

@@ -1,6 +1,6 @@
 // Lists that come in pages.
 
-import { largestPage } from '../../shared/wire/pages.js';
+import { largestPage } from '../../shared/grpc/pages.js';
 
 /** The most that a service gives at once. */
 export const pageSize = largestPage;

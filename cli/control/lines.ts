@@ -6,7 +6,7 @@ import type {
   ReleaseHostResponse,
   ReprovisionHostResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { whereIn } from '../hosts/rows.js';
 import { wireSpan } from '../text/moments.js';
 import { nameOf } from '../text/name.js';

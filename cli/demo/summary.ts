@@ -1,7 +1,7 @@
 // What is said at the end: how many nodes came up, and why the others did not, with an example of each reason
 // from the provisioner's log.
 
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { firstAndLast } from '../text/said.js';
 import type { Progress } from './progress.js';
 

@@ -9,7 +9,7 @@ import {
   type StepFailed,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { clock, wireSpan } from '../text/moments.js';
 import { nameOf } from '../text/name.js';

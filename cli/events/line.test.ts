@@ -8,7 +8,7 @@ import {
   ReleaseCause,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { toDuration } from '../../shared/wire/time.js';
+import { toDuration } from '../../shared/grpc/time.js';
 import { fromNoon, plainView } from '../../test/fakes/views.js';
 import { namesOf } from '../text/name.js';
 import { eventLine, gapLine } from './line.js';

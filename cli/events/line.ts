@@ -7,7 +7,7 @@ import {
   GapReason,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { cut } from '../text/fold.js';
 import { clock } from '../text/moments.js';
 import { nameOf } from '../text/name.js';

@@ -2,7 +2,7 @@
 // line of an event its fields and the id of its log.
 
 import { Event, Gap } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { printableJson } from '../../shared/printable.js';
+import { printableJson } from '../../shared/telemetry/printable.js';
 import type { View } from '../text/view.js';
 import { eventLine, gapLine } from './line.js';
 

@@ -1,7 +1,7 @@
 // Follows the events of a provisioner: comes back by itself after a loss, and goes on where it was.
 
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { backoffMs } from '../../shared/backoff.js';
+import { backoffMs } from '../../shared/async/backoff.js';
 import type {
   Event,
   EventFilter,

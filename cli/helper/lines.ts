@@ -5,7 +5,7 @@ import type {
   HelperReply,
   TestHelperResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { type Fact, facts } from '../text/facts.js';
 import { wireSpan } from '../text/moments.js';

@@ -7,7 +7,7 @@ import {
   Host,
   type Run,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { facts } from '../text/facts.js';
 import { clock, moment, since, wireSpan } from '../text/moments.js';

@@ -2,7 +2,7 @@
 
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { Confirmation, type Host } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { distance } from '../text/moments.js';
 import { nameOf } from '../text/name.js';
 import { retext, type Toned } from '../text/paint.js';

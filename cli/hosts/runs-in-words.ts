@@ -6,7 +6,7 @@ import {
   type GetHostResponse,
   type Run,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { indented } from '../text/fold.js';
 import { clock, moment, wireSpan } from '../text/moments.js';

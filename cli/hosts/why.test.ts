@@ -6,7 +6,7 @@ import {
   Host,
   WaitCause,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toDuration } from '../../shared/wire/time.js';
+import { toDuration } from '../../shared/grpc/time.js';
 import { fromNoon, plainView } from '../../test/fakes/views.js';
 import { namesOf } from '../text/name.js';
 import { reasonMeanings } from '../words/reasons.js';

@@ -8,7 +8,7 @@ import {
   type Run,
   type Wait,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { indented } from '../text/fold.js';
 import { clock, moment, since, span } from '../text/moments.js';

@@ -8,7 +8,7 @@ import {
   type JsonValue,
   toJson,
 } from '@bufbuild/protobuf';
-import { descriptorSet } from '../../shared/wire/descriptors.js';
+import { descriptorSet } from '../../shared/grpc/descriptors.js';
 
 /** A kind of message, as generated code has it. */
 export interface MessageKind<T> {

@@ -1,7 +1,7 @@
 // Prints JSON for programs, which may all the same end on a terminal. What makes documents of replies is loaded only when
 // one is wanted.
 
-import { printableJson } from '../../shared/printable.js';
+import { printableJson } from '../../shared/telemetry/printable.js';
 import type { Terminal } from '../terminal.js';
 import type { MessageKind } from './document.js';
 

@@ -1,8 +1,8 @@
 // ed25519 keys as Choria keeps them: the seed and the public key, each as 64 hex digits.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { Secret } from '../../shared/secret.js';
 import { rawPublicKey, rawSeed } from '../../shared/trust/raw-keys.js';
+import { Secret } from '../../shared/trust/secret.js';
 
 export interface KeyPair {
   /** 64 hex digits. */

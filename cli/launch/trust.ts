@@ -4,9 +4,9 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Secret } from '../../shared/secret.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey } from '../../shared/trust/signing-key.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
 import { writeWhole } from '../files/write.js';

@@ -1,7 +1,7 @@
 // Nodes as a table.
 
 import { type Node, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { distance } from '../text/moments.js';
 import { nameOf } from '../text/name.js';
 import { type Column, table } from '../text/table.js';

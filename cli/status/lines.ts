@@ -9,7 +9,7 @@ import {
   type Rates,
   WorkerStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { facts } from '../text/facts.js';
 import { glue } from '../text/fold.js';

@@ -6,7 +6,7 @@ import type {
   DiscoveryStatus,
   LogStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { count } from '../text/count.js';
 import { moment, since, wireSpan } from '../text/moments.js';
 import type { Toned } from '../text/paint.js';

@@ -1,6 +1,6 @@
 // Moments and spans for people: how far away, and when by the clock on their wall.
 
-import { fromDuration } from '../../shared/wire/time.js';
+import { fromDuration } from '../../shared/grpc/time.js';
 import type { View } from './view.js';
 
 type Span = Parameters<typeof fromDuration>[0];

@@ -1,6 +1,6 @@
 // What nodes and helpers say, for one line of a screen: it may have many, as what a program writes when it fails.
 
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 
 /** All of it: between its lines stands ` | `. */
 export function inOneLine(text: string): string {

@@ -1,7 +1,7 @@
 // A token in words, for people. It may come from anywhere: nothing in it reaches the terminal as it is.
 
-import { formatDuration } from '../../shared/durations.js';
-import { printable } from '../../shared/printable.js';
+import { formatDuration } from '../../shared/config/durations.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { timeClaim, timeText } from '../../shared/trust/claims.js';
 import type { OpenedToken } from '../../shared/trust/compact-token.js';
 

@@ -2,11 +2,11 @@
 
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { DurationError, durationMs } from '../../shared/durations.js';
-import { Secret } from '../../shared/secret.js';
+import { DurationError, durationMs } from '../../shared/config/durations.js';
 import { timeText } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';

@@ -1,8 +1,8 @@
 // slipway token verify: whether a token is to be believed, by the rules that the services go by.
 
 import { type Command, Option } from 'commander';
-import { systemClock } from '../../shared/clock.js';
-import { printable } from '../../shared/printable.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { textClaim, timeText } from '../../shared/trust/claims.js';
 import { openToken } from '../../shared/trust/compact-token.js';
 import { provisioningPurpose, verifyProvisioningToken } from '../../shared/trust/provisioning-token.js';

@@ -2,7 +2,7 @@
 
 import type { CancelCause } from '../../services/provisioner/run/outcome.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { printable } from '../../shared/printable.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { nameOf } from '../text/name.js';
 import type { Tone, Toned } from '../text/paint.js';
 import { firstAndLast } from '../text/said.js';

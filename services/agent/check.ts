@@ -1,8 +1,8 @@
 // Checks a configuration the way the agent does at start, without changing anything.
 
 import { existsSync } from 'node:fs';
-import { ConfigError } from '../../shared/config/config-error.js';
 import type { ConfigSource } from '../../shared/config/load.js';
+import { ConfigError } from '../../shared/config-error.js';
 import { type AgentConfig, loadAgentConfig } from './config.js';
 import { type Credentials, readCredentials } from './credentials.js';
 import { readCustomFacts } from './platform/custom-facts.js';

@@ -17,7 +17,7 @@ import type { DeepReadonly } from '../../shared/config/freeze.js';
 import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
 import { rule } from '../../shared/config/rule.js';
 import { rolePatterns } from '../../shared/config/tls-settings.js';
-import { parseIdentity } from '../../shared/identity.js';
+import { parseIdentity } from '../../shared/model/identity.js';
 import { isWithin } from './platform/paths.js';
 
 /** Accepts IPv4 and IPv6 connections. */

@@ -1,13 +1,13 @@
 // Reads the provisioning token and the site's CA from the files that the settings name.
 
 import { X509Certificate } from 'node:crypto';
-import { ConfigError } from '../../shared/config/config-error.js';
+import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
-import { warnWhereAllMayRead } from '../../shared/open-to-all.js';
-import { Secret } from '../../shared/secret.js';
-import { readTextFile, TextFileError } from '../../shared/text-file.js';
+import { readTextFile, TextFileError } from '../../shared/files/text-file.js';
+import { warnWhereAllMayRead } from '../../shared/files/world-readable.js';
 import { pemCertificates } from '../../shared/tls/certificate-chain.js';
 import { type ProvisioningClaims, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import { Secret } from '../../shared/trust/secret.js';
 import type { AgentConfig } from './config.js';
 
 export interface Credentials {

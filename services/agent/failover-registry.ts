@@ -3,8 +3,8 @@
 import { status } from '@grpc/grpc-js';
 import type { Registry, Report } from '../../shared/agent/reports/report.js';
 import { messageOf } from '../../shared/errors.js';
+import { plainFailure } from '../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../shared/grpc/errors.js';
-import { plainFailure } from '../../shared/grpc/plain-failure.js';
 import type { LastReport } from './control/status.js';
 
 export interface Endpoint {

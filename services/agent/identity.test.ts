@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { ConfigError } from '../../shared/config/config-error.js';
-import type { Identity } from '../../shared/identity.js';
+import { ConfigError } from '../../shared/config-error.js';
+import type { Identity } from '../../shared/model/identity.js';
 import { defaultIdentity } from './identity.js';
 
 const machineId = '0123456789abcdef0123456789abcdef';

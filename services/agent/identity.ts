@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import { hostname } from 'node:os';
 import { promisify } from 'node:util';
-import { ConfigError } from '../../shared/config/config-error.js';
-import { type Identity, parseIdentity } from '../../shared/identity.js';
+import { ConfigError } from '../../shared/config-error.js';
+import { type Identity, parseIdentity } from '../../shared/model/identity.js';
 import { readMachineId } from './platform/machine-id.js';
 
 export interface MachineNames {

@@ -9,8 +9,8 @@ import {
 } from '../../shared/agent/boot.js';
 import type { PendingStop } from '../../shared/agent/core/call.js';
 import { type BootCertificate, newBootCertificate } from '../../shared/agent/reports/boot-certificate.js';
-import { backoffMs } from '../../shared/backoff.js';
-import { sleep } from '../../shared/clock.js';
+import { backoffMs } from '../../shared/async/backoff.js';
+import { sleep } from '../../shared/async/clock.js';
 import { messageOf } from '../../shared/errors.js';
 import type { ServedBoot } from './api/listener.js';
 

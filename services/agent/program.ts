@@ -1,12 +1,12 @@
 // Parses the agent's command line, and runs the agent or one of its local commands.
 
 import { parseArgs } from 'node:util';
-import { ConfigError } from '../../shared/config/config-error.js';
 import type { ConfigSource } from '../../shared/config/load.js';
+import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
-import { printable } from '../../shared/printable.js';
 import { runService } from '../../shared/process/run-service.js';
 import { StartError } from '../../shared/process/start-error.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { createApp } from './app.js';
 import { checkAgent } from './check.js';
 import { type AgentConfig, loadAgentConfig } from './config.js';

@@ -5,8 +5,8 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Logger } from '../../shared/logger.js';
-import type { RegistryAnchor } from '../../shared/tls/channel-credentials.js';
+import type { RegistryAnchor } from '../../shared/grpc/client/service-credentials.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
 import type { Credentials } from './credentials.js';
 

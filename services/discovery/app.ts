@@ -1,13 +1,13 @@
 // The service: discovery behind its two listeners and the monitor port.
 
 import { readFile } from 'node:fs/promises';
-import { systemClock } from '../../shared/clock.js';
-import type { Logger } from '../../shared/logger.js';
-import { Metrics } from '../../shared/metrics/registry.js';
+import { systemClock } from '../../shared/async/clock.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { loopUse } from '../../shared/process/loop-use.js';
 import type { App } from '../../shared/process/run-process.js';
-import { Phases } from '../../shared/shutdown.js';
+import { Phases } from '../../shared/process/shutdown.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import { Metrics } from '../../shared/telemetry/metrics.js';
 import type { DiscoveryConfig } from './config.js';
 import { Discovery, type Surroundings } from './discovery.js';
 import { type Addresses, Doors } from './doors.js';

@@ -2,11 +2,11 @@
 
 import { setMaxListeners } from 'node:events';
 import { v4 } from 'uuid';
+import type { Clock } from '../../shared/async/clock.js';
 import { Semaphore } from '../../shared/async/semaphore.js';
-import type { Clock } from '../../shared/clock.js';
-import type { Logger } from '../../shared/logger.js';
-import type { Metrics } from '../../shared/metrics/registry.js';
 import { type Lookup, parseCidr } from '../../shared/net/dial-policy.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import type { Metrics } from '../../shared/telemetry/metrics.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import type { DiscoveryConfig } from './config.js';
 import { Cycles } from './cycles/cycles.js';

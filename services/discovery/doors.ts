@@ -1,18 +1,18 @@
 // Where discovery is reached: the listener for nodes, the one for consumers, and the monitor port.
 
 import { NodeRegistryServiceService } from '../../shared/gen/slipway/discovery/v1/registry.js';
+import type { Tls } from '../../shared/grpc/server/load-tls.js';
 import {
   type RunningServer,
   type ServedService,
   type StartServerOptions,
   startServer,
-} from '../../shared/grpc/server.js';
-import type { Logger } from '../../shared/logger.js';
-import type { Metrics } from '../../shared/metrics/registry.js';
-import { type Monitor, type Readiness, startMonitor } from '../../shared/monitor.js';
+} from '../../shared/grpc/server/server.js';
+import { anchoredServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { unmapIp } from '../../shared/net/addresses.js';
-import type { Tls } from '../../shared/tls/load-tls.js';
-import { anchoredServerCredentials } from '../../shared/tls/server-credentials.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import type { Metrics } from '../../shared/telemetry/metrics.js';
+import { type Monitor, type Readiness, startMonitor } from '../../shared/telemetry/monitor.js';
 import { discoveryAccess, registryAccess } from './api/access.js';
 import { discoveryService, discoveryServiceDefinition } from './api/discovery-service.js';
 import { registryService } from './api/registry-service.js';

@@ -1,10 +1,10 @@
 // The files that discovery's settings name, opened before it starts, so that what cannot be used is told then, all of
 // it at once: certificates, the key of tokens, lists of targets.
 
-import type { Clock } from '../../shared/clock.js';
-import { ConfigError, type Problem } from '../../shared/config/config-error.js';
-import type { Logger } from '../../shared/logger.js';
-import { loadTls, type Tls } from '../../shared/tls/load-tls.js';
+import type { Clock } from '../../shared/async/clock.js';
+import { ConfigError, type Problem } from '../../shared/config-error.js';
+import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import type { DiscoveryConfig } from './config.js';
 import { isFile, type ReadText } from './cycles/targets.js';

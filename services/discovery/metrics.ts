@@ -1,6 +1,6 @@
 // What discovery counts (design, section 11).
 
-import type { Metrics } from '../../shared/metrics/registry.js';
+import type { Metrics } from '../../shared/telemetry/metrics.js';
 import { type RefusalReason, type ReportType, refusalReasons, reportTypes } from './nodes/announcement.js';
 
 /** What the gauges read when they are asked. */

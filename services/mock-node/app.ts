@@ -1,12 +1,12 @@
 // Wires the mock node together (state directory, listeners, nodes and monitor) and stops it in order.
 
-import { type Clock, systemClock } from '../../shared/clock.js';
-import type { Logger } from '../../shared/logger.js';
-import { type Monitor, type Readiness, startMonitor } from '../../shared/monitor.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+import { type Random, systemRandom } from '../../shared/async/random.js';
 import type { App } from '../../shared/process/run-process.js';
+import { Phases } from '../../shared/process/shutdown.js';
 import { StartError } from '../../shared/process/start-error.js';
-import { type Random, systemRandom } from '../../shared/random.js';
-import { Phases } from '../../shared/shutdown.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import { type Monitor, type Readiness, startMonitor } from '../../shared/telemetry/monitor.js';
 import { type Listeners, startListeners } from './api/listeners.js';
 import { RefusedProofs } from './api/refused-proofs.js';
 import { bootCredentials } from './boot/boot-credentials.js';

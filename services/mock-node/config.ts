@@ -2,12 +2,12 @@
 
 import { resolve } from 'node:path';
 import { findVersionProblem } from '../../shared/agent/core/release.js';
+import { durationMs } from '../../shared/config/durations.js';
 import { misplacedContent } from '../../shared/config/misplaced.js';
 import { suggestion } from '../../shared/config/nearest.js';
-import { durationMs } from '../../shared/durations.js';
-import { type Identity, parseIdentity } from '../../shared/identity.js';
-import type { LogLevel } from '../../shared/logger.js';
+import { type Identity, parseIdentity } from '../../shared/model/identity.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
+import type { LogLevel } from '../../shared/telemetry/logger.js';
 import type { Addressing } from './api/listeners.js';
 import type { Fault } from './faults/fault.js';
 import { parseFaults } from './faults/parse.js';

@@ -2,8 +2,8 @@
 
 import { type ServedRpc, servedRpcs } from '../../shared/agent/api/service.js';
 import type { StatusName } from '../../shared/grpc/errors.js';
-import { anyValue } from '../../shared/metrics/labels.js';
-import { Metrics } from '../../shared/metrics/registry.js';
+import { anyValue } from '../../shared/telemetry/metric-labels.js';
+import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type EffectKind, effectKinds } from './faults/fault.js';
 import type { Phase } from './swarm/node.js';
 import { phases } from './swarm/swarm.js';

@@ -2,10 +2,10 @@
 // have shut down.
 
 import { hostname } from 'node:os';
-import { createLogger } from '../../shared/logger.js';
 import { warnOfFewFiles } from '../../shared/process/nofile.js';
 import { runProcess } from '../../shared/process/run-process.js';
-import { productVersion } from '../../shared/process/version.js';
+import { createLogger } from '../../shared/telemetry/logger.js';
+import { productVersion } from '../../shared/telemetry/version.js';
 import { createApp } from './app.js';
 import { FlagError, type MockNodeConfig, parseFlags, warningsOf } from './config.js';
 import { usage } from './flags.js';

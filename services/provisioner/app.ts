@@ -1,13 +1,13 @@
 // The provisioner as an app: its listeners, and an end in order.
 
 import { randomUUID } from 'node:crypto';
-import { type Clock, systemClock } from '../../shared/clock.js';
-import { type RunningServer, startServer } from '../../shared/grpc/server.js';
-import type { Logger } from '../../shared/logger.js';
-import { Metrics } from '../../shared/metrics/registry.js';
-import { type Monitor, startMonitor } from '../../shared/monitor.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import type { App } from '../../shared/process/run-process.js';
-import { Phases } from '../../shared/shutdown.js';
+import { Phases } from '../../shared/process/shutdown.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import { Metrics } from '../../shared/telemetry/metrics.js';
+import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { eventEncoder } from './api/convert-event.js';
 import { provisioningEventService } from './api/events-service.js';
 import { provisionerService } from './api/provisioner-service.js';

@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { z } from 'zod';
 import { commonFields, insecureWarnings } from '../../shared/config/common.js';
-import { ConfigError } from '../../shared/config/config-error.js';
+import { formatDuration } from '../../shared/config/durations.js';
 import {
   duration,
   enumOf,
@@ -21,8 +21,8 @@ import {
 } from '../../shared/config/fields.js';
 import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
 import { rule } from '../../shared/config/rule.js';
-import { formatDuration } from '../../shared/durations.js';
-import type { Secret } from '../../shared/secret.js';
+import { ConfigError } from '../../shared/config-error.js';
+import type { Secret } from '../../shared/trust/secret.js';
 import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
 import { CommandError, parseHelperCommand } from './helper/command.js';
 import { readTokenFile, TokenFileError } from './token-file.js';

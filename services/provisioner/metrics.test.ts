@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Metrics } from '../../shared/metrics/registry.js';
+import { Metrics } from '../../shared/telemetry/metrics.js';
 import { event } from '../../test/fakes/provisioning-events.js';
 import { createMeters, showState } from './metrics.js';
 import type { LogStanding } from './standing/status.js';

@@ -1,7 +1,7 @@
 // The provisioner's metrics (design, section 11): what there is, counted from events and calls, and read from
 // the fleet. Whoever does the work knows nothing of them.
 
-import type { Metrics } from '../../shared/metrics/registry.js';
+import type { Metrics } from '../../shared/telemetry/metrics.js';
 import type { EventSink, ProvisioningEvent } from './events/event.js';
 import { hostStates } from './fleet/admission.js';
 import type { FleetStatus } from './fleet/fleet.js';

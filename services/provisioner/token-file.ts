@@ -3,8 +3,8 @@
 
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import type { Clock, Timer } from '../../shared/clock.js';
-import { Secret } from '../../shared/secret.js';
+import type { Clock, Timer } from '../../shared/async/clock.js';
+import { Secret } from '../../shared/trust/secret.js';
 
 /** The file cannot be used; the message says why, and quotes nothing of it. */
 export class TokenFileError extends Error {

@@ -2,12 +2,12 @@
 // so that what cannot be used is told then, all of it at once (design, section 8).
 
 import { readFile } from 'node:fs/promises';
-import type { Clock } from '../../shared/clock.js';
-import { ConfigError, type Problem } from '../../shared/config/config-error.js';
-import type { Logger } from '../../shared/logger.js';
-import { warnWhereAllMayRead } from '../../shared/open-to-all.js';
-import type { Secret } from '../../shared/secret.js';
-import { loadTls, type Tls } from '../../shared/tls/load-tls.js';
+import type { Clock } from '../../shared/async/clock.js';
+import { ConfigError, type Problem } from '../../shared/config-error.js';
+import { warnWhereAllMayRead } from '../../shared/files/world-readable.js';
+import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import type { Secret } from '../../shared/trust/secret.js';
 import { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import { TrustError } from '../../shared/trust/trust-error.js';
 import { VerificationKeySource } from '../../shared/trust/verification-key-source.js';

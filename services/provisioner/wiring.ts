@@ -2,16 +2,16 @@
 // app.ts adds storage, listeners and shutdown; the fault simulation calls it with overrides.
 
 import { randomBytes } from 'node:crypto';
-import { type Clock, systemClock } from '../../shared/clock.js';
-import { insecureNodeCredentials } from '../../shared/grpc/credentials.js';
-import type { Logger } from '../../shared/logger.js';
-import type { Metrics } from '../../shared/metrics/registry.js';
-import type { Readiness } from '../../shared/monitor.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+import { type Random, systemRandom } from '../../shared/async/random.js';
+import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
+import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { systemLookup } from '../../shared/net/lookup.js';
-import { productVersion } from '../../shared/process/version.js';
-import { type Random, systemRandom } from '../../shared/random.js';
-import { serviceCredentials } from '../../shared/tls/channel-credentials.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import type { Metrics } from '../../shared/telemetry/metrics.js';
+import type { Readiness } from '../../shared/telemetry/monitor.js';
+import { productVersion } from '../../shared/telemetry/version.js';
 import type { ProvisionerConfig } from './config.js';
 import { OperatorControl } from './control/control.js';
 import { LastInputs } from './control/dry-run/last-inputs.js';

@@ -1,7 +1,7 @@
 // Starts one boot of a node: activates what is on disk, then creates the agent and its reporter.
 
-import { type Identity, newBootId } from '../identity.js';
-import type { Secret } from '../secret.js';
+import { type Identity, newBootId } from '../model/identity.js';
+import type { Secret } from '../trust/secret.js';
 import { Agent } from './core/agent.js';
 import type { AgentOptions } from './core/agent-options.js';
 import type { BootCertificate } from './reports/boot-certificate.js';

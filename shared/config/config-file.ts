@@ -4,8 +4,8 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type Document, isNode, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
-import { decodeText } from '../text-file.js';
-import { ConfigError, type Problem } from './config-error.js';
+import { ConfigError, type Problem } from '../config-error.js';
+import { decodeText } from '../files/text-file.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
 

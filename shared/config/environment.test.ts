@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/fakes/sample-config.js';
-import { Secret } from '../secret.js';
+import { Secret } from '../trust/secret.js';
 
 const files = new ConfigFiles();
 

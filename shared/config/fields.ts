@@ -4,11 +4,11 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { z } from 'zod';
-import { DurationError, durationMs, formatDuration } from '../durations.js';
 import { AddressError, parseHostPort } from '../net/addresses.js';
 import { parseCidr } from '../net/dial-policy.js';
-import { Secret } from '../secret.js';
+import { Secret } from '../trust/secret.js';
 import { describeKind, expectedButGot } from './describe.js';
+import { DurationError, durationMs, formatDuration } from './durations.js';
 import { misplacedContent } from './misplaced.js';
 import { suggestion } from './nearest.js';
 

@@ -1,6 +1,6 @@
 // Configuration does not change after it was read; the type and the object both say so.
 
-import type { Secret } from '../secret.js';
+import type { Secret } from '../trust/secret.js';
 
 // biome-ignore lint/complexity/noBannedTypes: any function at all, to leave it as it is
 type Untouched = string | number | boolean | bigint | symbol | null | undefined | Function | Secret | RegExp;

@@ -2,7 +2,7 @@
 // (fields.ts); this is for the plain zod types that services use beside them.
 
 import type { z } from 'zod';
-import type { Problem } from './config-error.js';
+import type { Problem } from '../config-error.js';
 import { expectedButGot } from './describe.js';
 import { suggestion } from './nearest.js';
 

@@ -2,7 +2,7 @@
 // once; nothing that was written is silently ignored (design, section 11).
 
 import type { z } from 'zod';
-import { ConfigError, type Problem } from './config-error.js';
+import { ConfigError, type Problem } from '../config-error.js';
 import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.js';
 import { configVariable, type Overlaid, overlayEnvironment, variableOf } from './environment.js';
 import { type DeepReadonly, deepFreeze } from './freeze.js';

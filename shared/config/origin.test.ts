@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ConfigError } from './config-error.js';
+import { ConfigError } from '../config-error.js';
 import { tellingVariables } from './origin.js';
 
 async function told(env: NodeJS.ProcessEnv, ...problems: { path: string; message: string }[]) {

@@ -1,7 +1,7 @@
 // Problems that come up once a configuration is loaded, such as a file that a setting names and that cannot be used, say
 // where the setting came from, as those do that loading finds.
 
-import { ConfigError, type Problem } from './config-error.js';
+import { ConfigError, type Problem } from '../config-error.js';
 import { variableOf } from './environment.js';
 
 /**

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/fakes/sample-config.js';
-import { ConfigError } from './config-error.js';
+import { ConfigError } from '../config-error.js';
 import { loadConfig } from './load.js';
 
 const files = new ConfigFiles();

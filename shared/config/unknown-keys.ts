@@ -1,7 +1,7 @@
 // Keys of the file that no setting has: nearly always a typing error that would otherwise be silently ignored.
 
 import { z } from 'zod';
-import type { Problem } from './config-error.js';
+import type { Problem } from '../config-error.js';
 import { isMap } from './freeze.js';
 import { nearest } from './nearest.js';
 import { coreOf } from './schema.js';

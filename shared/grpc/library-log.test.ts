@@ -1,7 +1,7 @@
 import { logVerbosity, Metadata, setLogVerbosity } from '@grpc/grpc-js';
 import { log as libraryLog } from '@grpc/grpc-js/build/src/logging.js';
 import { expect, onTestFinished, test } from 'vitest';
-import { loggerTo } from '../logger.js';
+import { loggerTo } from '../telemetry/logger.js';
 import { routeLibraryLog } from './library-log.js';
 
 test('what grpc-js traces of the headers of a request shows neither token nor proof', () => {

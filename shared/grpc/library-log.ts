@@ -1,7 +1,7 @@
 // What grpc-js itself has to say. By default it writes to stderr in a format of its own.
 
 import { setLogger } from '@grpc/grpc-js';
-import type { Logger } from '../logger.js';
+import type { Logger } from '../telemetry/logger.js';
 
 /**
  * Sends the messages of grpc-js to a logger at debug: what matters of them reaches the callers as errors.

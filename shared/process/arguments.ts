@@ -1,7 +1,7 @@
 // The command line of a service: little more than where its configuration is.
 
 import { parseArgs } from 'node:util';
-import { productVersion } from './version.js';
+import { productVersion } from '../telemetry/version.js';
 
 /** What a command line asks for. */
 export type Command =

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { loggerTo } from '../logger.js';
+import { loggerTo } from '../telemetry/logger.js';
 import { openFilesLimit, warnOfFewFiles } from './nofile.js';
 
 const limits = (soft: string) => `Limit                     Soft Limit           Hard Limit           Units

@@ -1,7 +1,7 @@
 // How many files, sockets among them, this process may have open. Node.js cannot ask; Linux tells in /proc.
 
 import { readFileSync } from 'node:fs';
-import type { Logger } from '../logger.js';
+import type { Logger } from '../telemetry/logger.js';
 
 /**
  * The soft limit in the text of /proc/self/limits.

@@ -4,7 +4,7 @@ import { runScript, started } from '../../test/fakes/script.js';
 /** A script that runs an app; `app` is the source of it. */
 function script(app: string): string {
   return `
-    import { createLogger } from '${new URL('../logger.ts', import.meta.url).href}';
+    import { createLogger } from '${new URL('../telemetry/logger.ts', import.meta.url).href}';
     import { ListenError } from '${new URL('../net/listen-error.ts', import.meta.url).href}';
     import { runProcess } from '${new URL('./run-process.ts', import.meta.url).href}';
     import { StartError } from '${new URL('./start-error.ts', import.meta.url).href}';

@@ -1,12 +1,12 @@
 // The life of a process: start, wait for a signal, stop, exit code. What runs in it is an App; where its settings
 // come from is the caller's matter (run-service.ts for services, flags for the mock node).
 
-import { sleep, systemClock } from '../clock.js';
-import { ConfigError } from '../config/config-error.js';
+import { sleep, systemClock } from '../async/clock.js';
+import { ConfigError } from '../config-error.js';
 import { routeLibraryLog } from '../grpc/library-log.js';
-import type { Logger } from '../logger.js';
 import { AddressError } from '../net/addresses.js';
 import { ListenError } from '../net/listen-error.js';
+import type { Logger } from '../telemetry/logger.js';
 import { stopSignals } from './early-signals.js';
 import { StartError } from './start-error.js';
 

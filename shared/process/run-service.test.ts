@@ -26,8 +26,8 @@ const service = `
   import { z } from 'zod';
   import { commonFields, insecureWarnings } from '${source('../config/common.ts')}';
   import { loadConfig } from '${source('../config/load.ts')}';
-  import { Metrics } from '${source('../metrics/registry.ts')}';
-  import { startMonitor } from '${source('../monitor.ts')}';
+  import { Metrics } from '${source('../telemetry/metrics.ts')}';
+  import { startMonitor } from '${source('../telemetry/monitor.ts')}';
   import { runService } from '${source('./run-service.ts')}';
   const schema = z.object(commonFields({ listen: '127.0.0.1:0', monitorPort: 0 }));
   await runService({

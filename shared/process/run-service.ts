@@ -1,16 +1,16 @@
 // What main.ts of a service calls: command line, configuration, logger, then the app for as long as the process
 // lives. A service is a value of type Service; nothing here knows any of them.
 
-import { ConfigError } from '../config/config-error.js';
 import type { ConfigSource, Loaded } from '../config/load.js';
 import { tellingVariables } from '../config/origin.js';
-import { createLogger, type Logger, type LoggerOptions } from '../logger.js';
+import { ConfigError } from '../config-error.js';
+import { createLogger, type Logger, type LoggerOptions } from '../telemetry/logger.js';
+import { productVersion } from '../telemetry/version.js';
 import { useGroups } from '../tls/groups.js';
 import { parseCommand } from './arguments.js';
 import { limitHeapGrowth } from './heap.js';
 import { warnOfFewFiles } from './nofile.js';
 import { type App, runProcess } from './run-process.js';
-import { productVersion } from './version.js';
 
 /** Of a service's configuration, what holds for its whole process. */
 interface ProcessConfig {

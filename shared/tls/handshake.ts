@@ -9,7 +9,7 @@ import {
   type PeerCertificate,
   type TLSSocket,
 } from 'node:tls';
-import type { Clock } from '../clock.js';
+import type { Clock } from '../async/clock.js';
 
 /** The oldest version that Slipway speaks (design, section 8). */
 export const minVersion = 'TLSv1.3';

@@ -11,8 +11,8 @@ import {
 } from '../../test/fakes/certificates.js';
 import { FakeClock } from '../../test/fakes/fake-clock.js';
 import { TlsFolder } from '../../test/fakes/tls-folder.js';
-import { ConfigError } from '../config/config-error.js';
-import { loggerTo } from '../logger.js';
+import { ConfigError } from '../config-error.js';
+import { loggerTo } from '../telemetry/logger.js';
 import { TlsFiles } from './tls-files.js';
 
 let ca: TestCertificate;

@@ -2,10 +2,10 @@
 // is connected (design, section 8, "Transport").
 
 import { readFile } from 'node:fs/promises';
-import type { Clock, Timer } from '../clock.js';
-import { ConfigError, type Problem } from '../config/config-error.js';
-import type { Logger } from '../logger.js';
-import { warnWhereAllMayRead } from '../open-to-all.js';
+import type { Clock, Timer } from '../async/clock.js';
+import { ConfigError, type Problem } from '../config-error.js';
+import { warnWhereAllMayRead } from '../files/world-readable.js';
+import type { Logger } from '../telemetry/logger.js';
 import type { Usage } from './certificate-facts.js';
 import { checkTlsTexts, problemOf, type TlsMaterial, type TlsText, type TlsTexts } from './tls-material.js';
 

@@ -3,8 +3,8 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import type { Problem } from '../config/config-error.js';
-import { ConfigError } from '../config/config-error.js';
+import type { Problem } from '../config-error.js';
+import { ConfigError } from '../config-error.js';
 import { isSelfSigned, leadsTo, pathFrom, pemCertificates } from './certificate-chain.js';
 import { readCertificate, type Usage } from './certificate-facts.js';
 import { minVersion } from './handshake.js';

@@ -2,8 +2,8 @@
 // and boots say again and again that they are there.
 
 import { createPublicKey, type JsonWebKey, KeyObject } from 'node:crypto';
+import type { Clock } from '../async/clock.js';
 import { TtlCache } from '../async/ttl-cache.js';
-import type { Clock } from '../clock.js';
 
 /** How long a key is kept that is not asked for: as long as the lease of boots that say seldom that they are there. Milliseconds. */
 const keptMs = 1_800_000;

@@ -1,8 +1,8 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Secret } from '../secret.js';
 import { decryptKey, encryptKey, newX25519Pair, sharedSecret } from './key-transfer.js';
+import { Secret } from './secret.js';
 import { TrustError } from './trust-error.js';
 
 const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });

@@ -2,9 +2,9 @@
 // section 8).
 
 import { createPrivateKey, diffieHellman, generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { Secret } from '../secret.js';
 import { pemBlocks } from './pem.js';
 import { publicKeyFromRaw, rawPublicKey } from './raw-keys.js';
+import { Secret } from './secret.js';
 import { TrustError } from './trust-error.js';
 
 export interface X25519Pair {

@@ -1,9 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { publicOf, seeds } from '../../test/fakes/organization.js';
-import { Secret } from '../secret.js';
 import { mintProvisioningToken, type NewProvisioningToken } from './mint-provisioning-token.js';
 import { verifyProvisioningToken } from './provisioning-token.js';
+import { Secret } from './secret.js';
 import { parseSigningKey } from './signing-key.js';
 import { parseVerificationKey } from './verification-key.js';
 

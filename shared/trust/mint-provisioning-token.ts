@@ -1,8 +1,8 @@
 // Makes provisioning tokens, with every claim that Choria knows for them and in its order.
 
-import type { Secret } from '../secret.js';
 import { newKsuid } from './ksuid.js';
 import { provisioningPurpose } from './provisioning-token.js';
+import type { Secret } from './secret.js';
 import { type SigningKey, signToken } from './signing-key.js';
 
 /** What a node that boots with the token is told by it. What is left out is left out of the token. */

@@ -1,6 +1,5 @@
 // Provisioning tokens: what a node boots with (design, section 8).
 
-import { Secret } from '../secret.js';
 import {
   audienceClaim,
   type Claims,
@@ -11,6 +10,7 @@ import {
   timeClaim,
 } from './claims.js';
 import { openToken, verifySignature } from './compact-token.js';
+import { Secret } from './secret.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
 

@@ -2,8 +2,8 @@
 // verification-key.ts's matter.
 
 import { readFile } from 'node:fs/promises';
-import type { Clock } from '../clock.js';
-import { fileVersion } from '../file-version.js';
+import type { Clock } from '../async/clock.js';
+import { fileVersion } from '../files/file-version.js';
 import { TrustError } from './trust-error.js';
 import { parseVerificationKey, type VerificationKey } from './verification-key.js';
 

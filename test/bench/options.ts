@@ -2,7 +2,7 @@
 
 import { parseArgs } from 'node:util';
 import { parseWeights } from '../../services/mock-node/personas/weights.js';
-import { durationMs } from '../../shared/durations.js';
+import { durationMs } from '../../shared/config/durations.js';
 import { areGroups } from '../../shared/tls/groups.js';
 import { UsageError, usageErrorOf } from './command-line.js';
 import { type HelperKind, helperKinds } from './fleet/helper.js';

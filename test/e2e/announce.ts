@@ -9,7 +9,7 @@ import {
   NodeReport,
   ReportType,
 } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { callUnary } from '../../shared/grpc/call.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 
 export interface Announced {

@@ -4,7 +4,7 @@ import { credentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 
 /** A client of a stack without TLS, until the test is over. */
 export function eventsOf(stack: Stack): ProvisioningEventServiceClient {

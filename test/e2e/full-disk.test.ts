@@ -15,8 +15,8 @@ import {
   type LogStatus,
   ProvisionerServiceClient,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { mayMount, SmallDisk } from '../fakes/small-disk.js';
 import { startAnotherSwarm } from './another-swarm.js';
 import { untilConfirmed } from './confirmed.js';

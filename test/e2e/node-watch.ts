@@ -4,7 +4,7 @@ import type { ClientReadableStream } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import {
   type ListNodesResponse,
   NodeDiscoveryServiceClient,
@@ -12,10 +12,10 @@ import {
   NodeEventType,
   type WatchNodesResponse,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { silentLogger } from '../../shared/logger.js';
-import { serviceCredentials } from '../../shared/tls/channel-credentials.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { TlsFiles, type TlsPaths } from '../../shared/tls/tls-files.js';
 
 /** @returns a client of the stack's discovery that shows these files, closed after the test */

@@ -7,10 +7,10 @@ import { makeDevelopmentCertificates } from '../../cli/certs/development.js';
 import { writeWhole } from '../../cli/files/write.js';
 import type { Stack } from '../../cli/launch/stack.js';
 import type { Trust } from '../../cli/launch/trust.js';
-import { Secret } from '../../shared/secret.js';
 import type { TlsPaths } from '../../shared/tls/tls-files.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey } from '../../shared/trust/signing-key.js';
 import { ed25519PublicKey } from './compact-tokens.js';
 

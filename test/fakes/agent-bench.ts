@@ -11,9 +11,15 @@ import { newCsr } from '../../shared/agent/core/own-keys.js';
 import { RefusedError } from '../../shared/agent/core/refusal.js';
 import { NodeStore } from '../../shared/agent/state/node-store.js';
 import { Semaphore } from '../../shared/async/semaphore.js';
-import { type Identity, newBootId, newRunId, parseIdentity, type RunId } from '../../shared/identity.js';
-import { silentLogger } from '../../shared/logger.js';
-import { Secret } from '../../shared/secret.js';
+import {
+  type Identity,
+  newBootId,
+  newRunId,
+  parseIdentity,
+  type RunId,
+} from '../../shared/model/identity.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { agentConfiguration } from './agent-configurations.js';
 import { CrashingFiles } from './crashing-files.js';
 import { FakeClock } from './fake-clock.js';

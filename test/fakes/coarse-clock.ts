@@ -1,7 +1,7 @@
 // A clock for thousands of nodes: timers fall due together, in steps, and what follows from them is done before the next.
 
 import { setImmediate as turn } from 'node:timers/promises';
-import type { Clock, Timer } from '../../shared/clock.js';
+import type { Clock, Timer } from '../../shared/async/clock.js';
 
 /** Milliseconds. */
 const step = 20;

@@ -9,7 +9,7 @@ import { judge } from '../../services/provisioner/events/log/inspection/judge.js
 import { openStore } from '../../services/provisioner/events/log/open.js';
 import { type Change, type LogStore, StoreError } from '../../services/provisioner/events/log/store.js';
 import type { LogItem } from '../../services/provisioner/events/watch/log-reader.js';
-import { silentLogger } from '../../shared/logger.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeClock } from './fake-clock.js';
 import { event } from './provisioning-events.js';
 

@@ -5,8 +5,8 @@ import { type EventFilter, everyEvent } from '../../services/provisioner/events/
 import { RecentPassages } from '../../services/provisioner/events/watch/recent-passages.js';
 import { beginningOf, type Position, type Start } from '../../services/provisioner/events/watch/start.js';
 import { type WatchItem, watch } from '../../services/provisioner/events/watch/watch.js';
+import { Turns } from '../../shared/async/time-slicer.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { Turns } from '../../shared/turns.js';
 import { FakeClock } from './fake-clock.js';
 import type { FakeEventLog } from './fake-event-log.js';
 

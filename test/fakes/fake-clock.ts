@@ -1,6 +1,6 @@
 // A clock that moves only when a test says so.
 
-import type { Clock, Timer } from '../../shared/clock.js';
+import type { Clock, Timer } from '../../shared/async/clock.js';
 
 interface Pending {
   readonly at: number;

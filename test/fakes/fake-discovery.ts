@@ -11,7 +11,7 @@ import {
   type WatchNodesRequest,
   WatchNodesResponse,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { toDuration } from '../../shared/wire/time.js';
+import { toDuration } from '../../shared/grpc/time.js';
 
 type WatchStream = ServerWritableStream<WatchNodesRequest, Buffer>;
 

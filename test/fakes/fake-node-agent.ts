@@ -19,8 +19,14 @@ import {
   type Release,
   type RunStage,
 } from '../../services/provisioner/run/node.js';
-import type { Clock } from '../../shared/clock.js';
-import { type BootId, type Identity, newBootId, parseIdentity, type RunId } from '../../shared/identity.js';
+import type { Clock } from '../../shared/async/clock.js';
+import {
+  type BootId,
+  type Identity,
+  newBootId,
+  parseIdentity,
+  type RunId,
+} from '../../shared/model/identity.js';
 import { NodeKeys } from './node-keys.js';
 
 export type FakeRpc =

@@ -13,9 +13,9 @@ import {
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { RpcError, toStatus } from '../../shared/grpc/errors.js';
 import { readNodeMetadata } from '../../shared/grpc/node-metadata.js';
+import { toDuration } from '../../shared/grpc/time.js';
 import { configurationDigest } from '../../shared/trust/digest.js';
 import { verifyProof } from '../../shared/trust/proof.js';
-import { toDuration } from '../../shared/wire/time.js';
 import type { TestCertificate } from './certificates.js';
 import { boot } from './node-events.js';
 import { NodeKeys } from './node-keys.js';

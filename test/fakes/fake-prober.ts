@@ -1,7 +1,7 @@
 // Agents that answer probes, or do not, as a test says.
 
 import type { ProbeResult, Prober } from '../../services/discovery/probes/prober.js';
-import type { BootId, Identity } from '../../shared/identity.js';
+import type { BootId, Identity } from '../../shared/model/identity.js';
 
 export interface FakeAgent {
   readonly identity: Identity;

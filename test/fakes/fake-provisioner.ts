@@ -14,9 +14,9 @@ import {
   type ProvisionerServiceServer,
   ProvisionerServiceService,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { unary, unimplemented } from '../../shared/grpc/handler.js';
-import { type RunningServer, type ServedService, startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
+import { unary, unimplemented } from '../../shared/grpc/server/handler.js';
+import { type RunningServer, type ServedService, startServer } from '../../shared/grpc/server/server.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 
 export interface FakeServices {
   readonly provisioner?: Partial<ProvisionerServiceServer>;

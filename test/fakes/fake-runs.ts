@@ -10,7 +10,7 @@ import type {
   RunTask,
   StartRun,
 } from '../../services/provisioner/run/run.js';
-import { type BootId, newRunId, type RunId } from '../../shared/identity.js';
+import { type BootId, newRunId, type RunId } from '../../shared/model/identity.js';
 
 export class FakeRun implements RunInProgress {
   readonly runId: RunId = newRunId();

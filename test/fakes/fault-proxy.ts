@@ -2,9 +2,9 @@
 // changed at any moment. What happens to one connection is proxied-connection.ts's matter.
 
 import { createServer, type Server, type Socket } from 'node:net';
-import { type Clock, systemClock } from '../../shared/clock.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+import type { Random } from '../../shared/async/random.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
-import type { Random } from '../../shared/random.js';
 import { type Direction, type Peer, ProxiedConnection, type Traffic } from './proxied-connection.js';
 
 /** What is done to the connections that are there, and to those that come. */

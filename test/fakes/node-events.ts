@@ -7,7 +7,13 @@ import type {
   SightedNode,
   Sighting,
 } from '../../services/provisioner/fleet/node-event.js';
-import { type BootId, type Identity, parseBootId, parseIdentity, type RunId } from '../../shared/identity.js';
+import {
+  type BootId,
+  type Identity,
+  parseBootId,
+  parseIdentity,
+  type RunId,
+} from '../../shared/model/identity.js';
 
 /** @throws where the text is no identity */
 export function identity(text: string): Identity {

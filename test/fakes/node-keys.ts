@@ -2,10 +2,10 @@
 
 import { createPublicKey, generateKeyPairSync, type KeyObject, webcrypto } from 'node:crypto';
 import type { NodeCsr, NodeKey, NodeToken } from '../../services/provisioner/run/node.js';
-import { Secret } from '../../shared/secret.js';
 import { signChallenge } from '../../shared/trust/challenge.js';
 import { newX25519Pair, type X25519Pair } from '../../shared/trust/key-transfer.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { Pkcs10CertificateRequestGenerator } from '../../shared/trust/x509.js';
 
 export class NodeKeys {

@@ -1,7 +1,7 @@
 // Events as the provisioner publishes them, one of each type, with short names.
 
 import type { ProvisioningEvent } from '../../services/provisioner/events/event.js';
-import { newRunId, type RunId } from '../../shared/identity.js';
+import { newRunId, type RunId } from '../../shared/model/identity.js';
 import { boot, identity } from './node-events.js';
 
 type Type = ProvisioningEvent['type'];

@@ -2,7 +2,7 @@
 // are carried like bytes; a peer that is to hear of neither is lost.
 
 import { connect, type Socket } from 'node:net';
-import type { Clock } from '../../shared/clock.js';
+import type { Clock } from '../../shared/async/clock.js';
 import { Flow } from './proxied-flow.js';
 
 export type Direction = 'TO_SERVER' | 'TO_CLIENT';

@@ -2,7 +2,7 @@
 // it is told to be, or not at all.
 
 import type { Socket } from 'node:net';
-import type { Clock, Timer } from '../../shared/clock.js';
+import type { Clock, Timer } from '../../shared/async/clock.js';
 
 export interface FlowOptions {
   readonly clock: Clock;

@@ -6,7 +6,13 @@ import { SightingSlots } from '../../services/discovery/leases/sighting-slots.js
 import type { Announcement, Outcome } from '../../services/discovery/nodes/announcement.js';
 import type { NodeEvent } from '../../services/discovery/nodes/node-event.js';
 import { Semaphore } from '../../shared/async/semaphore.js';
-import { type BootId, type Identity, newBootId, newRunId, parseIdentity } from '../../shared/identity.js';
+import {
+  type BootId,
+  type Identity,
+  newBootId,
+  newRunId,
+  parseIdentity,
+} from '../../shared/model/identity.js';
 import { FakeClock, settle } from './fake-clock.js';
 import { FakeProber } from './fake-prober.js';
 

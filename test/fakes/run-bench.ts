@@ -14,7 +14,7 @@ import type {
   UpgradeSettings,
 } from '../../services/provisioner/run/run-context.js';
 import { createRunner } from '../../services/provisioner/run/runner.js';
-import { Secret } from '../../shared/secret.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { FakeClock, settle } from './fake-clock.js';
 import { FakeHelper } from './fake-helper.js';
 import { FakeNode, type FakeRpc } from './fake-node-agent.js';

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { commonFields } from '../../shared/config/common.js';
-import { ConfigError } from '../../shared/config/config-error.js';
 import {
   duration,
   enumOf,
@@ -18,6 +17,7 @@ import {
   wholeNumber,
 } from '../../shared/config/fields.js';
 import { type ConfigSource, loadConfig } from '../../shared/config/load.js';
+import { ConfigError } from '../../shared/config-error.js';
 
 /** What a valid configuration needs at least. */
 export const minimalConfig = 'tls: {mode: insecure}\ndiscovery: [d1.example.net:7412]\n';

@@ -2,12 +2,12 @@
 
 import { randomBytes } from 'node:crypto';
 import type { SigningSource, SigningState } from '../../services/provisioner/enrolment/signing.js';
-import { Secret } from '../../shared/secret.js';
 import { newKsuid } from '../../shared/trust/ksuid.js';
 import {
   mintProvisioningToken,
   type NewProvisioningToken,
 } from '../../shared/trust/mint-provisioning-token.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { createServerTokenIssuer } from '../../shared/trust/server-token.js';
 import { parseSigningKey, signToken } from '../../shared/trust/signing-key.js';
 import { TokenVerifier } from '../../shared/trust/token-verifier.js';

@@ -8,7 +8,7 @@ import type {
   Wait,
 } from '../../services/provisioner/standing/waits/wait.js';
 import { waitsOf } from '../../services/provisioner/standing/waits/waits.js';
-import { newRunId } from '../../shared/identity.js';
+import { newRunId } from '../../shared/model/identity.js';
 import { boot, identity } from './node-events.js';
 
 export const now = Date.UTC(2030, 0, 1);

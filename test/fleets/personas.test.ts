@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
-import { sleep, systemClock } from '../../shared/clock.js';
+import { sleep, systemClock } from '../../shared/async/clock.js';
 import { untilConfigured } from '../e2e/confirmed.js';
 import { credentialsOf } from '../e2e/credentials-on-disk.js';
 import { mixedStamps } from '../e2e/nodes-on-disk.js';

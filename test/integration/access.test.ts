@@ -14,8 +14,8 @@ import { discoveryAccess, registryAccess } from '../../services/discovery/api/ac
 import { agentAccess } from '../../services/mock-node/api/access.js';
 import { eventsAccess, provisionerAccess } from '../../services/provisioner/api/access.js';
 import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import type { Access } from '../../shared/grpc/access.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
+import type { Access } from '../../shared/grpc/server/access.js';
 import { type Role, roles } from '../../shared/tls/roles.js';
 import { dayMs, makeAuthority, makeCertificate, type TestCertificate } from '../fakes/certificates.js';
 import { TlsFolder } from '../fakes/tls-folder.js';

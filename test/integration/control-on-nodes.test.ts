@@ -11,11 +11,11 @@ import {
 } from '../../services/provisioner/run/dialer.js';
 import { Fences } from '../../services/provisioner/run/fences.js';
 import type { FirstContact, NodeAgent } from '../../services/provisioner/run/node.js';
-import { systemClock } from '../../shared/clock.js';
-import type { Identity } from '../../shared/identity.js';
+import { systemClock } from '../../shared/async/clock.js';
+import type { Identity } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { systemLookup } from '../../shared/net/lookup.js';
-import { Secret } from '../../shared/secret.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { certificateAt, cleanUp, createBench, losing, site, startNodes, waitFor } from './run-support.js';
 
 afterEach(cleanUp);

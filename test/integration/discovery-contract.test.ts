@@ -4,7 +4,7 @@
 import { credentials, loadPackageDefinition, type ServiceClientConstructor } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { expect, onTestFinished, test } from 'vitest';
-import { newBootId, newRunId } from '../../shared/identity.js';
+import { newBootId, newRunId } from '../../shared/model/identity.js';
 import { bootCertificate, signed } from './discovery-site.js';
 import { startDiscovery } from './discovery-support.js';
 

@@ -6,14 +6,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import type { ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { silentLogger } from '../../shared/logger.js';
-import { Secret } from '../../shared/secret.js';
-import { registryCredentials, serviceCredentials } from '../../shared/tls/channel-credentials.js';
+import { registryCredentials, serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { TlsFiles } from '../../shared/tls/tls-files.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey } from '../../shared/trust/signing-key.js';
 import {
   type CertificateWish,

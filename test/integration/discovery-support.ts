@@ -26,14 +26,14 @@ import {
   ReportType,
 } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { type IdentifyResponse, NodeAgentServiceService } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { unary, unimplemented } from '../../shared/grpc/handler.js';
-import { type RunningServer, startServer } from '../../shared/grpc/server.js';
-import { newBootId } from '../../shared/identity.js';
-import { type Logger, silentLogger } from '../../shared/logger.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { unary, unimplemented } from '../../shared/grpc/server/handler.js';
+import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
+import { newBootId } from '../../shared/model/identity.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
-import { fixedServerCredentials } from '../../shared/tls/server-credentials.js';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 import type { TestCertificate } from '../fakes/certificates.js';
 import { signed } from './discovery-site.js';
 import { open } from './grpc-support.js';

@@ -5,16 +5,16 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import {
   NodeDiscoveryServiceClient,
   NodeEventType,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { newBootId } from '../../shared/identity.js';
-import { loggerTo, silentLogger } from '../../shared/logger.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { newBootId } from '../../shared/model/identity.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { makeAuthority } from '../fakes/certificates.js';
 import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
 import {

@@ -10,7 +10,7 @@ import {
 import { service as healthService } from 'grpc-health-check';
 import { describe, expect, it } from 'vitest';
 import type { ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/call.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
 import {
   discoveryClient,
   freePort,

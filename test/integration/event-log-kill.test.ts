@@ -9,9 +9,9 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { EventLog } from '../../services/provisioner/events/log/event-log.js';
 import { openStore } from '../../services/provisioner/events/log/open.js';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { silentLogger } from '../../shared/logger.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 
 const kills = 20;
 const writer = fileURLToPath(new URL('./event-log-writer.ts', import.meta.url));

@@ -4,8 +4,8 @@
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
 import { EventLog } from '../../services/provisioner/events/log/event-log.js';
 import { openStore } from '../../services/provisioner/events/log/open.js';
-import { systemClock } from '../../shared/clock.js';
-import { silentLogger } from '../../shared/logger.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { event } from '../fakes/provisioning-events.js';
 
 const [dataDir = ''] = process.argv.slice(2);

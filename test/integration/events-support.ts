@@ -14,10 +14,10 @@ import {
   type EventsService,
   provisioningEventService,
 } from '../../services/provisioner/api/events-service.js';
-import { systemClock } from '../../shared/clock.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { type RunningServer, startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeEventLog } from '../fakes/fake-event-log.js';
 
 export type Message = Record<string, unknown>;

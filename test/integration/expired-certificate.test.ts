@@ -8,8 +8,8 @@ import {
 } from '@grpc/grpc-js';
 import { service as healthService } from 'grpc-health-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { type Clock, systemClock } from '../../shared/clock.js';
-import { silentLogger } from '../../shared/logger.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { TlsFolder } from '../fakes/tls-folder.js';
 import { freePort, startDiscovery } from './discovery-support.js';
 import { metric, Site } from './provisioner-support.js';

@@ -5,8 +5,8 @@ import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { identityOf } from '../../services/mock-node/swarm/names.js';
 import { Reporter } from '../../shared/agent/reports/reporter.js';
-import { newBootId } from '../../shared/identity.js';
-import { silentLogger } from '../../shared/logger.js';
+import { newBootId } from '../../shared/model/identity.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { CoarseClock } from '../fakes/coarse-clock.js';
 import { ModelledDiscovery } from './comeback/modelled-discovery.js';
 

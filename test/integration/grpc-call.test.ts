@@ -5,11 +5,11 @@ import { connect, createServer, type Socket } from 'node:net';
 import { credentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/channel.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { RpcError } from '../../shared/grpc/errors.js';
-import { unary } from '../../shared/grpc/handler.js';
-import { silentLogger } from '../../shared/logger.js';
+import { unary } from '../../shared/grpc/server/handler.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { deferred, startRig } from './grpc-support.js';
 
 const log = silentLogger();

@@ -7,12 +7,12 @@ import type { Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { Client, Metadata, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { callUnary, type UnaryMethod } from '../../shared/grpc/call.js';
-import { ipTarget, nodeChannelOptions } from '../../shared/grpc/channel.js';
-import { insecureNodeCredentials } from '../../shared/grpc/credentials.js';
-import { DirectConnection } from '../../shared/grpc/direct/connection.js';
+import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
+import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { plainFailure } from '../../shared/grpc/client/describe-failure.js';
+import { DirectConnection } from '../../shared/grpc/client/direct/connection.js';
+import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { RpcError, toStatus } from '../../shared/grpc/errors.js';
-import { plainFailure } from '../../shared/grpc/plain-failure.js';
 import { deferred } from './grpc-support.js';
 import { startPeer } from './peers.js';
 

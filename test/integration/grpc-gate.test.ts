@@ -7,13 +7,13 @@ import {
   NodeAgentServiceClient,
   NodeAgentServiceService,
 } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { nodeChannelOptions } from '../../shared/grpc/channel.js';
-import { learningNodeCredentials } from '../../shared/grpc/credentials.js';
-import { unary } from '../../shared/grpc/handler.js';
-import { startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
-import { fixedServerCredentials } from '../../shared/tls/server-credentials.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { learningNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
+import { unary } from '../../shared/grpc/server/handler.js';
+import { startServer } from '../../shared/grpc/server/server.js';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { makeCertificate } from '../fakes/certificates.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { agentServing, open } from './grpc-support.js';

@@ -11,10 +11,10 @@ import {
   type WatchNodesResponse,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { IdentifyResponse, type NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
 import { fromServiceError, RpcError } from '../../shared/grpc/errors.js';
-import { type CallContext, serverStream, unary } from '../../shared/grpc/handler.js';
-import { loggerTo, silentLogger } from '../../shared/logger.js';
+import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { deferred, numbered, numberOf, standsStill, startRig } from './grpc-support.js';
 
 const log = silentLogger();

@@ -5,21 +5,21 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer, type Socket } from 'node:net';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import {
   GetInventoryResponse,
   IdentifyResponse,
   NodeAgentServiceClient,
   NodeAgentServiceService,
 } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { ipTarget, nodeChannelOptions } from '../../shared/grpc/channel.js';
-import { pinnedNodeCredentials } from '../../shared/grpc/credentials.js';
-import { unary } from '../../shared/grpc/handler.js';
-import { Injectors } from '../../shared/grpc/injectors.js';
-import { type RunningServer, startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
-import { fixedServerCredentials } from '../../shared/tls/server-credentials.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
+import { unary } from '../../shared/grpc/server/handler.js';
+import { Injectors } from '../../shared/grpc/server/injectors.js';
+import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { makeCertificate, type TestCertificate } from '../fakes/certificates.js';
 import { open } from './grpc-support.js';
 

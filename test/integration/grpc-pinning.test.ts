@@ -5,17 +5,17 @@ import { connect } from 'node:net';
 import { type ChannelCredentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { ipTarget, nodeChannelOptions } from '../../shared/grpc/channel.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
   pinMismatch,
   pinnedNodeCredentials,
-} from '../../shared/grpc/credentials.js';
-import { unary } from '../../shared/grpc/handler.js';
-import { silentLogger } from '../../shared/logger.js';
-import { fixedServerCredentials } from '../../shared/tls/server-credentials.js';
+} from '../../shared/grpc/client/node-credentials.js';
+import { unary } from '../../shared/grpc/server/handler.js';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { dayMs, makeCertificate, type TestCertificate } from '../fakes/certificates.js';
 import { startRig } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';

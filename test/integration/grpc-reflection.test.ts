@@ -13,8 +13,8 @@ import { loadSync } from '@grpc/proto-loader';
 import { expect, onTestFinished, test } from 'vitest';
 import { NodeRegistryServiceService } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { NodeAgentServiceService } from '../../shared/gen/slipway/node/v1/node.js';
-import { startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
+import { startServer } from '../../shared/grpc/server/server.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { open } from './grpc-support.js';
 
 const buf = 'node_modules/.bin/buf';

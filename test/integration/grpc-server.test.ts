@@ -12,7 +12,7 @@ import {
 } from '@grpc/grpc-js';
 import { service as healthService } from 'grpc-health-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { sleep, systemClock } from '../../shared/clock.js';
+import { sleep, systemClock } from '../../shared/async/clock.js';
 import {
   NodeDiscoveryServiceClient,
   WatchNodesRequest,
@@ -22,16 +22,16 @@ import {
   IdentifyResponse,
   NodeAgentServiceClient,
 } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { ipTarget } from '../../shared/grpc/channel.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { ipTarget } from '../../shared/grpc/client/channel.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
-import { type CallContext, serverStream, unary } from '../../shared/grpc/handler.js';
 import { routeLibraryLog } from '../../shared/grpc/library-log.js';
-import { startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
+import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
+import { startServer } from '../../shared/grpc/server/server.js';
 import { AddressError, formatHostPort } from '../../shared/net/addresses.js';
 import { ListenError } from '../../shared/net/listen-error.js';
 import { systemLookup } from '../../shared/net/lookup.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { deferred, numbered, standsStill, startRig } from './grpc-support.js';
 
 const log = silentLogger();

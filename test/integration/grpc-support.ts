@@ -20,10 +20,10 @@ import {
   type NodeAgentServiceServer,
   NodeAgentServiceService,
 } from '../../shared/gen/slipway/node/v1/node.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { unimplemented } from '../../shared/grpc/handler.js';
-import { type RunningServer, type ServedService, startServer } from '../../shared/grpc/server.js';
-import { type Logger, silentLogger } from '../../shared/logger.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { unimplemented } from '../../shared/grpc/server/handler.js';
+import { type RunningServer, type ServedService, startServer } from '../../shared/grpc/server/server.js';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 
 export interface Rig {
   readonly server: RunningServer;

@@ -11,7 +11,7 @@ import { HelperError } from '../../services/provisioner/helper/helper.js';
 import { judge } from '../../services/provisioner/helper/judge.js';
 import { PipePool } from '../../services/provisioner/helper/spawner/pipes.js';
 import type { Loss, ProgramReport, Setup } from '../../services/provisioner/helper/spawner/protocol.js';
-import { silentLogger } from '../../shared/logger.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { ask, eventually, HelperBench, inputOf } from './helper-support.js';
 

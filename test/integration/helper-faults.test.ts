@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { loggerTo } from '../../shared/logger.js';
+import { loggerTo } from '../../shared/telemetry/logger.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { ask, configured, eventually, growthMb, HelperBench, inputOf, residentMb } from './helper-support.js';
 

@@ -4,8 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { silentLogger } from '../../shared/logger.js';
-import { maxFilesBytes } from '../../shared/node-files.js';
+import { maxFilesBytes } from '../../shared/model/node-files.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { HelperBench, inputOf } from './helper-support.js';
 
 const { signal } = new AbortController();

@@ -6,8 +6,8 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SiteHelper } from '../../services/provisioner/helper/site-helper.js';
-import type { Identity } from '../../shared/identity.js';
-import { loggerTo } from '../../shared/logger.js';
+import type { Identity } from '../../shared/model/identity.js';
+import { loggerTo } from '../../shared/telemetry/logger.js';
 import { ask, eventually, growthMb, HelperBench, inputOf, residentMb } from './helper-support.js';
 
 let bench: HelperBench;

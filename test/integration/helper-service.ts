@@ -2,8 +2,8 @@
 // of its second, and says when it was answered.
 
 import { createHelper } from '../../services/provisioner/helper/site-helper.js';
-import { systemClock } from '../../shared/clock.js';
-import { silentLogger } from '../../shared/logger.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { inputOf } from './helper-support.js';
 
 const [program = '', mode] = process.argv.slice(2);

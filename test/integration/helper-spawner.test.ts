@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { PipePool } from '../../services/provisioner/helper/spawner/pipes.js';
 import { startProgram } from '../../services/provisioner/helper/spawner/program.js';
 import type { ProgramReport, Setup } from '../../services/provisioner/helper/spawner/protocol.js';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 
 function setupOf(script: string): Setup {
   return {

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { HelperError, type HelperInput, type HelperReply } from '../../services/provisioner/helper/helper.js';
 import { createHelper, type SiteHelper } from '../../services/provisioner/helper/site-helper.js';
 import type { HelperMode } from '../../services/provisioner/helper/spawner/protocol.js';
-import { type Clock, systemClock } from '../../shared/clock.js';
-import type { Identity } from '../../shared/identity.js';
-import { type Logger, silentLogger } from '../../shared/logger.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+import type { Identity } from '../../shared/model/identity.js';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 
 export const configured = '{"configuration":{"plugin.choria.server.provision":"false"}}';
 

@@ -7,11 +7,11 @@ import {
   type ProvisionerServiceOptions,
   provisionerService,
 } from '../../services/provisioner/api/provisioner-service.js';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { startServer } from '../../shared/grpc/server/server.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 
 it('lists of hosts that are asked for at once are given one after the other', async () => {
   let now = 0;

@@ -9,7 +9,7 @@ import {
   GetInventoryResponse,
   GetJwtResponse,
 } from '../../shared/gen/slipway/node/v1/node.js';
-import { Secret } from '../../shared/secret.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { verifyServerToken } from '../../shared/trust/server-token.js';
 import { makeCertificate } from '../fakes/certificates.js';
 import { eventMessage, synced, wireNode } from '../fakes/fake-discovery.js';

@@ -9,11 +9,11 @@ import { discoveryMetrics, showCredentialExpiry } from '../../services/discovery
 import { usage } from '../../services/mock-node/flags.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
 import { adviceOn } from '../../services/provisioner/standing/waits/advice.js';
+import { durationMs } from '../../shared/config/durations.js';
 import { variableOf } from '../../shared/config/environment.js';
 import { settingsOf } from '../../shared/config/schema.js';
-import { durationMs } from '../../shared/durations.js';
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { Metrics } from '../../shared/metrics/registry.js';
+import { Metrics } from '../../shared/telemetry/metrics.js';
 import { allPages, Page, quoted } from './manual-support.js';
 import { Site } from './provisioner-support.js';
 

@@ -12,7 +12,7 @@ import { createApp } from '../../services/mock-node/app.js';
 import { FlagError, parseFlags } from '../../services/mock-node/config.js';
 import { parseFaults } from '../../services/mock-node/faults/parse.js';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { type Logger, loggerTo, silentLogger } from '../../shared/logger.js';
+import { type Logger, loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import {
   configureRequest,
   NodeClient,

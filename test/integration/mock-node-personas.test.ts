@@ -5,7 +5,7 @@ import { Metadata, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import type { MockNodeApp } from '../../services/mock-node/app.js';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { loggerTo } from '../../shared/logger.js';
+import { loggerTo } from '../../shared/telemetry/logger.js';
 import {
   type AppOptions,
   configureRequest,

@@ -10,11 +10,11 @@ import { loadSync } from '@grpc/proto-loader';
 import { expect, onTestFinished } from 'vitest';
 import { createApp, type MockNodeApp } from '../../services/mock-node/app.js';
 import { parseFlags } from '../../services/mock-node/config.js';
-import { learningNodeCredentials } from '../../shared/grpc/credentials.js';
+import type { Random } from '../../shared/async/random.js';
+import { learningNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
-import { newRunId } from '../../shared/identity.js';
-import { type Logger, silentLogger } from '../../shared/logger.js';
-import type { Random } from '../../shared/random.js';
+import { newRunId } from '../../shared/model/identity.js';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 import { configurationDigest } from '../../shared/trust/digest.js';
 import { proof } from '../../shared/trust/proof.js';
 

@@ -7,7 +7,7 @@ import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../cli/launch/ports.js';
 import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { loggerTo } from '../../shared/logger.js';
+import { loggerTo } from '../../shared/telemetry/logger.js';
 import {
   configureRequest,
   NodeClient,

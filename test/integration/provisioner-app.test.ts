@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { credentials, status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EventType, ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { callUnary } from '../../shared/grpc/call.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
 import {
   arrival,
   metric,

@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { callUnary } from '../../shared/grpc/call.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
 import { startMockNode, temporaryFolder } from './mock-node-support.js';
 import { contractClient } from './provisioner-client.js';
 import { metric, operator, Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';

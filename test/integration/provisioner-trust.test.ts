@@ -7,8 +7,8 @@ import { type ChannelCredentials, credentials, ServerCredentials } from '@grpc/g
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ProvisionerApp } from '../../services/provisioner/app.js';
 import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { Secret } from '../../shared/secret.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { verifyServerToken } from '../../shared/trust/server-token.js';
 import {
   type CertificateWish,

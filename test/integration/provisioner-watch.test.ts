@@ -2,7 +2,7 @@ import { createServer, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { DiscoveryClient } from '../../services/provisioner/sightings/discovery-client.js';
 import { Watch } from '../../services/provisioner/sightings/watch.js';
-import { insecureNodeCredentials } from '../../shared/grpc/credentials.js';
+import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { eventMessage, synced, wireNode } from '../fakes/fake-discovery.js';
 import {

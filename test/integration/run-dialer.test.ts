@@ -12,7 +12,7 @@ import {
   type NodeAgent,
   NodeCallError,
 } from '../../services/provisioner/run/node.js';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import {
   GetRunStatusResponse,
   IdentifyResponse,
@@ -20,10 +20,10 @@ import {
   RunStage,
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { readNodeMetadata } from '../../shared/grpc/node-metadata.js';
-import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/identity.js';
+import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
-import { Secret } from '../../shared/secret.js';
 import { verifyProof } from '../../shared/trust/proof.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { makeCertificate, type TestCertificate } from '../fakes/certificates.js';
 
 const [own, another] = await Promise.all([

@@ -9,7 +9,7 @@ import {
   NodeCallError,
 } from '../../services/provisioner/run/node.js';
 import type { AttemptObserver } from '../../services/provisioner/run/node-client.js';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import {
   ConfigureResponse,
   GetInventoryResponse,
@@ -18,10 +18,10 @@ import {
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { RpcError, toStatus } from '../../shared/grpc/errors.js';
 import { readNodeMetadata } from '../../shared/grpc/node-metadata.js';
-import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/identity.js';
+import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
-import { Secret } from '../../shared/secret.js';
 import { verifyProof } from '../../shared/trust/proof.js';
+import { Secret } from '../../shared/trust/secret.js';
 
 /** What a scripted agent answers one call: bytes as they are, an error, or nothing for ever. */
 type Answer = Buffer | Error | 'NOTHING';

@@ -18,13 +18,13 @@ import { type Dial, type NodeAgent, NodeCallError } from '../../services/provisi
 import { createAskNode } from '../../services/provisioner/run/probe.js';
 import type { RunFeatures } from '../../services/provisioner/run/run-context.js';
 import { createRunner } from '../../services/provisioner/run/runner.js';
-import { systemClock } from '../../shared/clock.js';
-import { newBootId } from '../../shared/identity.js';
-import { silentLogger } from '../../shared/logger.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { newBootId } from '../../shared/model/identity.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
-import { Secret } from '../../shared/secret.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
+import { Secret } from '../../shared/trust/secret.js';
 import { FakeHelper } from '../fakes/fake-helper.js';
 import { RecordingSink } from '../fakes/recording-sink.js';
 import { SiteKeys } from '../fakes/site-keys.js';

@@ -27,7 +27,7 @@ import {
   TestHelperResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../shared/grpc/errors.js';
-import { mutualServerCredentials } from '../../shared/tls/server-credentials.js';
+import { mutualServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { answering, type FakeServices, startFakeServices } from '../fakes/fake-provisioner.js';
 import { type SlipwayOptions, type SlipwayResult, slipway } from '../fakes/fake-terminal.js';
 import { fromNoon, noon } from '../fakes/views.js';

@@ -12,8 +12,8 @@ import {
   type WatchEventsRequest,
   type WatchEventsResponse,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { serverStream } from '../../shared/grpc/handler.js';
-import { silentLogger } from '../../shared/logger.js';
+import { serverStream } from '../../shared/grpc/server/handler.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { startFakeServices } from '../fakes/fake-provisioner.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));

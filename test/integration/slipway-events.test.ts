@@ -13,8 +13,8 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { RpcError } from '../../shared/grpc/errors.js';
-import { serverStream } from '../../shared/grpc/handler.js';
-import { silentLogger } from '../../shared/logger.js';
+import { serverStream } from '../../shared/grpc/server/handler.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { answering, startFakeServices } from '../fakes/fake-provisioner.js';
 import { type SlipwayOptions, slipway } from '../fakes/fake-terminal.js';
 import { fromNoon, noon } from '../fakes/views.js';

@@ -5,16 +5,19 @@ import { X509Certificate } from 'node:crypto';
 import { type ChannelCredentials, type ServerCredentials, status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { unary } from '../../shared/grpc/handler.js';
-import { silentLogger } from '../../shared/logger.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import {
   type RegistryAnchor,
   registryCredentials,
   serviceCredentials,
-} from '../../shared/tls/channel-credentials.js';
-import { anchoredServerCredentials, mutualServerCredentials } from '../../shared/tls/server-credentials.js';
+} from '../../shared/grpc/client/service-credentials.js';
+import { unary } from '../../shared/grpc/server/handler.js';
+import {
+  anchoredServerCredentials,
+  mutualServerCredentials,
+} from '../../shared/grpc/server/server-credentials.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { type CertificateWish, dayMs, makeAuthority, makeCertificate } from '../fakes/certificates.js';
 import { startRig } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';

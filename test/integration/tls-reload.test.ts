@@ -4,22 +4,25 @@
 import { connect as connectTcp } from 'node:net';
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import {
   DiscoverResponse,
   NodeDiscoveryServiceClient,
   NodeDiscoveryServiceService,
   type WatchNodesResponse,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { serverStream, unary, unimplemented } from '../../shared/grpc/handler.js';
-import { startServer } from '../../shared/grpc/server.js';
-import { silentLogger } from '../../shared/logger.js';
-import { certificateAuthenticator } from '../../shared/tls/certificate-authenticator.js';
-import { registryCredentials, serviceCredentials } from '../../shared/tls/channel-credentials.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { registryCredentials, serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
+import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.js';
+import { serverStream, unary, unimplemented } from '../../shared/grpc/server/handler.js';
+import { startServer } from '../../shared/grpc/server/server.js';
+import {
+  anchoredServerCredentials,
+  mutualServerCredentials,
+} from '../../shared/grpc/server/server-credentials.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { anchoredServerCredentials, mutualServerCredentials } from '../../shared/tls/server-credentials.js';
 import { makeAuthority, makeCertificate, type TestCertificate } from '../fakes/certificates.js';
 import { deferred, numbered, numberOf } from './grpc-support.js';
 import { startPeer } from './peers.js';

@@ -5,21 +5,24 @@ import { connect, type Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { connect as connectTls, createSecureContext, type TLSSocket } from 'node:tls';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import {
   IdentifyResponse,
   NodeAgentServiceClient,
   NodeAgentServiceService,
 } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/call.js';
-import { ipTarget, nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/channel.js';
-import { pinnedNodeCredentials } from '../../shared/grpc/credentials.js';
-import { unary } from '../../shared/grpc/handler.js';
-import { type RunningServer, type StartServerOptions, startServer } from '../../shared/grpc/server.js';
-import { loggerTo, silentLogger } from '../../shared/logger.js';
-import { certificateAuthenticator } from '../../shared/tls/certificate-authenticator.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
+import { ipTarget, nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
+import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.js';
+import { unary } from '../../shared/grpc/server/handler.js';
+import { type RunningServer, type StartServerOptions, startServer } from '../../shared/grpc/server/server.js';
+import {
+  fixedServerCredentials,
+  mutualServerCredentials,
+} from '../../shared/grpc/server/server-credentials.js';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { fixedServerCredentials, mutualServerCredentials } from '../../shared/tls/server-credentials.js';
 import { makeCertificate, type TestCertificate } from '../fakes/certificates.js';
 import { deferred, open, startRig } from './grpc-support.js';
 import { ofService, TestSite } from './tls-support.js';

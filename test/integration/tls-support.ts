@@ -3,9 +3,9 @@
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { systemClock } from '../../shared/clock.js';
-import { type Logger, silentLogger } from '../../shared/logger.js';
-import { serviceCredentials } from '../../shared/tls/channel-credentials.js';
+import { systemClock } from '../../shared/async/clock.js';
+import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 import { TlsFiles } from '../../shared/tls/tls-files.js';
 import {
   type CertificateWish,

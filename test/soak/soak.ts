@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { ServiceEndedError } from '../../cli/launch/service-process.js';
 import { Stack } from '../../cli/launch/stack.js';
-import { systemClock } from '../../shared/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import { helperSettings } from '../bench/fleet/helper.js';
 import { arrivals } from './fleet/arrivals.js';
 import { Rack } from './fleet/rack.js';

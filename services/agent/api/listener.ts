@@ -10,18 +10,18 @@ import {
 } from '../../../shared/agent/api/service.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
-import type { AccessTable } from '../../../shared/grpc/access.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { type RunningServer, startServer } from '../../../shared/grpc/server.js';
-import type { Logger } from '../../../shared/logger.js';
-import { certificateAuthenticator } from '../../../shared/tls/certificate-authenticator.js';
+import type { AccessTable } from '../../../shared/grpc/server/access.js';
+import { certificateAuthenticator } from '../../../shared/grpc/server/certificate-authenticator.js';
+import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
 import {
   fixedServerCredentials,
   verifyingServerCredentials,
-} from '../../../shared/tls/server-credentials.js';
+} from '../../../shared/grpc/server/server-credentials.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 
 /** The boot that serves calls. */
 export interface ServedBoot {

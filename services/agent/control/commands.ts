@@ -1,6 +1,6 @@
 // Implements `slipway agent status` and `slipway agent reset`. Both work whether or not the agent is running.
 
-import { printableJson } from '../../../shared/printable.js';
+import { printableJson } from '../../../shared/telemetry/printable.js';
 import { ControlSocket, send } from './socket.js';
 import { readState, resetState } from './state-dir.js';
 import { formatStatus, statusOf } from './status.js';

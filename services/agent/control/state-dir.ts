@@ -7,7 +7,7 @@ import { type NodeState, withdrawConfiguration } from '../../../shared/agent/sta
 import { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { messageOf } from '../../../shared/errors.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { StartError } from '../../../shared/process/start-error.js';
 
 /** Returns a store that has not been loaded. The node's keys stay in `stateDir` until they are activated. */

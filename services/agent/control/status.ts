@@ -1,8 +1,8 @@
 // Builds and formats the result of `slipway agent status`.
 
 import type { NodeState } from '../../../shared/agent/state/node-state.js';
-import { printable } from '../../../shared/printable.js';
-import { productVersion } from '../../../shared/process/version.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { productVersion } from '../../../shared/telemetry/version.js';
 
 /** The most recent attempt to report to discovery. */
 export interface LastReport {

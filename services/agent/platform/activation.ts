@@ -9,9 +9,9 @@ import {
 } from '../../../shared/agent/state/node-state.js';
 import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import { completeStart } from '../../../shared/agent/state/start.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import { clip } from '../../../shared/text.js';
 import {
   backupDirectory,

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { LineCounter, parseDocument } from 'yaml';
 import { messageOf } from '../../../shared/errors.js';
-import { readTextFile } from '../../../shared/text-file.js';
+import { readTextFile } from '../../../shared/files/text-file.js';
 
 export type FactMap = Map<string, unknown>;
 

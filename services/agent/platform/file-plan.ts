@@ -7,7 +7,7 @@ import { RefusedError, type Violation } from '../../../shared/agent/core/refusal
 import type { FileContent } from '../../../shared/agent/state/files.js';
 import { csrFile, csrKeyFile, seedFile } from '../../../shared/agent/state/layout.js';
 import { messageOf } from '../../../shared/errors.js';
-import { defaultFileMode, findPathConflict, type NodeFile } from '../../../shared/node-files.js';
+import { defaultFileMode, findPathConflict, type NodeFile } from '../../../shared/model/node-files.js';
 import { Accounts } from './accounts.js';
 import { findDirectoryProblem, nearestExisting } from './paths.js';
 import { type Directories, WritePolicy } from './write-policy.js';

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path';
 import { stagedPath } from '../../../shared/agent/state/layout.js';
 import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
-import { defaultFileMode } from '../../../shared/node-files.js';
+import { defaultFileMode } from '../../../shared/model/node-files.js';
 import type { Transaction } from './journal.js';
 import { missingDirectories } from './paths.js';
 import { createFile, duplicateFile, setDirectoryMode, syncDirectory, withPinnedParent } from './safe-fs.js';

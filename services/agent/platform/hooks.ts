@@ -4,10 +4,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Clock, sleep } from '../../../shared/clock.js';
-import { formatDuration } from '../../../shared/durations.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { formatDuration } from '../../../shared/config/durations.js';
 import { messageOf } from '../../../shared/errors.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import { killGroup } from './process-group.js';
 
 export type HookName = 'activate' | 'check' | 'rollback' | 'upgrade';

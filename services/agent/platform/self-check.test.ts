@@ -1,7 +1,7 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import { LinuxAgentBench } from '../../../test/fakes/linux-agent-bench.js';
 

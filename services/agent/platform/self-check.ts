@@ -8,8 +8,8 @@ import { certificateName, serverTokenFile, settingsFile } from '../../../shared/
 import type { ManifestFile } from '../../../shared/agent/state/node-state.js';
 import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
-import type { Identity } from '../../../shared/identity.js';
-import { decodeText } from '../../../shared/text-file.js';
+import { decodeText } from '../../../shared/files/text-file.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { canonicalPath, isWithin } from './paths.js';
 
 export interface SelfCheckOptions {

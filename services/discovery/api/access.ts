@@ -1,6 +1,6 @@
 // Who may call which RPC of discovery (design, section 8, "Transport").
 
-import type { AccessTable } from '../../../shared/grpc/access.js';
+import type { AccessTable } from '../../../shared/grpc/server/access.js';
 
 /** slipway.discovery.v1.NodeDiscoveryService: what discovery's consumers call. */
 export const discoveryAccess: AccessTable = {

@@ -9,7 +9,7 @@ import {
   type Node as WireNode,
   type Position as WirePosition,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { toDuration, toTimestamp } from '../../../shared/wire/time.js';
+import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { Node } from '../nodes/node.js';
 import type { NodeEvent } from '../nodes/node-event.js';
 import type { Position } from '../watch/event-log.js';

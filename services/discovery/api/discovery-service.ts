@@ -1,7 +1,8 @@
 // slipway.discovery.v1.NodeDiscoveryService: what discovery's consumers call.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { Turns } from '../../../shared/async/time-slicer.js';
 import {
   type DiscoverResponse,
   type ListNodesRequest,
@@ -11,10 +12,9 @@ import {
   Node as WireNode,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { serverStream, unary } from '../../../shared/grpc/handler.js';
-import type { Logger } from '../../../shared/logger.js';
-import { Turns } from '../../../shared/turns.js';
-import { fitting, nameBefore, pageSizeOf, pageSizeProblem, tokenAfter } from '../../../shared/wire/pages.js';
+import { fitting, nameBefore, pageSizeOf, pageSizeProblem, tokenAfter } from '../../../shared/grpc/pages.js';
+import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Cycles } from '../cycles/cycles.js';
 import { type Lease, nodeOf } from '../leases/lease.js';
 import type { Registry } from '../leases/registry.js';

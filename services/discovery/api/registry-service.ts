@@ -7,9 +7,9 @@ import type {
   ReportResponse,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { type CallContext, unary } from '../../../shared/grpc/handler.js';
-import type { Logger } from '../../../shared/logger.js';
-import { toDuration } from '../../../shared/wire/time.js';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { RefusalReason, Refused, ReportType } from '../nodes/announcement.js';
 import type { Intake } from '../reports/intake.js';
 import type { ReportTrust } from '../reports/trust.js';

@@ -2,13 +2,13 @@
 
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { maxActivationMessageBytes } from '../../../shared/activation-failure.js';
 import {
   NodeReport,
   type ReportRequest,
   ReportType as WireType,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { parseBootId, parseIdentity, parseRunId } from '../../../shared/identity.js';
+import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
+import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import type { Report, ReportType } from '../nodes/announcement.js';
 import { defaultComponent, type Labels } from '../nodes/node.js';
 

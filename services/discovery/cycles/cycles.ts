@@ -1,7 +1,7 @@
 // The cycles: once in every interval each live node is sighted and each static target probed, spread over the
 // interval; and all of it now, when somebody asks (design, section 4).
 
-import type { Clock, Timer } from '../../../shared/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Lease } from '../leases/lease.js';
 import type { Registry } from '../leases/registry.js';
 import type { TargetProbes } from './target-probes.js';

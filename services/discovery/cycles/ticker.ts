@@ -1,6 +1,6 @@
 // A beat that keeps its time: one timer, however much there is to do at each beat.
 
-import type { Clock, Timer } from '../../../shared/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.js';
 
 export class Ticker {
   readonly #clock: Clock;

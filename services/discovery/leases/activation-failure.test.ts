@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { RegistryBench } from '../../../test/fakes/registry-bench.js';
 import { wireNode } from '../api/convert.js';
 import { nodeOf } from './lease.js';

@@ -2,9 +2,9 @@
 // kept waiting for that: its report is answered, and remembered here until the answer is known. One probe at a
 // time for an identity, and a pause between them, so that machines that share a name cause no storm.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Announcement, Outcome } from '../nodes/announcement.js';
 import { isSameBoot } from '../nodes/boot.js';
 import type { Prober } from '../probes/prober.js';

@@ -1,7 +1,7 @@
 // Expiry of many leases without a timer for each and without looking at all of them: leases wait in buckets
 // of a second. A lease that was renewed stays where it is until its bucket is due, and then moves on.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 
 /** What can expire. Only {@link Expiry} writes these. */
 export interface Expiring {

@@ -3,7 +3,7 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { newBootId } from '../../../shared/identity.js';
+import { newBootId } from '../../../shared/model/identity.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import { announcement, type Boot, RegistryBench } from '../../../test/fakes/registry-bench.js';
 import { type Announcement, reportTypes } from '../nodes/announcement.js';

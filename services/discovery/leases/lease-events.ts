@@ -1,7 +1,7 @@
 // What watchers are told of leases: some events a boot has only once, and an arrival that is repeated is the same
 // one. When there is an event is the registry's matter.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { Announcement } from '../nodes/announcement.js';
 import { isSameBoot } from '../nodes/boot.js';
 import type { Arrival, Departure, NodeEvent, Sighting } from '../nodes/node-event.js';

@@ -1,7 +1,7 @@
 // All leases, and how many there are of each kind and from each source. Every change of what is counted goes
 // through here, so that the counts hold.
 
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Lease, Phase } from './lease.js';
 import type { SightingSlots } from './sighting-slots.js';
 

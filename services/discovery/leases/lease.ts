@@ -1,8 +1,8 @@
 // Who speaks for an identity at present, and what was last heard of that boot. What may change it is the
 // registry's matter.
 
-import type { ActivationFailure } from '../../../shared/activation-failure.js';
-import type { BootId, Identity } from '../../../shared/identity.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { Announcement, Reply } from '../nodes/announcement.js';
 import { type Boot, isSameBoot } from '../nodes/boot.js';
 import type { Labels, Node, NodeSource } from '../nodes/node.js';

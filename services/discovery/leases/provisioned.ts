@@ -1,8 +1,8 @@
 // Nodes that came up configured of late: a watcher that was away hears of them in its snapshot.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Arrival } from '../nodes/node-event.js';
 
 interface Kept {

@@ -1,8 +1,8 @@
 // The registry of nodes: takes what boots say of themselves, gives each identity to one of them, and tells of
 // what happened (design, section 4). Everything in it is in memory and O(1) per report.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Announcement, Outcome, Report } from '../nodes/announcement.js';
 import { type Boot, isSameBoot } from '../nodes/boot.js';
 import type { NodeEvent } from '../nodes/node-event.js';

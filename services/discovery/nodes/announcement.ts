@@ -1,7 +1,7 @@
 // One boot speaks for one identity: through a report that was checked, or through its answer to a probe.
 
-import type { ActivationFailure } from '../../../shared/activation-failure.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Boot } from './boot.js';
 import type { Configured, Labels, NodeSource } from './node.js';
 

@@ -1,7 +1,7 @@
 // What one boot is told apart from another by. The id alone does not do: everybody can ask an agent for it, and
 // put it into a report of his own.
 
-import type { BootId } from '../../../shared/identity.js';
+import type { BootId } from '../../../shared/model/identity.js';
 
 export interface Boot {
   readonly bootId: BootId;

@@ -1,7 +1,7 @@
 // A node as discovery tells others of it: a picture of one moment, which does not change afterwards.
 
-import type { ActivationFailure } from '../../../shared/activation-failure.js';
-import type { Identity, RunId } from '../../../shared/identity.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { Boot } from './boot.js';
 
 /** How discovery knows of a node: it reported itself, or it was found at a static target. */

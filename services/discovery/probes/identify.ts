@@ -1,18 +1,18 @@
 // Probes over gRPC: one Identify on a channel of its own, which is closed at once.
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { type IdentifyResponse, NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../../shared/grpc/call.js';
-import { ipTarget, nodeChannelOptions } from '../../../shared/grpc/channel.js';
+import { callUnary } from '../../../shared/grpc/client/call.js';
+import { ipTarget, nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
+import { plainFailure } from '../../../shared/grpc/client/describe-failure.js';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
   pinnedNodeCredentials,
-} from '../../../shared/grpc/credentials.js';
+} from '../../../shared/grpc/client/node-credentials.js';
 import { RpcError, statusName } from '../../../shared/grpc/errors.js';
-import { plainFailure } from '../../../shared/grpc/plain-failure.js';
-import { parseBootId, parseIdentity } from '../../../shared/identity.js';
+import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
 import type { ProbeResult, Prober } from './prober.js';
 
 export interface GrpcProberOptions {

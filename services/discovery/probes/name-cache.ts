@@ -1,8 +1,8 @@
 // Addresses of names, kept for a moment: thousands of reports and probes ask for the same ones, and a resolver
 // that does not answer must hold nobody up for long.
 
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
 import type { Lookup } from '../../../shared/net/dial-policy.js';
 
 /** Milliseconds. */

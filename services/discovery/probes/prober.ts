@@ -1,6 +1,6 @@
 // Asks whoever is at an address who it is.
 
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Boot } from '../nodes/boot.js';
 
 /** What answered. Its certificate is the one that it served; none without encryption. */

@@ -1,7 +1,7 @@
 // How often nodes report. Those that are known are told when to come next; when more come than are wanted,
 // they are sent away until a time that spreads them (design, section 4).
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { Reply } from '../nodes/announcement.js';
 import type { Load } from './load.js';
 import { Turns } from './turns.js';

@@ -1,7 +1,7 @@
 // Says why reports are refused, so that an operator sees why a fleet does not come up: once a minute at most,
 // however many peers are refused how often. Each refusal by itself is for the debug log.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { RefusalReason } from '../nodes/announcement.js';
 
 /** What was refused for one reason since the last summary. */

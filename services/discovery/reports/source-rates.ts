@@ -1,6 +1,6 @@
 // How many reports one source may send in a second, and what a source is.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { isIpv6, parseIp } from '../../../shared/net/addresses.js';
 
 const windowMs = 1000;

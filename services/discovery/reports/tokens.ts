@@ -1,8 +1,8 @@
 // The key that nodes' provisioning tokens are verified with, as it is configured.
 
-import type { Clock } from '../../../shared/clock.js';
-import { ConfigError } from '../../../shared/config/config-error.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';

@@ -1,7 +1,7 @@
 // Whether a report may be believed: that it was signed by the boot that it comes with, and that it came with a
 // provisioning token of the site (design, section 4). What the report says is not looked at here.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { BootKeys } from '../../../shared/trust/boot-keys.js';
 import { type Sender, verifyReport } from '../../../shared/trust/report-envelope.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';

@@ -1,7 +1,7 @@
 // In which second each node is told to come again. A fleet that came at once is spread over a whole round by it; told one
 // and the same pace, it would come back as the wave that it was, for hours.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 
 /** How far ahead turns are given: seconds. Whoever comes later than that comes when it likes. */
 const horizonSeconds = 3600;

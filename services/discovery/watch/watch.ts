@@ -3,7 +3,7 @@
 // same stream before it was in step; after that the stream ends, for in a second snapshot it could not tell
 // from which place to resume. Nothing is ever left out silently (design, section 4).
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { type Lease, nodeOf } from '../leases/lease.js';
 import type { NodeEvent } from '../nodes/node-event.js';
 import { type EventLog, OutOfRangeError, type Position } from './event-log.js';

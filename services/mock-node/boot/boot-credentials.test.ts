@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import type { ServerCredentials } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { parseIdentity } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import { parseIdentity } from '../../../shared/model/identity.js';
 import { signReport, verifyReport } from '../../../shared/trust/report-envelope.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { type BootCredentialsOptions, bootCredentials } from './boot-credentials.js';
 

@@ -3,10 +3,10 @@
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { BootCredentials } from '../../../shared/agent/boot.js';
 import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
-import type { Secret } from '../../../shared/secret.js';
-import { fixedServerCredentials } from '../../../shared/tls/server-credentials.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { fixedServerCredentials } from '../../../shared/grpc/server/server-credentials.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { Registries } from './registries.js';
 import type { TokenFile } from './token-file.js';
 

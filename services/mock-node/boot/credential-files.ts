@@ -1,10 +1,10 @@
 // Reads the credential files that --jwt-file, --secret-file and --ca specify.
 
 import { X509Certificate } from 'node:crypto';
-import type { Clock } from '../../../shared/clock.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { StartError } from '../../../shared/process/start-error.js';
-import { Secret } from '../../../shared/secret.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { readText, TokenFile } from './token-file.js';
 
 /**

@@ -4,9 +4,9 @@
 import { RegistryClient, type ReportCredentials } from '../../../shared/agent/reports/registry-client.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import { ReportFailureLog } from '../../../shared/agent/reports/report-failure-log.js';
-import type { Clock } from '../../../shared/clock.js';
-import { insecureNodeCredentials } from '../../../shared/grpc/credentials.js';
-import { type RegistryAnchor, registryCredentials } from '../../../shared/tls/channel-credentials.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
+import { type RegistryAnchor, registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
 
 export interface RegistriesOptions {
   /** The host:port of discovery's node listener. */

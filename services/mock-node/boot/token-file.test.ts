@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { StartError } from '../../../shared/process/start-error.js';
-import { Secret } from '../../../shared/secret.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { SiteKeys } from '../../../test/fakes/site-keys.js';
 import { TokenFile } from './token-file.js';
 

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { StartError } from '../../../shared/process/start-error.js';
-import { Secret } from '../../../shared/secret.js';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 
 export interface NodeToken {

@@ -1,7 +1,7 @@
 // Holds the active faults and selects the ones that trigger on each call, by pattern, probability and hit
 // limit.
 
-import type { Random } from '../../../shared/random.js';
+import type { Random } from '../../../shared/async/random.js';
 import { type Effect, type Fault, type FaultedRpc, rpcOfWord, type Timing, timingOf } from './fault.js';
 
 /** One triggering of a fault. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loggerTo } from '../../../shared/logger.js';
+import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { identity } from '../../../test/fakes/node-events.js';
 import { loadFaultConfig } from './fault-config.js';

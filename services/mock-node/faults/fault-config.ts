@@ -1,9 +1,9 @@
 // Combines the faults from --fault and --fault-file, and logs their changes and hits.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
-import type { Logger } from '../../../shared/logger.js';
-import type { Random } from '../../../shared/random.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import { ActiveFaults, type FaultHit, matcher } from './active-faults.js';
 import { type EffectKind, type Fault, rpcWordOf } from './fault.js';
 import { FaultFile } from './fault-file.js';

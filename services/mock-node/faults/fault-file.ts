@@ -1,6 +1,6 @@
 // Loads --fault-file and polls it for changes.
 
-import type { Clock, Timer } from '../../../shared/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Fault } from './fault.js';
 import { readFaultText } from './fault-text.js';

@@ -1,7 +1,7 @@
 // Decorates an agent with the injected faults that change a call's result.
 
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import { parseIdentity } from '../../../shared/identity.js';
+import { parseIdentity } from '../../../shared/model/identity.js';
 import type { IneffectiveRelease } from '../platform/mock-platform.js';
 import type { Effects } from './injection.js';
 import { overrideCalls } from './override-calls.js';

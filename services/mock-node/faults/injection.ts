@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { RefusedError } from '../../../shared/agent/core/refusal.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { type Effect, type EffectKind, type FaultedRpc, timingOf } from './fault.js';
 

@@ -2,8 +2,8 @@
 // `[IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]`.
 
 import { status } from '@grpc/grpc-js';
+import { durationMs, formatDuration } from '../../../shared/config/durations.js';
 import { suggestion } from '../../../shared/config/nearest.js';
-import { durationMs, formatDuration } from '../../../shared/durations.js';
 import { type Effect, effectKinds, type Fault, onlyFor, rpcWords } from './fault.js';
 
 /** An item is not a valid fault. The message quotes it, describes the expected form and may suggest a fix. */

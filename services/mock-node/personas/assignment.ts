@@ -3,7 +3,7 @@
 //
 // Each clone counts as one node, so a swarm has one identity fewer than nodes for each pair of clones.
 
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { identityOf } from '../swarm/names.js';
 import { type Persona, type PersonaName, personaNames, personaOf } from './persona.js';
 

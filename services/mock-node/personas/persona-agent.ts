@@ -3,7 +3,7 @@
 import { createHash, generateKeyPairSync, sign } from 'node:crypto';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { Secret } from '../../../shared/secret.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { overrideCalls } from '../faults/override-calls.js';
 import { enableProvisioning } from './force-provisioning.js';
 import type { Persona } from './persona.js';

@@ -2,7 +2,7 @@
 
 import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
 import type { Files } from '../../../shared/agent/state/files.js';
-import type { Random } from '../../../shared/random.js';
+import type { Random } from '../../../shared/async/random.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import type { Effect, FaultedRpc } from '../faults/fault.js';
 import type { AssignedPersona } from './assignment.js';

@@ -2,7 +2,7 @@
 // expose code that re-encodes them.
 
 import type { Facts } from '../../../shared/agent/core/inventory.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 
 /** Returns the same facts for an identity in every boot. */
 export function factsOf(identity: Identity): Facts {

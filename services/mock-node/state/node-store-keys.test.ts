@@ -7,7 +7,7 @@ import {
   withStage,
 } from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId, parseIdentity } from '../../../shared/identity.js';
+import { newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
 import { makeCertificate, type TestCertificate } from '../../../test/fakes/certificates.js';
 import { CrashingFiles, PowerLossError } from '../../../test/fakes/crashing-files.js';

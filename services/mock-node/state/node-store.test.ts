@@ -10,7 +10,7 @@ import {
   withStage,
 } from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId, parseIdentity, type RunId } from '../../../shared/identity.js';
+import { newRunId, parseIdentity, type RunId } from '../../../shared/model/identity.js';
 import { CrashingFiles, PowerLossError } from '../../../test/fakes/crashing-files.js';
 import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';

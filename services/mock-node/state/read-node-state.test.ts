@@ -1,7 +1,7 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { commitConfiguration } from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId, parseIdentity } from '../../../shared/identity.js';
+import { newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
 import { makeCertificate, type TestCertificate } from '../../../test/fakes/certificates.js';
 import { CrashingFiles } from '../../../test/fakes/crashing-files.js';

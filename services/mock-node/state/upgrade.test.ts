@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { commitConfiguration, findRun, withStage } from '../../../shared/agent/state/node-state.js';
 import { beginUpgrade, completeUpgrade, failUpgrade } from '../../../shared/agent/state/upgrade.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId, parseIdentity, type RunId } from '../../../shared/identity.js';
+import { newRunId, parseIdentity, type RunId } from '../../../shared/model/identity.js';
 import { CrashingFiles } from '../../../test/fakes/crashing-files.js';
 import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
 import { readNodeState } from '../state/read-node-state.js';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
 
 let bench: NodeBench;

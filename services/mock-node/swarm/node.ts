@@ -4,11 +4,11 @@ import type { ServerCredentials } from '@grpc/grpc-js';
 import { type Boot, type BootOptions, endBoot, startBoot } from '../../../shared/agent/boot.js';
 import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
 import type { PendingStop } from '../../../shared/agent/core/call.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
+import { sleep } from '../../../shared/async/clock.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
-import { backoffMs } from '../../../shared/backoff.js';
-import { sleep } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { MockBootCredentials } from '../boot/boot-credentials.js';
 
 /** DOWN: between two boots. STOPPED: shut down permanently, or not started yet. */

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId } from '../../../shared/identity.js';
-import { silentLogger } from '../../../shared/logger.js';
+import { newRunId } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
 import { Swarm } from './swarm.js';
 

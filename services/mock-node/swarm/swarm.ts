@@ -1,7 +1,7 @@
 // Manages all nodes of the process: staggers their first boots, counts them by phase and stops them together.
 
-import { type Clock, sleep } from '../../../shared/clock.js';
-import type { Logger } from '../../../shared/logger.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Node, Phase } from './node.js';
 
 export const phases = [

@@ -1,6 +1,6 @@
 // Who may call which RPC of the provisioner (design, section 8, "Transport").
 
-import type { AccessTable } from '../../../shared/grpc/access.js';
+import type { AccessTable } from '../../../shared/grpc/server/access.js';
 
 const readers = ['viewer', 'operator'] as const;
 const operators = ['operator'] as const;

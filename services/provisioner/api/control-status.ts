@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import type { CallContext } from '../../../shared/grpc/handler.js';
+import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { ControlError, type ControlErrorKind } from '../control/control-error.js';
 import { InputError } from '../control/dry-run/input.js';
 import { invalid } from './arguments.js';

@@ -6,8 +6,8 @@ import type {
   TestHelperResponse,
   HelperReply as WireReply,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { NodeFile } from '../../../shared/node-files.js';
-import { toDuration } from '../../../shared/wire/time.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import type { NodeFile } from '../../../shared/model/node-files.js';
 import type { DryRun } from '../control/dry-run/dry-run.js';
 import type { HelperReply } from '../helper/helper.js';
 

@@ -8,7 +8,7 @@ import {
   ReleaseCause,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { toDuration, toTimestamp } from '../../../shared/wire/time.js';
+import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { ProvisioningEvent } from '../events/event.js';
 import type { EncodeEvent } from '../events/log/event-log.js';
 

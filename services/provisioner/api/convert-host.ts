@@ -8,7 +8,7 @@ import {
   type Wait,
   WaitCause,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toDuration, toTimestamp } from '../../../shared/wire/time.js';
+import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { StepName } from '../events/event.js';
 import type { OutcomeKind } from '../run/outcome.js';
 import type { HostAccount, RunAccount } from '../standing/accounts.js';

@@ -1,7 +1,7 @@
 // An operator's pause as the API shows it, in the status and in the answers to Pause and Resume.
 
 import type { PauseStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toTimestamp } from '../../../shared/wire/time.js';
+import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { PauseNote } from '../store/pause-store.js';
 
 /** @param note undefined where no operator has paused the provisioner */

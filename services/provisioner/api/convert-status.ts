@@ -9,7 +9,7 @@ import type {
   LogStatus,
   QueueStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toDuration, toTimestamp } from '../../../shared/wire/time.js';
+import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { WatchStanding } from '../sightings/watch.js';
 import type { CredentialStanding } from '../standing/credentials.js';
 import type { LogStanding, ProvisionerStatus } from '../standing/status.js';

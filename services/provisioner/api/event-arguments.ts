@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { parseIdentity, parseRunId } from '../../../shared/identity.js';
+import { parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { type EventFilter, everyEvent } from '../events/watch/filter.js';
 import { choices } from './arguments.js';
 import { identityPrefixArgument, invalidIdentityMessage } from './identity-argument.js';

@@ -1,17 +1,17 @@
 // What other services ask about what happened (design, section 10): slipway.provisioner.v1.ProvisioningEventService.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { Turns } from '../../../shared/async/time-slicer.js';
 import {
   type ListEventsRequest,
   ProvisioningEventServiceService,
   type WatchEventsRequest,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { serverStream, unary } from '../../../shared/grpc/handler.js';
-import type { ServedService } from '../../../shared/grpc/server.js';
-import type { Logger } from '../../../shared/logger.js';
-import { Turns } from '../../../shared/turns.js';
+import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import { StoreError } from '../events/log/store.js';
 import type { EventLogReader } from '../events/watch/log-reader.js';
 import { eventsAccess } from './access.js';

@@ -7,7 +7,7 @@ import type {
   GetHostResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { toTimestamp } from '../../../shared/wire/time.js';
+import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { Overview } from '../standing/overview.js';
 import type { ProvisionerStatus } from '../standing/status.js';
 import { checked } from './arguments.js';

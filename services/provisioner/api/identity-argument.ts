@@ -1,7 +1,7 @@
 // The identity that a request names, or how it begins: folded like everywhere else.
 
 import { z } from 'zod';
-import { type Identity, parseIdentity } from '../../../shared/identity.js';
+import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 
 const longestIdentity = 253;
 

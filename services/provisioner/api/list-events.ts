@@ -3,9 +3,9 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
+import type { Turns } from '../../../shared/async/time-slicer.js';
 import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import type { Turns } from '../../../shared/turns.js';
 import { firstPlace, list, type Place } from '../events/watch/listing.js';
 import type { EventLogReader, Order } from '../events/watch/log-reader.js';
 import { checked, invalid } from './arguments.js';

@@ -8,7 +8,7 @@ import {
   type ListHostsResponse,
   Host as WireHost,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { fitting, nameBefore, tokenAfter } from '../../../shared/wire/pages.js';
+import { fitting, nameBefore, tokenAfter } from '../../../shared/grpc/pages.js';
 import type { HostState } from '../fleet/admission.js';
 import type { Accounts } from '../standing/accounts.js';
 import { checked, choices } from './arguments.js';

@@ -2,8 +2,8 @@
 
 import { type Event, QueueCause, ReleaseCause } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
-import { fromDuration } from '../../../shared/wire/time.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { type LeftHost, mostRuns, onlyBegun, type Past, type RunRecord } from '../standing/past.js';
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };

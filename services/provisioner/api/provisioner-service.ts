@@ -2,7 +2,8 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import { type Clock, systemClock } from '../../../shared/clock.js';
+import { type Clock, systemClock } from '../../../shared/async/clock.js';
+import { Turns } from '../../../shared/async/time-slicer.js';
 import {
   type GetHostRequest,
   type ListHostsRequest,
@@ -16,10 +17,9 @@ import {
   type TestHelperRequest,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { type CallContext, unary } from '../../../shared/grpc/handler.js';
-import type { ServedService } from '../../../shared/grpc/server.js';
-import type { Logger } from '../../../shared/logger.js';
-import { Turns } from '../../../shared/turns.js';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { OperatorControl } from '../control/control.js';
 import { type OperatorPause, PauseNotKeptError } from '../fleet/pause.js';
 import type { Overview } from '../standing/overview.js';

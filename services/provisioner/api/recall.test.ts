@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { boot, identity } from '../../../test/fakes/node-events.js';
 import { event } from '../../../test/fakes/provisioning-events.js';
 import type { ProvisioningEvent } from '../events/event.js';

@@ -2,8 +2,8 @@
 // it has forgotten.
 
 import { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { Identity } from '../../../shared/identity.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventLogReader } from '../events/watch/log-reader.js';
 import type { Past } from '../standing/past.js';
 import { pastFrom } from './past-from-events.js';

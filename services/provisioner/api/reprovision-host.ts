@@ -5,8 +5,8 @@ import type {
   ReprovisionHostRequest,
   ReprovisionHostResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { CallContext } from '../../../shared/grpc/handler.js';
-import { toDuration } from '../../../shared/wire/time.js';
+import type { CallContext } from '../../../shared/grpc/server/handler.js';
+import { toDuration } from '../../../shared/grpc/time.js';
 import type { OperatorControl } from '../control/control.js';
 import { checked } from './arguments.js';
 import { callerOf, toldToCaller } from './control-status.js';

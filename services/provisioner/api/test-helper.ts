@@ -5,7 +5,7 @@ import type {
   TestHelperRequest,
   TestHelperResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { CallContext } from '../../../shared/grpc/handler.js';
+import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import type { OperatorControl } from '../control/control.js';
 import type { DryRunInput } from '../control/dry-run/dry-run.js';
 import { checked, invalid } from './arguments.js';

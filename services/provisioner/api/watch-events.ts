@@ -2,10 +2,10 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Turns } from '../../../shared/async/time-slicer.js';
 import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import type { Turns } from '../../../shared/turns.js';
 import { Commits } from '../events/watch/commits.js';
 import type { EventLogReader } from '../events/watch/log-reader.js';
 import type { Batch } from '../events/watch/passage.js';

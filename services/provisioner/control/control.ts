@@ -1,7 +1,7 @@
 // What operators can have done (design, section 10, "Control"). Brings what each takes together; who may ask, and how, is
 // api/'s matter.
 
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Released } from '../fleet/wishes.js';
 import type { HostAccount } from '../standing/accounts.js';
 import { ControlError } from './control-error.js';

@@ -1,8 +1,8 @@
 // Meets a node outside a run, because an operator wants something of it: where it is, and that it is the one that is
 // meant. What is wanted is the caller's matter.
 
-import { type Clock, sleep } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
 import {
   type Contact,

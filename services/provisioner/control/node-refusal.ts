@@ -1,7 +1,7 @@
 // What an operator is told of a node that refuses a call, or does not answer it.
 
 import { parseAgentReason } from '../../../shared/grpc/reasons.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { CallFailure } from '../run/node.js';
 import type { Outcome } from '../run/outcome.js';
 import { describe } from '../run/verdict.js';

@@ -1,7 +1,7 @@
 // Has a host run now, because an operator wants it (design, section 10, ProvisionHost): decides whether its node has to
 // be met first, and where. What the fleet makes of it is fleet/wishes.ts's matter.
 
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { SightedNode } from '../fleet/node-event.js';
 import type { Roster } from '../fleet/roster.js';
 import type { Obstacle, Wishes } from '../fleet/wishes.js';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Identity } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import {
   anotherCertificate,

@@ -1,11 +1,11 @@
 // Asks a configured node back into provisioning mode (design, section 10, ReprovisionHost), in which it will be sighted
 // like any other. How the node is met is meeting.ts's matter.
 
-import { backoffMs } from '../../../shared/backoff.js';
-import { sleep } from '../../../shared/clock.js';
-import { type Identity, newRunId, type RunId } from '../../../shared/identity.js';
-import type { Random } from '../../../shared/random.js';
-import type { Secret } from '../../../shared/secret.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
+import { sleep } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
+import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { Fences } from '../run/fences.js';
 import { type CallFailure, NodeCallError, type RestartNotice } from '../run/node.js';
 import { Session } from '../run/session.js';

@@ -1,8 +1,8 @@
 // What became of a Reprovision whose reply was lost: the node is asked (design, section 6, "Lost replies").
 
-import { backoffMs } from '../../../shared/backoff.js';
-import { sleep } from '../../../shared/clock.js';
-import type { Random } from '../../../shared/random.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
+import { sleep } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
 import { type CallFailure, type CallLimits, type NodeAgent, NodeCallError } from '../run/node.js';
 import type { Session } from '../run/session.js';
 import { getRunStatus } from '../run/status.js';

@@ -2,8 +2,8 @@
 // be changed without a restart (design, section 8, "Server token"). What is signed is server-claims.ts's matter.
 
 import { readFile } from 'node:fs/promises';
-import type { Clock, Timer } from '../../../shared/clock.js';
-import { fileVersion } from '../../../shared/file-version.js';
+import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { fileVersion } from '../../../shared/files/file-version.js';
 import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 

@@ -1,7 +1,7 @@
 // What happens in provisioning, as the rest of the service hears of it (design, section 10). Logs and
 // metrics are made from these events; whoever produces them knows nothing of either.
 
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type {
   FailureReason,
   HelperFailureReason,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
-import { loggerTo } from '../../../shared/logger.js';
+import { newRunId } from '../../../shared/model/identity.js';
+import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { identity } from '../../../test/fakes/node-events.js';
 import { event } from '../../../test/fakes/provisioning-events.js';
 import type { ProvisioningEvent } from './event.js';

@@ -1,7 +1,7 @@
 // Log lines made from events: one info line per run and one when its node is confirmed, failed attempts at
 // warn, the rest of a run at debug (design, section 6), what stops all runs at error.
 
-import type { Logger } from '../../../shared/logger.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from './event.js';
 
 type EventType = ProvisioningEvent['type'];

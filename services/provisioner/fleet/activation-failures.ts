@@ -1,8 +1,8 @@
 // Handles the activation failures that sightings carry: counts each one once, emits ACTIVATION_FAILED and
 // starts the node's backoff.
 
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
-import type { Random } from '../../../shared/random.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../events/event.js';
 import type { Counters } from './counters.js';
 import { activationBackoffMs, type DispositionPolicy } from './disposition.js';

@@ -1,8 +1,8 @@
 // What happens when a run has ended: it is counted, told, and its host goes where the table of outcomes
 // sends it (design, section 5).
 
-import type { BootId } from '../../../shared/identity.js';
-import type { Random } from '../../../shared/random.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { BootId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../events/event.js';
 import type { Outcome } from '../run/outcome.js';
 import type { RunResult } from '../run/run.js';

@@ -1,6 +1,6 @@
 // Which boots of a node its record has seen: a boot is new only once (design, section 5).
 
-import type { BootId } from '../../../shared/identity.js';
+import type { BootId } from '../../../shared/model/identity.js';
 
 /** How a boot relates to what a record has seen. */
 export type BootRelation = 'CURRENT' | 'REPLACED' | 'NEW';

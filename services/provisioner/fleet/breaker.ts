@@ -1,10 +1,10 @@
 // The helper's breaker (design, section 7). A row of failures of the helper opens it: no run starts, and a failure of the
 // helper is held against no node, until a probe, one run at a time after growing pauses, has a usable reply.
 
-import { backoffMs } from '../../../shared/backoff.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { RunId } from '../../../shared/identity.js';
-import type { Random } from '../../../shared/random.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { RunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../events/event.js';
 import { givenBack, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.js';
 import type { HelperFailureReason, Outcome } from '../run/outcome.js';

@@ -2,9 +2,9 @@
 // provisioned again and again, from which versions it was upgraded (design, section 5), and which run left it without
 // its restart. Bounded in number and in time.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { mostUpgradesInRow } from '../run/decision.js';
 
 /** How long an identity is remembered after it was last counted, and how many are. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { FleetBench, failure, intervalMs, provisioned } from '../../../test/fakes/fleet-bench.js';
 import { boot, cameUp, identity, sighted } from '../../../test/fakes/node-events.js';

@@ -1,8 +1,8 @@
 // What follows the end of a run (design, section 5): the table of outcomes as data, and the one function
 // that reads it. Whoever asks carries it out.
 
-import { backoffMs } from '../../../shared/backoff.js';
-import type { Random } from '../../../shared/random.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
+import type { Random } from '../../../shared/async/random.js';
 import { maxDeferralMs, type Outcome } from '../run/outcome.js';
 import { loopThreshold } from './counters.js';
 

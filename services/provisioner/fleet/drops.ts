@@ -1,8 +1,8 @@
 // Hosts that did not fit the queue: each counted, and reported as one event a second at most, with the
 // number and some names (design, section 5).
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { EventSink } from '../events/event.js';
 
 const everyMs = 1_000;

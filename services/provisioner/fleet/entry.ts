@@ -1,8 +1,8 @@
 // How hosts get into line: admission, the end of a hold, the end of backing off. A node that keeps coming
 // back after it was provisioned is stopped at this door and backs off first (design, section 5).
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Random } from '../../../shared/random.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
 import type { EventSink } from '../events/event.js';
 import { inventoryServesIntervals } from '../run/inventory.js';
 import { type Counters, loopThreshold, loopWindowMs } from './counters.js';

@@ -1,9 +1,9 @@
 // The fleet: what the provisioner knows of its nodes, and what becomes of them (design, section 5). Ties
 // the table of admission, the records, the workers and the table of outcomes together.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { BootId, Identity } from '../../../shared/identity.js';
-import type { Random } from '../../../shared/random.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { EventSink, ReleaseCause } from '../events/event.js';
 import type { StartRun } from '../run/run.js';
 import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';

@@ -1,7 +1,7 @@
 // When a sighting is too old to act on (design, section 5): judged by the provisioner's own monotonic
 // clock, and not at all while discovery could not have told.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 
 /** A node is stale once it has not been sighted for more than this many intervals. */
 export const staleAfterIntervals = 2;

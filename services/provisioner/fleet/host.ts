@@ -1,7 +1,7 @@
 // A host: the provisioner's record of one node, from admission until it is released.
 
-import type { Timer } from '../../../shared/clock.js';
-import type { BootId, Identity } from '../../../shared/identity.js';
+import type { Timer } from '../../../shared/async/clock.js';
+import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { Fetched, RunInProgress } from '../run/run.js';
 import { Boots } from './boots.js';
 import type { Arrival, Departure, SightedNode, Sighting } from './node-event.js';

@@ -3,8 +3,8 @@
 
 import { createRequire } from 'node:module';
 import type sortedBtree from 'sorted-btree';
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { EventSink, QueueCause, ReleaseCause } from '../events/event.js';
 import type { RunInProgress } from '../run/run.js';
 import type { HostState } from './admission.js';

@@ -1,7 +1,7 @@
 // Asks incumbents whether they are still there, before a newcomer that another discovery service names
 // takes over their record (design, section 5). One question at a time per node, some nodes at once.
 
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import { LinkedList } from './linked-list.js';
 import type { SightedNode } from './node-event.js';
 

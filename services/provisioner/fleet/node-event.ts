@@ -1,7 +1,7 @@
 // What a discovery service tells the fleet, in domain types. sightings/ converts it from the wire.
 
-import type { ActivationFailure } from '../../../shared/activation-failure.js';
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 
 /** How discovery knows of a node (design, section 4). */
 export type NodeSource = 'REPORTED' | 'PROBED';

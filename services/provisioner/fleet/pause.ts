@@ -1,7 +1,7 @@
 // The operator's pause: set and ended by hand, and kept on disk, so that a restart does not end it (design,
 // section 5). What it stops is the fleet's matter.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { EventSink } from '../events/event.js';
 import type { PauseNote, PauseStore } from '../store/pause-store.js';
 

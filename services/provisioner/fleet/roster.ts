@@ -1,8 +1,8 @@
 // The hosts as others may look at them: what is so at this moment, with all times in Unix milliseconds. Nothing that is
 // given out changes the fleet.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity, RunId } from '../../../shared/identity.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { RunProgress } from '../run/progress.js';
 import type { HostState } from './admission.js';
 import type { Counters } from './counters.js';

@@ -1,9 +1,9 @@
 // The boots that nodes have left, or are about to leave, for another release. Their records are gone, so that late
 // sightings of them would be taken for nodes that wait (design, section 5). Bounded in number and in time.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { BootId, Identity } from '../../../shared/identity.js';
+import type { BootId, Identity } from '../../../shared/model/identity.js';
 
 export interface UpgradedBootsLimits {
   readonly entries: number;

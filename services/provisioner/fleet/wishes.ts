@@ -1,8 +1,8 @@
 // What operators want of hosts: that one is run now, or forgotten (design, section 10). What the fleet does by itself is
 // the table of admission's matter; how a node is met first, that of who asks here.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity, RunId } from '../../../shared/identity.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { OutcomeKind } from '../run/outcome.js';
 import type { HostState } from './admission.js';
 import type { Counters } from './counters.js';

@@ -1,7 +1,7 @@
 // The workers: so many runs go on at once. Takes hosts from the queue, asks of each whether it is still to
 // be run, starts its run and hands back how it ended. What follows an end is the fleet's matter.
 
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../events/event.js';
 import type { Interruption, Outcome } from '../run/outcome.js';
 import type { RunInProgress, RunResult, StartRun } from '../run/run.js';

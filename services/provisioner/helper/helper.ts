@@ -1,8 +1,8 @@
 // The helper as the sequence sees it: JSON in, a decision out (design, section 7).
 
-import type { Identity } from '../../../shared/identity.js';
-import type { NodeFile } from '../../../shared/node-files.js';
-import type { Secret } from '../../../shared/secret.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { NodeFile } from '../../../shared/model/node-files.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { Inventory } from '../run/inventory.js';
 import type { NodeCsr, NodeKey } from '../run/node.js';
 import type { HelperFailureReason } from '../run/outcome.js';

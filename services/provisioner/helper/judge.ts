@@ -1,7 +1,7 @@
 // What follows from how the helper ended and what it wrote: a reply, or the reason why there is none
 // (design, section 7). The order matters: how it ended comes before what it wrote.
 
-import { formatDuration } from '../../../shared/durations.js';
+import { formatDuration } from '../../../shared/config/durations.js';
 import { describeEnd } from './coprocess/loss.js';
 import { HelperError, type HelperReply } from './helper.js';
 import { JsonError } from './json.js';

@@ -1,7 +1,7 @@
 // Parses and validates the `files` list of a helper's reply. Error messages never contain file content.
 
 import { suggestion } from '../../../shared/config/nearest.js';
-import { checkNodeFiles, type NodeFile } from '../../../shared/node-files.js';
+import { checkNodeFiles, type NodeFile } from '../../../shared/model/node-files.js';
 import { type Field, FieldError, fixedKeys, mismatch, stringField } from './fields.js';
 
 const fileKeys = ['path', 'content', 'encoding', 'mode', 'owner', 'group'];

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { HelperError, type HelperReply } from './helper.js';
 import { parseReply } from './reply.js';
 

@@ -1,9 +1,9 @@
 // Checks what the helper wrote and makes the reply of it (design, section 7). How the helper ended is
 // judge.ts's matter.
 
-import { DurationError, durationMs } from '../../../shared/durations.js';
-import { type Identity, parseIdentity } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import { DurationError, durationMs } from '../../../shared/config/durations.js';
+import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { maxDeferralMs } from '../run/outcome.js';
 import {
   booleanField,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../shared/identity.js';
-import { silentLogger } from '../../../shared/logger.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import { type FakeProgram, FakeProgramRunner } from '../../../test/fakes/fake-program-runner.js';
 import type { HelperInput } from './helper.js';

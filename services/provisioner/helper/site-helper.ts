@@ -1,10 +1,10 @@
 // The site's helper (design, section 7): waits for a slot, has the spawner run the program on the input, and judges what
 // came of it.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity } from '../../../shared/identity.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { HelperFailureReason } from '../run/outcome.js';
 import { type HelperCommand, startProblem } from './command.js';
 import { asLine } from './coprocess/line.js';

@@ -1,7 +1,7 @@
 // A helper that is run to see what it does, not for a node: how it ended, and what it wrote, whether that can be used or
 // not. What would follow is told elsewhere.
 
-import type { Identity } from '../../../shared/identity.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { HelperFailureReason } from '../run/outcome.js';
 import type { HelperReply } from './helper.js';
 

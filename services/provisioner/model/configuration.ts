@@ -1,6 +1,6 @@
 // Defines the configuration that the Configure call sends to a node.
 
-import type { NodeFile } from '../../../shared/node-files.js';
+import type { NodeFile } from '../../../shared/model/node-files.js';
 
 /** Everything that a node needs to leave provisioning mode. An absent text is empty. */
 export interface Configuration {

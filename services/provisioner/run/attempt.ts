@@ -1,7 +1,7 @@
 // One attempt of one call: with a deadline that a stopping service shortens, and cut off when the run is
 // over. Whether there is another attempt is rpc.ts's matter.
 
-import type { Timer } from '../../../shared/clock.js';
+import type { Timer } from '../../../shared/async/clock.js';
 import type { StepName } from '../events/event.js';
 import { type CallFailure, type CallLimits, NodeCallError } from './node.js';
 import type { NodeRpc } from './node-client.js';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { newBootId, newRunId, parseIdentity } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import { newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { proof } from '../../../shared/trust/proof.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { CallerProof } from './caller-proof.js';
 import type { Caller } from './node.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/identity.js';
+import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/fakes/recording-sink.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';

@@ -1,9 +1,9 @@
 // Which runs still wait to hear that their node came up, apart from hosts, holds and workers (design,
 // section 6, "Confirmation").
 
+import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import type { Clock, Timer } from '../../../shared/clock.js';
-import type { Identity, RunId } from '../../../shared/identity.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../events/event.js';
 import type { SightedNode } from '../fleet/node-event.js';
 import type { PastRun } from '../model/past-run.js';

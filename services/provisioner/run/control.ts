@@ -1,8 +1,8 @@
 // What reaches into a run from outside: interruption, its time limit, the node's own news, and the hurry of
 // a service that stops; and when each of them counts (design, section 6, "Point of no return").
 
-import type { Clock, Timer } from '../../../shared/clock.js';
-import { formatDuration } from '../../../shared/durations.js';
+import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { formatDuration } from '../../../shared/config/durations.js';
 import type { StepName } from '../events/event.js';
 import { givenBack } from './helper-breaker.js';
 import type { Interruption, Outcome } from './outcome.js';

@@ -5,7 +5,7 @@ import {
   type IdentifyResponse,
   RunStage,
 } from '../../../shared/gen/slipway/node/v1/node.js';
-import { pinMismatch } from '../../../shared/grpc/credentials.js';
+import { pinMismatch } from '../../../shared/grpc/client/node-credentials.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import {
   ReplyError,

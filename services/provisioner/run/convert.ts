@@ -13,14 +13,14 @@ import {
   type ReprovisionResponse,
   RunStage as WireStage,
 } from '../../../shared/gen/slipway/node/v1/node.js';
-import { pinMismatch } from '../../../shared/grpc/credentials.js';
+import { plainFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { pinMismatch } from '../../../shared/grpc/client/node-credentials.js';
 import { type RpcError, statusName } from '../../../shared/grpc/errors.js';
-import { plainFailure } from '../../../shared/grpc/plain-failure.js';
-import { parseBootId, parseIdentity } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
+import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
 import { configurationDigest } from '../../../shared/trust/digest.js';
 import { isOfLowOrder } from '../../../shared/trust/low-order.js';
-import { fromDuration } from '../../../shared/wire/time.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import type { Configuration } from '../model/configuration.js';
 import type { Inventory } from './inventory.js';
 import type {

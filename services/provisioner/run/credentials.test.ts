@@ -1,7 +1,7 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../shared/secret.js';
 import { decryptKey, sharedSecret } from '../../../shared/trust/key-transfer.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { createServerTokenIssuer, verifyServerToken } from '../../../shared/trust/server-token.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import { helperReply } from '../../../test/fakes/fake-helper.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { dropped, type Fault, refused, status } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
 import { cutOffBy } from './cut-off.js';

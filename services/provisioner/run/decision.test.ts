@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { Secret } from '../../../shared/secret.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import { helperReply } from '../../../test/fakes/fake-helper.js';
 import type { HelperReply } from '../helper/helper.js';

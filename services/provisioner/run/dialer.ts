@@ -2,14 +2,14 @@
 // node-client.ts's matter.
 
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
-import { nodeChannelOptions } from '../../../shared/grpc/channel.js';
+import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
+import { DirectConnection } from '../../../shared/grpc/client/direct/connection.js';
 import {
   type ClientCertificateSource,
   insecureNodeCredentials,
   learningNodeCredentials,
   pinnedNodeCredentials,
-} from '../../../shared/grpc/credentials.js';
-import { DirectConnection } from '../../../shared/grpc/direct/connection.js';
+} from '../../../shared/grpc/client/node-credentials.js';
 import { AddressError, parseHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, dialRefusal } from '../../../shared/net/dial-policy.js';
 import { type Dial, type FirstContact, type NodeAddress, type NodeAgent, NodeCallError } from './node.js';

@@ -1,6 +1,6 @@
 // Fences: the numbers by which a node tells a newer run of its site from an older one (design, section 1).
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 
 /** The greatest fence that the wire can carry. */
 export const greatestFence = 2n ** 63n - 1n;

@@ -1,7 +1,7 @@
 // What a run does while the helper fails for every node: whose runs start is the fleet's matter.
 
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../shared/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { helperReply } from '../../../test/fakes/fake-helper.js';
 import { status } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';

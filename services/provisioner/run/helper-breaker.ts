@@ -1,7 +1,7 @@
 // What a run and the helper's breaker say to one another (design, section 7). The run says how the helper does; the
 // breaker, whether it may be asked, and whether a failure of it is held against the node.
 
-import type { RunId } from '../../../shared/identity.js';
+import type { RunId } from '../../../shared/model/identity.js';
 import type { HelperFailureReason, Outcome } from './outcome.js';
 
 /** The helper gave no usable reply. */

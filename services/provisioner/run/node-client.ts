@@ -2,7 +2,7 @@
 // is dialer.ts's matter; tries, and what a failure means, are the callers'.
 
 import { Metadata } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import {
   ConfigureResponse,
   GenerateCsrRequest,
@@ -18,10 +18,10 @@ import {
   NodeAgentServiceService as service,
   UpdateReleaseResponse,
 } from '../../../shared/gen/slipway/node/v1/node.js';
-import type { DirectConnection } from '../../../shared/grpc/direct/connection.js';
+import type { DirectConnection } from '../../../shared/grpc/client/direct/connection.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { toDuration } from '../../../shared/wire/time.js';
+import { toDuration } from '../../../shared/grpc/time.js';
 import type { Configuration } from '../model/configuration.js';
 import { CallerProof } from './caller-proof.js';
 import {

@@ -1,8 +1,8 @@
 // A node as the sequence sees it: what can be asked of its agent, and how a call can fail. How calls travel
 // is node-client.ts's matter.
 
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
-import type { Secret } from '../../../shared/secret.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { Configuration } from '../model/configuration.js';
 import type { Inventory } from './inventory.js';
 

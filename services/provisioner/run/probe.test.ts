@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { newBootId, newRunId } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import { newBootId, newRunId } from '../../../shared/model/identity.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import { FakeNode } from '../../../test/fakes/fake-node-agent.js';
 import { createAskNode, createIncumbentCheck } from './probe.js';

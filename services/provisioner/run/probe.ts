@@ -1,9 +1,9 @@
 // Questions to nodes outside a run: is a boot still there, and did a node that does not report come up?
 
-import { backoffMs } from '../../../shared/backoff.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
-import type { Random } from '../../../shared/random.js';
-import type { Secret } from '../../../shared/secret.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { SightedNode } from '../fleet/node-event.js';
 import type { AskNode, PendingConfirmation } from './confirmations.js';
 import type { Dial, NodeAddress, NodeAgent } from './node.js';

@@ -1,7 +1,7 @@
 // Where a run is at this moment, for people who ask why it takes so long. The run writes it as it goes and never
 // reads it.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { StepName } from '../events/event.js';
 import type { NodeRpc } from './node-client.js';
 

@@ -2,7 +2,7 @@
 // and the settling of lost replies (design, section 6). Which failures are tried again is verdict.ts's
 // matter, what a node's answers mean settle.ts's.
 
-import { backoffMs } from '../../../shared/backoff.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
 import type { StepName } from '../events/event.js';
 import { attemptOnce, shortestAttemptMs } from './attempt.js';
 import type { CallEnd, CallResult, NodeCall } from './call.js';

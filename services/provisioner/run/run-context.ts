@@ -1,8 +1,8 @@
 // What the steps of one run share: what it was given, whom it speaks to, and what it has learnt so far.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity, RunId } from '../../../shared/identity.js';
-import type { Random } from '../../../shared/random.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import type { DenyList } from '../enrolment/deny-list.js';
 import type { SigningSource } from '../enrolment/signing.js';

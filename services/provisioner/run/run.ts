@@ -1,7 +1,7 @@
 // What the fleet and a run say to one another. The fleet decides when a host is run and what follows;
 // the run does the sequence and knows nothing of queues and holds.
 
-import type { BootId, RunId } from '../../../shared/identity.js';
+import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { StepName } from '../events/event.js';
 import type { SightedNode } from '../fleet/node-event.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { newBootId, parseIdentity } from '../../../shared/identity.js';
-import { Secret } from '../../../shared/secret.js';
+import { newBootId, parseIdentity } from '../../../shared/model/identity.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { helperReply } from '../../../test/fakes/fake-helper.js';
 import { refused, status, tooLate } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';

@@ -1,8 +1,8 @@
 // Carries out runs: takes the steps of the sequence one after the other and turns whatever happens into one
 // outcome. When a host is run, and what follows, is the fleet's matter.
 
-import { newRunId, type RunId } from '../../../shared/identity.js';
-import type { Secret } from '../../../shared/secret.js';
+import { newRunId, type RunId } from '../../../shared/model/identity.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import { Control } from './control.js';
 import { cutOffBy, tellCutOff } from './cut-off.js';
 import type { Fences } from './fences.js';

@@ -1,7 +1,7 @@
 // What a run says of itself to its node: run, fence and secret, and the boot that it speaks to.
 
-import type { BootId, RunId } from '../../../shared/identity.js';
-import type { Secret } from '../../../shared/secret.js';
+import type { BootId, RunId } from '../../../shared/model/identity.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { Caller, NodeDescription } from './node.js';
 
 export class Session {

@@ -1,13 +1,13 @@
 // What discovery sends, as the fleet understands it. The one place of the provisioner where generated types
 // of discovery end.
 
-import { maxActivationMessageBytes } from '../../../shared/activation-failure.js';
 import {
   NodeEventType,
   type NodeEvent as WireEvent,
   NodeSource as WireSource,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { parseBootId, parseIdentity, parseRunId } from '../../../shared/identity.js';
+import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
+import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import { clip } from '../../../shared/text.js';
 import type { NodeEvent, SightedNode, Sighting } from '../fleet/node-event.js';

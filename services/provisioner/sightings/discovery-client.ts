@@ -13,8 +13,8 @@ import {
   type WatchNodesRequest,
   WatchNodesResponse,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../../shared/grpc/channel.js';
+import { callUnary } from '../../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { fromServiceError, type RpcError } from '../../../shared/grpc/errors.js';
 
 /** What a watch sends. A message that cannot be read has no `message`. */

@@ -1,6 +1,6 @@
 // All discovery services together: one watch for each, whether one stands, and a cycle of all of them.
 
-import type { Logger } from '../../../shared/logger.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Watch, type WatchOptions, type WatchStanding } from './watch.js';
 
 export interface SightingsOptions extends Omit<WatchOptions, 'discovery'> {

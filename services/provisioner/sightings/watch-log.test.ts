@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { loggerTo } from '../../../shared/logger.js';
+import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { watchLog } from './watch-log.js';
 

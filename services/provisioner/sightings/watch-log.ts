@@ -1,8 +1,8 @@
 // What the log says of the watches: that one is lost, that it stands, and of an outage that lasts no more
 // than a line a minute.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Logger } from '../../../shared/logger.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { WatchListener } from './watch.js';
 
 const everyMs = 60_000;

@@ -1,17 +1,17 @@
 // Watches one discovery service for as long as the provisioner lives: connects, takes the snapshot, follows,
 // and when the connection is lost comes back with backoff and resumes where it was (design, section 5).
 
-import { backoffMs } from '../../../shared/backoff.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
-import { formatDuration } from '../../../shared/durations.js';
+import { backoffMs } from '../../../shared/async/backoff.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
+import { formatDuration } from '../../../shared/config/durations.js';
 import type {
   Position,
   Synced,
   NodeEvent as WireEvent,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { plainFailure } from '../../../shared/grpc/plain-failure.js';
-import type { Random } from '../../../shared/random.js';
-import { fromDuration } from '../../../shared/wire/time.js';
+import { plainFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
 import type { NodeEvent } from '../fleet/node-event.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
 import type { DiscoveryClient, WatchMessage } from './discovery-client.js';

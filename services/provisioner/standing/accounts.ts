@@ -1,8 +1,8 @@
 // What can be told of a host: where it stands, its past, and what it waits for. Brings the fleet's own record together
 // with what is remembered beside it.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { StepName } from '../events/event.js';
 import type { HostState } from '../fleet/admission.js';
 import type { HostQuery, HostView, Roster } from '../fleet/roster.js';

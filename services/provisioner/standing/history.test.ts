@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Identity, RunId } from '../../../shared/identity.js';
-import { newRunId } from '../../../shared/identity.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { heapBytesOf } from '../../../test/fakes/heap.js';
 import { boot, identity } from '../../../test/fakes/node-events.js';

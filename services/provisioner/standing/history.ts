@@ -1,9 +1,9 @@
 // Remembers of each node its last runs and how its record ended, also after the fleet has forgotten it. Bounded in
 // number and in time; kept up by events and by the fleet, which tells what it forgets.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity, RunId } from '../../../shared/identity.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { EventSink, ProvisioningEvent } from '../events/event.js';
 import {
   flat,

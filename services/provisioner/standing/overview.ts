@@ -1,8 +1,8 @@
 // What operators see: how the provisioner does, which hosts there are, and why one of them is where it is. Follows the
 // events from the start, and asks the parts at the moment of a question.
 
-import type { Clock } from '../../../shared/clock.js';
-import type { Readiness } from '../../../shared/monitor.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { EventSink, ProvisioningEvent, ReleaseCause } from '../events/event.js';
 import type { Breaker } from '../fleet/breaker.js';
 import type { Fleet } from '../fleet/fleet.js';

@@ -1,6 +1,6 @@
 // What is remembered of a node: its runs of late, and how its record ended. Times are Unix milliseconds.
 
-import type { BootId, Identity, RunId } from '../../../shared/identity.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { ReleaseCause, StepName } from '../events/event.js';
 import type { OutcomeKind } from '../run/outcome.js';
 

@@ -1,6 +1,6 @@
 // How fast things happen: means over the last minute, in constant time and memory however many there are.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 
 /** What is counted. */
 export const rateNames = ['sightings', 'runs', 'provisioned', 'failed', 'confirmed'] as const;

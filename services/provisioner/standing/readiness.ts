@@ -1,6 +1,6 @@
 // Derives the provisioner's readiness from the state of its components.
 
-import type { Readiness } from '../../../shared/monitor.js';
+import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { EventLog } from '../events/log/event-log.js';
 import type { Breaker } from '../fleet/breaker.js';
 import type { Sightings } from '../sightings/sightings.js';

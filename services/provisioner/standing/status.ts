@@ -1,6 +1,6 @@
 // How the provisioner does, at this moment and since its start: gathered from its parts for whoever asks.
 
-import type { Readiness } from '../../../shared/monitor.js';
+import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { BreakerStanding } from '../fleet/breaker.js';
 import type { FleetStatus } from '../fleet/fleet.js';
 import type { WatchStanding } from '../sightings/watch.js';

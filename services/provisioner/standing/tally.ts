@@ -1,6 +1,6 @@
 // What has happened since the start, in numbers: kept up by events, and read by whoever asks how the provisioner does.
 
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type { EventSink, ProvisioningEvent } from '../events/event.js';
 import type { OutcomeKind } from '../run/outcome.js';
 import { type RateName, Rates } from './rates.js';

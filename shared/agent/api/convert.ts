@@ -8,8 +8,8 @@ import {
   type IdentifyResponse,
   RunStage,
 } from '../../gen/slipway/node/v1/node.js';
+import { toTimestamp } from '../../grpc/time.js';
 import { configurationDigest } from '../../trust/digest.js';
-import { toTimestamp } from '../../wire/time.js';
 import type { Configuration } from '../core/configuration.js';
 import type { Inventory } from '../core/inventory.js';
 import type { CsrSubject } from '../core/own-keys.js';

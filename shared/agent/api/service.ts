@@ -1,10 +1,10 @@
 // Implements NodeAgentService: converts each request, calls the agent and converts the result.
 
 import type { NodeAgentServiceServer } from '../../gen/slipway/node/v1/node.js';
-import { type CallContext, unary } from '../../grpc/handler.js';
 import { readNodeMetadata } from '../../grpc/node-metadata.js';
-import type { Logger } from '../../logger.js';
-import { fromDuration, toDuration } from '../../wire/time.js';
+import { type CallContext, unary } from '../../grpc/server/handler.js';
+import { fromDuration, toDuration } from '../../grpc/time.js';
+import type { Logger } from '../../telemetry/logger.js';
 import type { ServedAgent } from '../core/agent.js';
 import type { Call } from '../core/call.js';
 import { fromAgentInfo, fromInventory, fromRunRecord, toConfiguration, toSubject } from './convert.js';

@@ -1,9 +1,9 @@
 // Admission control for one boot: runs the caller checks, and tracks the site lock and the pending stop.
 
-import type { Clock } from '../../clock.js';
-import { type BootId, type Identity, parseRunId, type RunId } from '../../identity.js';
-import type { Secret } from '../../secret.js';
+import type { Clock } from '../../async/clock.js';
+import { type BootId, type Identity, parseRunId, type RunId } from '../../model/identity.js';
 import { verifyProof } from '../../trust/proof.js';
+import type { Secret } from '../../trust/secret.js';
 import type { NodeState } from '../state/node-state.js';
 import type { Caller, PendingStop, Rpc } from './call.js';
 import { checkAdmission } from './checks.js';

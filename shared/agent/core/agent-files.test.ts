@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { AgentBench, reasonOf } from '../../../test/fakes/agent-bench.js';
 import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
-import type { NodeFile } from '../../node-files.js';
+import type { NodeFile } from '../../model/node-files.js';
 
 function file(path: string, content = path): NodeFile {
   return { path, content: Buffer.from(content), mode: undefined, owner: '', group: '' };

@@ -3,9 +3,9 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { AgentBench, configuration, reasonOf } from '../../../test/fakes/agent-bench.js';
 import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
-import { Secret } from '../../secret.js';
 import { verifyChallenge } from '../../trust/challenge.js';
 import { proof } from '../../trust/proof.js';
+import { Secret } from '../../trust/secret.js';
 import { UnsupportedError } from './refusal.js';
 
 let bench: AgentBench;

@@ -1,8 +1,8 @@
 // Defines the settings and dependencies of an agent.
 
-import type { Logger } from '../../logger.js';
-import type { Random } from '../../random.js';
-import type { Secret } from '../../secret.js';
+import type { Random } from '../../async/random.js';
+import type { Logger } from '../../telemetry/logger.js';
+import type { Secret } from '../../trust/secret.js';
 import type { NodeStore } from '../state/node-store.js';
 import type { AdmissionOptions } from './admission.js';
 import type { PendingStop } from './call.js';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { AgentBench, configuration, reasonOf } from '../../../test/fakes/agent-bench.js';
 import { settle } from '../../../test/fakes/fake-clock.js';
-import { newRunId, type RunId } from '../../identity.js';
+import { newRunId, type RunId } from '../../model/identity.js';
 import { proof } from '../../trust/proof.js';
 
 let bench: AgentBench;

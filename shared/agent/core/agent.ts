@@ -2,7 +2,7 @@
 // store.
 
 import { join } from 'node:path';
-import type { RunId } from '../../identity.js';
+import type { RunId } from '../../model/identity.js';
 import { signChallenge } from '../../trust/challenge.js';
 import { newX25519Pair, type X25519Pair } from '../../trust/key-transfer.js';
 import {

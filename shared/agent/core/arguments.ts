@@ -1,7 +1,7 @@
 // Validates RPC arguments. Returns all violations at once, each with the name of its request field.
 // Descriptions may contain setting keys and file names, but never values.
 
-import { checkNodeFiles } from '../../node-files.js';
+import { checkNodeFiles } from '../../model/node-files.js';
 import { isOfLowOrder } from '../../trust/low-order.js';
 import { publicKeyOfToken, readCertificate } from '../state/keys.js';
 import type { Settings } from '../state/settings.js';

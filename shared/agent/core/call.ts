@@ -1,7 +1,7 @@
 // Domain types for a call to the agent: the RPC, the caller and the arguments.
 
 import type { ReceivedNodeMetadata } from '../../grpc/node-metadata.js';
-import type { RunId } from '../../identity.js';
+import type { RunId } from '../../model/identity.js';
 import type { Configuration } from './configuration.js';
 import type { CsrSubject } from './own-keys.js';
 import type { Release } from './release.js';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { AgentBench } from '../../../test/fakes/agent-bench.js';
 import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
-import { newBootId, newRunId, parseIdentity } from '../../identity.js';
+import { newBootId, newRunId, parseIdentity } from '../../model/identity.js';
 import type { Arguments, Caller, PendingStop, Rpc, StopRpc } from './call.js';
 import { type AdmissionContext, checkAdmission, checkRequest } from './checks.js';
 

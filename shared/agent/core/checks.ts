@@ -1,7 +1,7 @@
 // The ordered checks that an agent applies to a call. The admission checks run first. A caller that passes
 // them acquires the site lock, even if the argument checks then refuse its request.
 
-import { parseIdentity, parseRunId } from '../../identity.js';
+import { parseIdentity, parseRunId } from '../../model/identity.js';
 import { checkConfiguration, checkNonce, checkSplay, checkSubject } from './arguments.js';
 import type { Arguments, Caller, LockHolder, PendingStop, Rpc } from './call.js';
 import type { Platform } from './platform.js';

@@ -1,6 +1,6 @@
 // Executes Configure: verifies a validated configuration against the node's keys, then commits it.
 
-import type { RunId } from '../../identity.js';
+import type { RunId } from '../../model/identity.js';
 import type { X25519Pair } from '../../trust/key-transfer.js';
 import {
   adoptConfiguration,

@@ -1,6 +1,6 @@
 // The domain type of a Configure request, and its conversion to files.
 
-import type { NodeFile } from '../../node-files.js';
+import type { NodeFile } from '../../model/node-files.js';
 import type { FileContent } from '../state/files.js';
 import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile } from '../state/layout.js';
 import { formatSettings, type Settings } from '../state/settings.js';

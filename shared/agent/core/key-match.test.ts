@@ -2,8 +2,8 @@ import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
 import { makeCertificate, type TestCertificate } from '../../../test/fakes/certificates.js';
-import { Secret } from '../../secret.js';
 import { encryptKey, newX25519Pair, sharedSecret } from '../../trust/key-transfer.js';
+import { Secret } from '../../trust/secret.js';
 import { type KeyMatch, matchNodeKeys, type NodeKeys } from './key-match.js';
 import { newEd25519Key } from './own-keys.js';
 

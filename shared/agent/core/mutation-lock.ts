@@ -1,8 +1,8 @@
 // Serializes the calls that change a node's state.
 
 import { Semaphore } from '../../async/semaphore.js';
-import type { RunId } from '../../identity.js';
-import type { Logger } from '../../logger.js';
+import type { RunId } from '../../model/identity.js';
+import type { Logger } from '../../telemetry/logger.js';
 import { type NodeState, withStage } from '../state/node-state.js';
 import type { NodeStore } from '../state/node-store.js';
 import type { Admission, AdmissionOptions } from './admission.js';

@@ -1,7 +1,7 @@
 // Defines what the agent core needs from the machine it runs on: facts, file placement, activation and
 // upgrades. The real agent and the mock node each implement it.
 
-import type { NodeFile } from '../../node-files.js';
+import type { NodeFile } from '../../model/node-files.js';
 import type { FileContent } from '../state/files.js';
 import type { NodeStore, OwnKeys } from '../state/node-store.js';
 import type { Facts } from './inventory.js';

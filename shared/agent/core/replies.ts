@@ -1,7 +1,7 @@
 // Domain types for the agent's replies.
 
-import type { BootId, Identity } from '../../identity.js';
-import type { Secret } from '../../secret.js';
+import type { BootId, Identity } from '../../model/identity.js';
+import type { Secret } from '../../trust/secret.js';
 import type { CsrWithKey } from './own-keys.js';
 
 /** The result of Identify. */

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { AgentBench, configuration, type Run, reasonOf } from '../../../test/fakes/agent-bench.js';
-import { newRunId } from '../../identity.js';
+import { newRunId } from '../../model/identity.js';
 import type { Agent } from './agent.js';
 
 let bench: AgentBench;

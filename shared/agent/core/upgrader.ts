@@ -1,9 +1,9 @@
 // Runs an upgrade. The upgrade is accepted under the mutation lock but runs outside it, so that a retry can
 // join it. It counts as a pending stop from the moment it is accepted, which keeps other runs out.
 
-import type { Clock } from '../../clock.js';
-import type { RunId } from '../../identity.js';
-import type { Logger } from '../../logger.js';
+import type { Clock } from '../../async/clock.js';
+import type { RunId } from '../../model/identity.js';
+import type { Logger } from '../../telemetry/logger.js';
 import type { NodeState } from '../state/node-state.js';
 import type { NodeStore } from '../state/node-store.js';
 import { beginUpgrade, completeUpgrade, failUpgrade } from '../state/upgrade.js';

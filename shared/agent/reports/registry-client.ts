@@ -2,20 +2,20 @@
 // demand and closes when it has been idle for `lingerMs`.
 
 import { type ChannelCredentials, Metadata } from '@grpc/grpc-js';
+import type { Clock, Timer } from '../../async/clock.js';
 import { Semaphore } from '../../async/semaphore.js';
-import type { Clock, Timer } from '../../clock.js';
 import {
   NodeRegistryServiceClient,
   NodeReport,
   type ReportRequest,
   ReportType,
 } from '../../gen/slipway/discovery/v1/registry.js';
-import { callUnary } from '../../grpc/call.js';
-import { nodeChannelOptions } from '../../grpc/channel.js';
+import { callUnary } from '../../grpc/client/call.js';
+import { nodeChannelOptions } from '../../grpc/client/channel.js';
 import { RpcError } from '../../grpc/errors.js';
-import type { Secret } from '../../secret.js';
+import { fromDuration, toTimestamp } from '../../grpc/time.js';
 import { signReport } from '../../trust/report-envelope.js';
-import { fromDuration, toTimestamp } from '../../wire/time.js';
+import type { Secret } from '../../trust/secret.js';
 import type { BootCertificate } from './boot-certificate.js';
 import type { Registry, Report } from './report.js';
 

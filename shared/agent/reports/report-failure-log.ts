@@ -1,10 +1,10 @@
 // Logs a rate-limited warning when reports to discovery fail.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../clock.js';
+import type { Clock } from '../../async/clock.js';
+import { plainFailure } from '../../grpc/client/describe-failure.js';
 import { type RpcError, statusName } from '../../grpc/errors.js';
-import { plainFailure } from '../../grpc/plain-failure.js';
-import { ThrottledWarning } from '../../throttled-warning.js';
+import { ThrottledWarning } from '../../telemetry/throttled-warning.js';
 
 export class ReportFailureLog {
   readonly #warning: ThrottledWarning;

@@ -1,6 +1,6 @@
 // Domain types for the reports that a node sends to discovery.
 
-import type { BootId, Identity, RunId } from '../../identity.js';
+import type { BootId, Identity, RunId } from '../../model/identity.js';
 import type { ActivationFailure } from '../state/node-state.js';
 
 /** The configuration that a node started with. */

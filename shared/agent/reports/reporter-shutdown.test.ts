@@ -4,8 +4,8 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { FakeRegistry } from '../../../test/fakes/fake-registry.js';
 import { RpcError } from '../../grpc/errors.js';
-import { newBootId, parseIdentity } from '../../identity.js';
-import { silentLogger } from '../../logger.js';
+import { newBootId, parseIdentity } from '../../model/identity.js';
+import { silentLogger } from '../../telemetry/logger.js';
 import { Reporter } from './reporter.js';
 
 const identity = parseIdentity('web-1') ?? fail();

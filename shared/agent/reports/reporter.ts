@@ -2,11 +2,11 @@
 // while discovery is unavailable.
 
 import { status } from '@grpc/grpc-js';
-import { type BackoffOptions, backoffMs } from '../../backoff.js';
-import { type Clock, sleep } from '../../clock.js';
+import { type BackoffOptions, backoffMs } from '../../async/backoff.js';
+import { type Clock, sleep } from '../../async/clock.js';
+import type { Random } from '../../async/random.js';
 import { RpcError } from '../../grpc/errors.js';
-import type { Logger } from '../../logger.js';
-import type { Random } from '../../random.js';
+import type { Logger } from '../../telemetry/logger.js';
 import type { Provisioned, Registry, Report } from './report.js';
 
 export interface ReporterOptions {

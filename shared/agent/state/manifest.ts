@@ -1,7 +1,7 @@
 // Encodes and decodes state/manifest.json, the JSON form of NodeState.
 
 import { z } from 'zod';
-import { parseIdentity, parseRunId } from '../../identity.js';
+import { parseIdentity, parseRunId } from '../../model/identity.js';
 import type { NodeState, StoredLockHolder } from './node-state.js';
 
 /** The manifest is corrupt or has an unknown format. */

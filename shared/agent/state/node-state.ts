@@ -1,7 +1,7 @@
 // Defines a node's persistent state and its transitions, as pure functions. The store writes each state as a
 // whole, so every transition is atomic.
 
-import type { Identity, RunId } from '../../identity.js';
+import type { Identity, RunId } from '../../model/identity.js';
 
 /** The stage that a run has reached on the node. A run without a record is at stage NONE. */
 export type RecordedStage =

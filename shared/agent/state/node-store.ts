@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { Semaphore } from '../../async/semaphore.js';
-import type { Identity } from '../../identity.js';
+import type { Identity } from '../../model/identity.js';
 import type { FileContent, Files } from './files.js';
 import { removeKeys, writeKeys } from './key-files.js';
 import {

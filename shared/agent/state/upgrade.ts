@@ -1,6 +1,6 @@
 // The state transitions of an upgrade: begin, then complete or fail.
 
-import type { RunId } from '../../identity.js';
+import type { RunId } from '../../model/identity.js';
 import { invalidateConfiguration, type NodeState, withStage } from './node-state.js';
 
 /** Begins an upgrade. Withdraws a committed configuration, because it was created for the old release. */

@@ -3,7 +3,7 @@
 // still while this process is behind: what has come is read before any node's patience is over.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { CoarseClock } from '../../fakes/coarse-clock.js';
 
 const everyMs = 20;

@@ -12,11 +12,11 @@ import { connect as connectTls, createSecureContext, type SecureContext } from '
 import { Metadata, status } from '@grpc/grpc-js';
 import { type ReportCredentials, reportRequest } from '../../../shared/agent/reports/registry-client.js';
 import type { Registry, Report } from '../../../shared/agent/reports/report.js';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromServiceError, RpcError } from '../../../shared/grpc/errors.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
-import { fromDuration } from '../../../shared/wire/time.js';
 
 /** As the mock node has it: milliseconds. */
 const timeoutMs = 5_000;

@@ -9,7 +9,7 @@ import {
   NodeReport,
   ReportType,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { toDuration } from '../../../shared/wire/time.js';
+import { toDuration } from '../../../shared/grpc/time.js';
 
 export interface RegistryPlan {
   readonly port: number;

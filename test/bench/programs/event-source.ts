@@ -8,9 +8,9 @@ import { eventEncoder } from '../../../services/provisioner/api/convert-event.js
 import { provisioningEventService } from '../../../services/provisioner/api/events-service.js';
 import { EventLog } from '../../../services/provisioner/events/log/event-log.js';
 import { openStore } from '../../../services/provisioner/events/log/open.js';
-import { systemClock } from '../../../shared/clock.js';
-import { startServer } from '../../../shared/grpc/server.js';
-import { silentLogger } from '../../../shared/logger.js';
+import { systemClock } from '../../../shared/async/clock.js';
+import { startServer } from '../../../shared/grpc/server/server.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { sampleEvents } from '../../fakes/provisioning-events.js';
 
 const everyMs = 10;

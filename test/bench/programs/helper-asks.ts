@@ -4,9 +4,9 @@
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { createHelper } from '../../../services/provisioner/helper/site-helper.js';
-import { systemClock } from '../../../shared/clock.js';
-import { parseIdentity } from '../../../shared/identity.js';
-import { silentLogger } from '../../../shared/logger.js';
+import { systemClock } from '../../../shared/async/clock.js';
+import { parseIdentity } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { commandOf, type HelperKind, modeOf, sampleInput } from '../fleet/helper.js';
 import { BareCoprocesses } from '../sides/bare/coprocesses.js';
 import { BareHelper } from '../sides/bare/helper.js';

@@ -8,9 +8,9 @@ import { Registries } from '../../../services/mock-node/boot/registries.js';
 import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.js';
 import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
 import type { Report } from '../../../shared/agent/reports/report.js';
-import { systemClock } from '../../../shared/clock.js';
-import { newBootId } from '../../../shared/identity.js';
-import { silentLogger } from '../../../shared/logger.js';
+import { systemClock } from '../../../shared/async/clock.js';
+import { newBootId } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 
 export interface StormPlan {
   /** host:port of discovery's listener for nodes. */

@@ -14,9 +14,9 @@ import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/name
 import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import { Reporter } from '../../../shared/agent/reports/reporter.js';
-import { type Clock, systemClock } from '../../../shared/clock.js';
-import { newBootId } from '../../../shared/identity.js';
-import { silentLogger } from '../../../shared/logger.js';
+import { type Clock, systemClock } from '../../../shared/async/clock.js';
+import { newBootId } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { useGroups } from '../../../shared/tls/groups.js';
 import { FleetTime } from '../overload/fleet-time.js';
 import { LeanRegistry } from '../overload/lean-registry.js';

@@ -11,7 +11,7 @@ import {
   NodeAgentServiceClient,
   NodeAgentServiceService,
 } from '../../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../../shared/grpc/call.js';
+import { callUnary } from '../../../shared/grpc/client/call.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import { proof } from '../../../shared/trust/proof.js';
 import { snapshot } from '../../fakes/directory-snapshot.js';

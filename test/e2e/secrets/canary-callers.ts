@@ -11,10 +11,10 @@ import {
   ReportType,
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { ConfigureRequest, NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
-import type { UnaryMethod } from '../../../shared/grpc/call.js';
-import { pinnedNodeCredentials } from '../../../shared/grpc/credentials.js';
+import type { UnaryMethod } from '../../../shared/grpc/client/call.js';
+import { pinnedNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
+import { registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { registryCredentials } from '../../../shared/tls/channel-credentials.js';
 import { signReport } from '../../../shared/trust/report-envelope.js';
 import { makeCertificate } from '../../fakes/certificates.js';
 

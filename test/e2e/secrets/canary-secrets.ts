@@ -5,11 +5,11 @@ import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:cryp
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Trust } from '../../../cli/launch/trust.js';
-import { Secret } from '../../../shared/secret.js';
 import {
   mintProvisioningToken,
   type NewProvisioningToken,
 } from '../../../shared/trust/mint-provisioning-token.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
 import { makeCertificate } from '../../fakes/certificates.js';
 import { newEd25519Pair } from '../compact-tokens.js';

@@ -14,7 +14,7 @@ import { freePorts } from '../../../cli/launch/ports.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
-import { callUnary } from '../../../shared/grpc/call.js';
+import { callUnary } from '../../../shared/grpc/client/call.js';
 import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
 import { makeCertificate } from '../../fakes/certificates.js';
 import { FakeNodes } from '../../fakes/fake-nodes.js';

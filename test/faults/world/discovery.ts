@@ -19,8 +19,8 @@ import { EventLog, type Position } from '../../../services/discovery/watch/event
 import { everyNode } from '../../../services/discovery/watch/filter.js';
 import { type WatchItem, watch } from '../../../services/discovery/watch/watch.js';
 import type { Report as NodeReport } from '../../../shared/agent/reports/report.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import type { Clock } from '../../../shared/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { Life } from './life.js';
 

@@ -5,7 +5,7 @@ import { Bytes } from '../../../services/provisioner/helper/spawner/bytes.js';
 import type { ProgramRunner } from '../../../services/provisioner/helper/spawner/client.js';
 import type { ProgramResult } from '../../../services/provisioner/helper/spawner/connection.js';
 import type { ProgramEnd } from '../../../services/provisioner/helper/spawner/protocol.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Faults } from './faults.js';
 import type { Life, RealWork } from './life.js';
 import type { Decide, HelperQuestion } from './site.js';

@@ -2,7 +2,7 @@
 // a word. What the process does while it lives is not this file's matter.
 
 import type { Files } from '../../../shared/agent/state/files.js';
-import type { Clock, Timer } from '../../../shared/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.js';
 
 export class Life {
   readonly #end = new AbortController();

@@ -9,9 +9,9 @@ import type { Overview } from '../../../services/provisioner/standing/overview.j
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import type { Trust } from '../../../services/provisioner/trust.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
-import type { Logger } from '../../../shared/logger.js';
-import { Metrics } from '../../../shared/metrics/registry.js';
-import type { Random } from '../../../shared/random.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { Metrics } from '../../../shared/telemetry/metrics.js';
 import type { FakeClock } from '../../fakes/fake-clock.js';
 import type { WorldDiscovery } from './discovery.js';
 import type { Faults } from './faults.js';

@@ -2,7 +2,7 @@
 // when the node has given up on them or is gone.
 
 import { status } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import type { WorldDiscovery } from './discovery.js';
 import { type CallFaults, type Faults, never } from './faults.js';

@@ -1,7 +1,7 @@
 // The files that server tokens are signed with, in the world: readable and in order, but for what a test plans.
 
 import type { SigningSource } from '../../../services/provisioner/enrolment/signing.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { ServerTokenIssuer } from '../../../shared/trust/server-token.js';
 import type { Faults } from './faults.js';
 import type { Life, RealWork } from './life.js';

@@ -1,7 +1,7 @@
 // What is a site's own in the world: its keys, its tokens, and what its helper decides of a node.
 
 import { createPublicKey, X509Certificate } from 'node:crypto';
-import { Secret } from '../../../shared/secret.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.js';
 import { makeAuthority, makeCertificate, type TestCertificate } from '../../fakes/certificates.js';
 import { SiteKeys } from '../../fakes/site-keys.js';

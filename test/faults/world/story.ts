@@ -3,8 +3,8 @@
 
 import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/events/event.js';
 import type { OutcomeKind } from '../../../services/provisioner/run/outcome.js';
-import type { Clock } from '../../../shared/clock.js';
-import type { Identity, RunId } from '../../../shared/identity.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 
 /** One run of one node. */
 export interface RunStory {

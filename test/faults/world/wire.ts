@@ -13,7 +13,7 @@ import {
 } from '../../../services/provisioner/run/node.js';
 import type { NodeRpc } from '../../../services/provisioner/run/node-client.js';
 import { toRpcError } from '../../../shared/agent/api/refusals.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import type { ReceivedNodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import { proof } from '../../../shared/trust/proof.js';

@@ -4,8 +4,8 @@
 import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
 import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
-import { parseIdentity } from '../../../shared/identity.js';
-import { loggerTo } from '../../../shared/logger.js';
+import { parseIdentity } from '../../../shared/model/identity.js';
+import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { FakeClock, settle } from '../../fakes/fake-clock.js';
 import { WorldDiscovery } from './discovery.js';
 import { Faults } from './faults.js';

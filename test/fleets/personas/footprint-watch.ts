@@ -4,7 +4,7 @@
 
 import { appendFileSync, writeFileSync } from 'node:fs';
 import type { ServiceName } from '../../../cli/launch/project.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { footprintOf } from './footprint.js';
 import type { Site } from './storm.js';
 

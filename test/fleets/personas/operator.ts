@@ -2,12 +2,12 @@
 
 import { onTestFinished } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { systemClock } from '../../../shared/clock.js';
+import { systemClock } from '../../../shared/async/clock.js';
 import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../../shared/grpc/call.js';
-import { serviceChannelOptions } from '../../../shared/grpc/channel.js';
-import { silentLogger } from '../../../shared/logger.js';
-import { serviceCredentials } from '../../../shared/tls/channel-credentials.js';
+import { callUnary } from '../../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { TlsFiles } from '../../../shared/tls/tls-files.js';
 import { RotatingTrust } from '../../e2e/rotating-trust.js';
 

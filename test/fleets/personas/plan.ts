@@ -1,7 +1,7 @@
 // What befalls the services, and when: decided before anything starts, from sizes and randomness alone.
 
 import type { ServiceName } from '../../../cli/launch/project.js';
-import type { Random } from '../../../shared/random.js';
+import type { Random } from '../../../shared/async/random.js';
 import { between } from './seeded.js';
 
 export type Disruption = {

@@ -1,6 +1,6 @@
 // Randomness that can be had again.
 
-import type { Random } from '../../../shared/random.js';
+import type { Random } from '../../../shared/async/random.js';
 
 /** @returns numbers in [0, 1), the same for the same seed (mulberry32) */
 export function seeded(seed: number): Random {

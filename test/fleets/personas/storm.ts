@@ -4,7 +4,7 @@ import type { ServiceName } from '../../../cli/launch/project.js';
 import type { ServiceProcess } from '../../../cli/launch/service-process.js';
 import { ServiceEndedError } from '../../../cli/launch/service-process.js';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Operator } from './operator.js';
 import type { Disruption } from './plan.js';
 

@@ -1,8 +1,8 @@
 // Faults that come and go: every few seconds others befall a few of a hundred calls to the nodes.
 
 import { renameSync, writeFileSync } from 'node:fs';
-import { type Clock, sleep } from '../../../shared/clock.js';
-import type { Random } from '../../../shared/random.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Random } from '../../../shared/async/random.js';
 import { between, oneOf } from './seeded.js';
 
 const rpcs = ['identify', 'jwt', 'key', 'inventory', 'configure', 'restart', 'status', '*'] as const;

@@ -11,8 +11,8 @@ import {
   ProvisioningEventServiceService,
   WatchEventsRequest,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { serviceChannelOptions } from '../../../shared/grpc/channel.js';
-import { serviceCredentials } from '../../../shared/tls/channel-credentials.js';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
 import { operatorFiles } from '../../bench/sides/provision/connections.js';
 
 /** What one crowd has noted. */

@@ -7,7 +7,7 @@ import {
   ProvisioningEventServiceClient,
   type WatchEventsResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { serviceChannelOptions } from '../../../shared/grpc/channel.js';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { type Line, mend, positionOf, readRecord } from './record.js';
 
 const [address = '', file = ''] = process.argv.slice(2);

@@ -6,7 +6,7 @@ import type {
   ListEventsResponse,
   ProvisioningEventServiceClient,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { callUnary } from '../../../shared/grpc/call.js';
+import { callUnary } from '../../../shared/grpc/client/call.js';
 
 export interface WholeLog {
   readonly logId: string;

@@ -7,9 +7,9 @@ import { type Expiring, Expiry, unscheduled } from '../../../services/discovery/
 import { Load } from '../../../services/discovery/reports/load.js';
 import { Pace } from '../../../services/discovery/reports/pace.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
-import type { Clock } from '../../../shared/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { Gate } from '../../../shared/grpc/gate.js';
+import { Gate } from '../../../shared/grpc/server/accept-queue.js';
 
 /** What a fresh TLS connection and its report cost: milliseconds. */
 const costMs = 3;

@@ -1,6 +1,6 @@
 // The steady coming and going of nodes: one rack after the other comes, reboots and leaves, each at its time.
 
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Plan } from '../plan.js';
 
 export interface NodesTogether {

@@ -1,7 +1,7 @@
 // Looks again and again, and writes down what was seen: in a file, so that one can see how it went while it goes on.
 
 import { appendFileSync } from 'node:fs';
-import { type Clock, sleep } from '../../../shared/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Noted } from '../../fleets/subscribers/crowd.js';
 import { type Figures, lineOf, type Sample } from './sample.js';
 

@@ -1,7 +1,7 @@
 // durations.json: durations in configuration.
 
 import { z } from 'zod';
-import { DurationError, parseDuration } from '../../../shared/durations.js';
+import { DurationError, parseDuration } from '../../../shared/config/durations.js';
 import { checker, same } from '../checker.js';
 
 const shape = z.discriminatedUnion('ok', [

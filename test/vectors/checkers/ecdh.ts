@@ -2,9 +2,9 @@
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { z } from 'zod';
-import { Secret } from '../../../shared/secret.js';
 import { decodeHex } from '../../../shared/trust/hex.js';
 import { decryptKey, encryptKey, sharedSecret } from '../../../shared/trust/key-transfer.js';
+import { Secret } from '../../../shared/trust/secret.js';
 import { checker, same, together, type Verdict, within } from '../checker.js';
 import { outcome, refusedFor } from './trust-verdict.js';
 

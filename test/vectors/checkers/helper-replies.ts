@@ -10,8 +10,8 @@ import {
   type DecisionContext,
   decide,
 } from '../../../services/provisioner/run/decision.js';
-import type { Secret } from '../../../shared/secret.js';
 import { encryptKey } from '../../../shared/trust/key-transfer.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import { checker, same, type Verdict } from '../checker.js';
 import { mintServerToken, nodePublicKey } from '../mint-server-token.js';
 

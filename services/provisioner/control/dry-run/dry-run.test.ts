@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/identity.js';
+import type { Identity } from '../../../../shared/model/identity.js';
 import { FakeClock } from '../../../../test/fakes/fake-clock.js';
 import type { HelperInput } from '../../helper/helper.js';
 import { encodeInput } from '../../helper/input.js';

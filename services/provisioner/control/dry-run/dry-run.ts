@@ -1,8 +1,8 @@
 // Runs the helper without a node and says what would follow (design, section 10, TestHelper). Nothing is called,
 // counted or changed.
 
-import type { Clock } from '../../../../shared/clock.js';
-import { type Identity, parseIdentity } from '../../../../shared/identity.js';
+import type { Clock } from '../../../../shared/async/clock.js';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
 import { newX25519Pair } from '../../../../shared/trust/key-transfer.js';
 import { unsignedServerClaims } from '../../../../shared/trust/server-token.js';
 import type { SigningSource } from '../../enrolment/signing.js';

@@ -1,7 +1,7 @@
 // How a run would end with a reply of the helper, if the node did all that it is asked: the run's own decision, in
 // words. Pure.
 
-import { formatDuration } from '../../../../shared/durations.js';
+import { formatDuration } from '../../../../shared/config/durations.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
 import type { HelperReply } from '../../helper/helper.js';
 import { type DecisionContext, decide } from '../../run/decision.js';

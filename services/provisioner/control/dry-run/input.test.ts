@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/identity.js';
+import type { Identity } from '../../../../shared/model/identity.js';
 import { encodeInput } from '../../helper/input.js';
 import type { Inventory } from '../../run/inventory.js';
 import { InputError, readInput } from './input.js';

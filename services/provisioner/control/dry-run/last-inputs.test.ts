@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/identity.js';
+import type { Identity } from '../../../../shared/model/identity.js';
 import { FakeHelper } from '../../../../test/fakes/fake-helper.js';
 import type { HelperInput } from '../../helper/helper.js';
 import { LastInputs } from './last-inputs.js';

@@ -2,7 +2,7 @@
 // the host: whoever mends a helper wants to know about a node that was released or backs off. Bounded in number and size.
 
 import { LRUCache } from 'lru-cache';
-import type { Identity } from '../../../../shared/identity.js';
+import type { Identity } from '../../../../shared/model/identity.js';
 import type { Helper, HelperInput } from '../../helper/helper.js';
 
 export interface LastInputsLimits {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { silentLogger } from '../../../../shared/logger.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import {
   dataFolder,
   numbers,

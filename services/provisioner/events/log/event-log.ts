@@ -2,8 +2,8 @@
 // disk. Nobody who publishes waits for it, whatever becomes of the disk.
 
 import { randomUUID } from 'node:crypto';
-import type { Clock, Timer } from '../../../../shared/clock.js';
-import type { Logger } from '../../../../shared/logger.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../event.js';
 import type { EventHeader, EventLogReader, LogItem, Stretch } from '../watch/log-reader.js';
 import { headerOf } from './header.js';

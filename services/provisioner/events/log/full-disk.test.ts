@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger } from '../../../../shared/logger.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { FakeClock } from '../../../../test/fakes/fake-clock.js';
 import { mayMount, SmallDisk } from '../../../../test/fakes/small-disk.js';
 import { openStore } from './open.js';

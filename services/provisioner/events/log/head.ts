@@ -4,7 +4,7 @@
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import type { Clock, Timer } from '../../../../shared/clock.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { EventLogReader } from '../watch/log-reader.js';
 
 /** Where a log was, at least. */

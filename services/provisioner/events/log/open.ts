@@ -4,9 +4,9 @@
 import { randomUUID } from 'node:crypto';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../../../shared/clock.js';
-import type { Logger } from '../../../../shared/logger.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { StartError } from '../../../../shared/process/start-error.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { isFull, makeLockFile, tryToWrite, whyNotWritten } from './disk.js';
 import { checkFile } from './file-check.js';
 import { readHead } from './head.js';

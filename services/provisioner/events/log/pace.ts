@@ -1,7 +1,7 @@
 // When the log writes: at once where it was quiet, and else some time after its last write began, so that what happens
 // meanwhile is written together. A write has a price of its own, however few events are in it.
 
-import type { Clock } from '../../../../shared/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 
 export class Pace {
   readonly #clock: Clock;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/identity.js';
+import { newRunId } from '../../../../shared/model/identity.js';
 import { event, sampleEvents } from '../../../../test/fakes/provisioning-events.js';
 import type { ProvisioningEvent } from '../event.js';
 import { headerOf } from './header.js';

@@ -1,6 +1,6 @@
 // Runs that the log knows and this process does not: those of its earlier lives.
 
-import type { Identity, RunId } from '../../../../shared/identity.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { PastRun } from '../../model/past-run.js';
 import type { EventLog } from './event-log.js';
 import { RecordError } from './record.js';

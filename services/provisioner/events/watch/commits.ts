@@ -1,6 +1,6 @@
 // Batches committed events for subscribers, because a large message costs little more to send than a small one.
 
-import type { Clock, Timer } from '../../../../shared/clock.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { EventLogReader } from './log-reader.js';
 import { mostEvents } from './passage.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Turns } from '../../../../shared/turns.js';
+import { Turns } from '../../../../shared/async/time-slicer.js';
 import { sequenceOf } from '../../../../test/fakes/event-reader.js';
 import { FakeClock } from '../../../../test/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/fakes/fake-event-log.js';

@@ -2,8 +2,8 @@
 // happens. It is a place in the log and what follows it at once: one that reads slowly costs no more memory than one
 // message and delays nobody (design, section 10).
 
-import type { Clock, Timer } from '../../../../shared/clock.js';
-import type { Turns } from '../../../../shared/turns.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
+import type { Turns } from '../../../../shared/async/time-slicer.js';
 import type { Commits } from './commits.js';
 import type { EventFilter } from './filter.js';
 import type { EventLogReader } from './log-reader.js';

@@ -1,7 +1,7 @@
 // One input on its way to an answer: asks a long-lived program that is ready, and another where that one turns out to
 // have ended before it was asked. The time limit is the input's, over both and over their start.
 
-import type { Clock } from '../../../../shared/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { notStarted } from '../spawner/launch.js';
 import type { ProgramReport } from '../spawner/protocol.js';
 import type { Program, ProgramEvents } from '../spawner/source.js';

@@ -1,7 +1,7 @@
 // One long-lived program: is given a line, is heard until it has answered with a line, and waits for the next. Whatever
 // else it does is its end: it is killed with its process group. Who is asked, and what is done then, is not known here.
 
-import type { Clock, Timer } from '../../../../shared/clock.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Launched } from '../spawner/launch.js';
 import { killGroup } from '../spawner/process-group.js';
 import {

@@ -1,7 +1,7 @@
 // The long-lived programs that there are: as many as were ever asked at once, started when they are needed. Who asks
 // sees to it that they are not too many.
 
-import { type Clock, sleep } from '../../../../shared/clock.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import { launch } from '../spawner/launch.js';
 import type { PipePool } from '../spawner/pipes.js';
 import type { Setup } from '../spawner/protocol.js';

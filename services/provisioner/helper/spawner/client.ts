@@ -1,7 +1,7 @@
 // Runs programs through a spawner process and keeps one at hand: when it dies, the next run starts
 // another.
 
-import type { Clock } from '../../../../shared/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { type ProgramResult, SpawnerConnection, SpawnerLostError } from './connection.js';
 import type { Loss, Setup } from './protocol.js';
 

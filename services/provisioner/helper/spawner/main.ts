@@ -3,7 +3,7 @@
 // nothing that is not needed.
 
 import { Socket } from 'node:net';
-import { systemClock } from '../../../../shared/clock.js';
+import { systemClock } from '../../../../shared/async/clock.js';
 import { PipePool } from './pipes.js';
 import { serve } from './serve.js';
 

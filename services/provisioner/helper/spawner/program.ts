@@ -1,7 +1,7 @@
 // A program that has its input to itself, from its start to the end of its process group: feeds it, watches its
 // limits, and sees to it that nothing is left of it. What its output means is not known here.
 
-import type { Clock, Timer } from '../../../../shared/clock.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { type Launched, launch } from './launch.js';
 import type { PipePool, ProgramPipes } from './pipes.js';
 import { killGroup } from './process-group.js';

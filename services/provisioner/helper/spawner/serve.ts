@@ -2,7 +2,7 @@
 // service is gone, however it went, everything that runs is killed.
 
 import type { Duplex } from 'node:stream';
-import type { Clock } from '../../../../shared/clock.js';
+import type { Clock } from '../../../../shared/async/clock.js';
 import { CoprocessPool } from '../coprocess/pool.js';
 import { FrameReader } from './frames.js';
 import { notStarted } from './launch.js';

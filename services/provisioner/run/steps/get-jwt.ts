@@ -1,8 +1,8 @@
 // GetJwt: the node's provisioning token, which has to be one of the site and to hold the secret that the run has
 // shown itself with (design, section 8); and the public key to encrypt to.
 
-import type { Secret } from '../../../../shared/secret.js';
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
 import { TrustError } from '../../../../shared/trust/trust-error.js';
 import type { FailureReason } from '../outcome.js';
 import { asCaller, callNode } from '../rpc.js';

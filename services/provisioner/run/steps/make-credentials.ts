@@ -1,8 +1,8 @@
 // Credentials: what is minted and encrypted for a node, once in each pass, so that all attempts of Configure send the
 // same. While nothing can sign, the run waits: that is no fault of its node (design, sections 6 and 8).
 
-import type { Secret } from '../../../../shared/secret.js';
 import { encryptKey, newX25519Pair, sharedSecret } from '../../../../shared/trust/key-transfer.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
 import type { ServerTokenIssuer } from '../../../../shared/trust/server-token.js';
 import type { EncryptedKey } from '../configuration.js';
 import { decideCredentials } from '../decision.js';

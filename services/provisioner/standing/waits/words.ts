@@ -1,6 +1,6 @@
 // Parts of the sentences that waits are told in.
 
-import { formatDuration } from '../../../../shared/durations.js';
+import { formatDuration } from '../../../../shared/config/durations.js';
 import { adviceOn, type Reason } from './advice.js';
 
 /** Joins sentences; those that are empty are left out. */

@@ -5,12 +5,15 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type CallOptions, type ClientUnaryCall, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { ConfigureRequest, NodeAgentServiceClient } from '../../../../shared/gen/slipway/node/v1/node.js';
-import { ipTarget, nodeChannelOptions } from '../../../../shared/grpc/channel.js';
-import { insecureNodeCredentials, pinnedNodeCredentials } from '../../../../shared/grpc/credentials.js';
+import { ipTarget, nodeChannelOptions } from '../../../../shared/grpc/client/channel.js';
+import {
+  insecureNodeCredentials,
+  pinnedNodeCredentials,
+} from '../../../../shared/grpc/client/node-credentials.js';
 import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.js';
-import { newRunId } from '../../../../shared/identity.js';
+import { toDuration } from '../../../../shared/grpc/time.js';
+import { newRunId } from '../../../../shared/model/identity.js';
 import { proof } from '../../../../shared/trust/proof.js';
-import { toDuration } from '../../../../shared/wire/time.js';
 import { sampleInput } from '../../fleet/helper.js';
 
 export interface ReportedNode {

@@ -3,10 +3,10 @@
 import { join } from 'node:path';
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
 import type { Stack } from '../../../../cli/launch/stack.js';
-import { systemClock } from '../../../../shared/clock.js';
-import { serviceChannelOptions } from '../../../../shared/grpc/channel.js';
-import { silentLogger } from '../../../../shared/logger.js';
-import { serviceCredentials } from '../../../../shared/tls/channel-credentials.js';
+import { systemClock } from '../../../../shared/async/clock.js';
+import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.js';
+import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.js';
 import { TlsFiles } from '../../../../shared/tls/tls-files.js';
 
 type ClientClass<Client> = new (

@@ -8,7 +8,7 @@ import {
   ProvisioningEventServiceClient,
 } from '../../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, Step } from '../../../../shared/gen/slipway/provisioner/v1/host.js';
-import { callUnary } from '../../../../shared/grpc/call.js';
+import { callUnary } from '../../../../shared/grpc/client/call.js';
 import type { Times } from '../side.js';
 import { withClient } from './connections.js';
 

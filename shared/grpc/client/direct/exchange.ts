@@ -1,0 +1,82 @@
+// One request and its reply over a transport of grpc-js. When it is given up is connection.ts's matter.
+
+import { type Metadata, type StatusObject, status } from '@grpc/grpc-js';
+import { CompressionFilter } from '@grpc/grpc-js/build/src/compression-filter.js';
+import { getDeadlineTimeoutString } from '@grpc/grpc-js/build/src/deadline.js';
+import type { Transport } from '@grpc/grpc-js/build/src/transport.js';
+import { fromStatus, RpcError } from '../../errors.js';
+
+export interface Request {
+  /** `/package.Service/Method`. */
+  readonly path: string;
+  /** Serialised. */
+  readonly message: Buffer;
+  /** Of this call alone: it is added to. */
+  readonly metadata: Metadata;
+}
+
+export interface Exchange {
+  /** The message, serialised and not compressed. Rejects with an RpcError. */
+  readonly reply: Promise<Buffer>;
+  /** Tells the peer that nobody waits any more. */
+  cancel(): void;
+}
+
+/**
+ * Sends a request.
+ *
+ * @param deadline the peer is told of it: Unix milliseconds
+ * @throws Error where the transport takes no more calls: nothing was sent
+ */
+export function exchange(transport: Transport, request: Request, deadline: number): Exchange {
+  const { path, message, metadata } = request;
+  const framedRequest = frame(message);
+  const compression = new CompressionFilter(transport.getOptions(), {});
+  metadata.set('grpc-timeout', getDeadlineTimeoutString(deadline));
+  metadata.set('grpc-accept-encoding', 'identity,deflate,gzip');
+  let received: Buffer | undefined;
+  let end: (outcome: StatusObject) => void = () => {};
+  const ended = new Promise<StatusObject>((resolve) => (end = resolve));
+  const listener = {
+    onReceiveMetadata: (headers: Metadata) => void compression.receiveMetadata(headers),
+    onReceiveMessage: (framed: Buffer) => {
+      if (received !== undefined) call.cancelWithStatus(status.UNIMPLEMENTED, 'Too many responses received');
+      received = framed;
+      call.startRead();
+    },
+    onReceiveStatus: end,
+  };
+  const call = transport.createCall(metadata, transport.getPeerName(), path, listener, {});
+  try {
+    call.sendMessageWithContext({}, framedRequest);
+    call.halfClose();
+    call.startRead();
+  } catch (error) {
+    // Not to be thrown: it may have been sent.
+    call.cancelWithStatus(status.INTERNAL, `the request was not written: ${error}`);
+  }
+  return {
+    reply: ended.then((outcome) => {
+      if (outcome.code !== status.OK) throw fromStatus(outcome);
+      if (received === undefined) throw new RpcError(status.UNIMPLEMENTED, 'No message received');
+      return compression.receiveMessage(Promise.resolve(received)).catch(unreadable);
+    }),
+    cancel: () => call.cancelWithStatus(status.CANCELLED, 'Cancelled on client'),
+  };
+}
+
+/** A byte that says "not compressed" and the length go before a message (gRPC over HTTP/2, Length-Prefixed-Message). */
+function frame(message: Buffer): Buffer {
+  const framed = Buffer.allocUnsafe(5 + message.length);
+  framed.writeUInt8(0, 0);
+  framed.writeUInt32BE(message.length, 1);
+  message.copy(framed, 5);
+  return framed;
+}
+
+/** grpc-js rejects with an Error where it does not know the compression, and else with a code and details. */
+function unreadable(cause: Error | Pick<StatusObject, 'code' | 'details'>): never {
+  const { code, details } =
+    cause instanceof Error ? { code: status.INTERNAL, details: cause.message } : cause;
+  throw fromStatus({ code, details });
+}
