@@ -1,6 +1,6 @@
 // How a run ended, in words and in colour.
 
-import type { CancelCause } from '../../services/provisioner/run/outcome.js';
+import type { CancelCause } from '../../services/provisioner/model/outcome.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { nameOf } from '../text/name.js';

@@ -1,7 +1,7 @@
 // Reasons of failed runs in words: what each means. What can be done about them is told by the provisioner, and by
 // docs/operations.md.
 
-import type { FailureReason, UpgradeFailureReason } from '../../services/provisioner/run/outcome.js';
+import type { FailureReason, UpgradeFailureReason } from '../../services/provisioner/model/outcome.js';
 
 /** By reason; one that is missing does not compile. */
 export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReason, string>> = {

@@ -7,7 +7,7 @@ import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import type { DiscoveryConfig } from './config.js';
-import { isFile, type ReadText } from './cycles/targets.js';
+import { isFile, type ReadText } from './probes/targets.js';
 import { openTokens } from './reports/tokens.js';
 
 export interface Files {

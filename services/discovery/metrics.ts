@@ -1,7 +1,7 @@
 // What discovery counts (design, section 11).
 
 import type { Metrics } from '../../shared/telemetry/metrics.js';
-import { type RefusalReason, type ReportType, refusalReasons, reportTypes } from './nodes/announcement.js';
+import { type RefusalReason, type ReportType, refusalReasons, reportTypes } from './model/announcement.js';
 
 /** What the gauges read when they are asked. */
 export interface Readings {

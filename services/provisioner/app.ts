@@ -10,13 +10,13 @@ import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { eventEncoder } from './api/convert-event.js';
 import { provisioningEventService } from './api/events-service.js';
+import { recallFrom } from './api/load-history.js';
 import { provisionerService } from './api/provisioner-service.js';
-import { recallFrom } from './api/recall.js';
 import type { ProvisionerConfig } from './config.js';
-import { prepareDataDir } from './data-dir.js';
 import { EventLog } from './events/log/event-log.js';
-import { HeadNote } from './events/log/head.js';
-import { openStore } from './events/log/open.js';
+import { prepareDataDir } from './store/local/data-dir.js';
+import { HeadNote } from './store/local/high-water-mark.js';
+import { openStore } from './store/local/open.js';
 import { openTrust } from './trust.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 

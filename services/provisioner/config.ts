@@ -24,8 +24,8 @@ import { rule } from '../../shared/config/rule.js';
 import { ConfigError } from '../../shared/config-error.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
+import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
 import { CommandError, parseHelperCommand } from './helper/command.js';
-import { readTokenFile, TokenFileError } from './token-file.js';
 
 const fields = {
   ...commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 }),

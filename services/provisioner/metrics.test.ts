@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { event } from '../../test/fakes/provisioning-events.js';
 import { createMeters, showState } from './metrics.js';
-import type { LogStanding } from './standing/status.js';
+import type { LogStanding } from './status/status.js';
 
 const prefix = 'slipway_provisioner_';
 

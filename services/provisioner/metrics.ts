@@ -2,15 +2,20 @@
 // the fleet. Whoever does the work knows nothing of them.
 
 import type { Metrics } from '../../shared/telemetry/metrics.js';
-import type { EventSink, ProvisioningEvent } from './events/event.js';
 import { hostStates } from './fleet/admission.js';
 import type { FleetStatus } from './fleet/fleet.js';
-import type { NodeEvent } from './fleet/node-event.js';
 import type { HelperObservation } from './helper/site-helper.js';
-import type { CallCode } from './run/node.js';
-import type { AttemptObserver, NodeRpc } from './run/node-client.js';
-import type { FailureReason, HelperFailureReason, OutcomeKind, UpgradeFailureReason } from './run/outcome.js';
-import type { LogStanding } from './standing/status.js';
+import type { EventSink, ProvisioningEvent } from './model/event.js';
+import type { CallCode } from './model/node-agent.js';
+import type { NodeEvent } from './model/node-event.js';
+import type {
+  FailureReason,
+  HelperFailureReason,
+  OutcomeKind,
+  UpgradeFailureReason,
+} from './model/outcome.js';
+import type { AttemptObserver, NodeRpc } from './node-client/node-client.js';
+import type { LogStanding } from './status/status.js';
 
 /** What counts: hand it to those who work. */
 export interface Meters extends EventSink, AttemptObserver {

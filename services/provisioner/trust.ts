@@ -14,9 +14,9 @@ import { VerificationKeySource } from '../../shared/trust/verification-key-sourc
 import type { ProvisionerConfig } from './config.js';
 import { defaultDenyPatterns, parseDenyList } from './enrolment/deny-list.js';
 import { SigningFiles } from './enrolment/signing.js';
+import { TokenFile } from './enrolment/token-file.js';
 import type { CredentialName } from './metrics.js';
 import type { Enrolment } from './run/run-context.js';
-import { TokenFile } from './token-file.js';
 
 export interface Trust {
   /** undefined where tls.mode is insecure. */

@@ -1,8 +1,8 @@
 // A consumer of events that reads as it is told, and writes down what it hears.
 
-import { Commits } from '../../services/provisioner/events/watch/commits.js';
+import { Commits } from '../../services/provisioner/events/watch/commit-notifier.js';
 import { type EventFilter, everyEvent } from '../../services/provisioner/events/watch/filter.js';
-import { RecentPassages } from '../../services/provisioner/events/watch/recent-passages.js';
+import { RecentPassages } from '../../services/provisioner/events/watch/slice-cache.js';
 import { beginningOf, type Position, type Start } from '../../services/provisioner/events/watch/start.js';
 import { type WatchItem, watch } from '../../services/provisioner/events/watch/watch.js';
 import { Turns } from '../../shared/async/time-slicer.js';

@@ -6,7 +6,7 @@ import type {
   GapCause,
   LogItem,
   Stretch,
-} from '../../services/provisioner/events/watch/log-reader.js';
+} from '../../services/provisioner/model/log-reader.js';
 import { Event, EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
 
 export class FakeEventLog implements EventLogReader {

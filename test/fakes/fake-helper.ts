@@ -5,7 +5,7 @@ import type {
   Helper,
   HelperInput,
   HelperReply,
-} from '../../services/provisioner/helper/helper.js';
+} from '../../services/provisioner/model/helper.js';
 
 export class FakeHelper implements Helper {
   readonly asked: HelperInput[] = [];

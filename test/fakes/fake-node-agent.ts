@@ -3,8 +3,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { Configuration } from '../../services/provisioner/model/configuration.js';
-import { configurationDigestOf } from '../../services/provisioner/run/convert.js';
-import type { Inventory } from '../../services/provisioner/run/inventory.js';
+import type { Inventory } from '../../services/provisioner/model/inventory.js';
 import {
   type CallCode,
   type Caller,
@@ -18,7 +17,8 @@ import {
   type NodeFeatures,
   type Release,
   type RunStage,
-} from '../../services/provisioner/run/node.js';
+} from '../../services/provisioner/model/node-agent.js';
+import { configurationDigestOf } from '../../services/provisioner/node-client/convert.js';
 import type { Clock } from '../../shared/async/clock.js';
 import {
   type BootId,

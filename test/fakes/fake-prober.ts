@@ -1,6 +1,6 @@
 // Agents that answer probes, or do not, as a test says.
 
-import type { ProbeResult, Prober } from '../../services/discovery/probes/prober.js';
+import type { ProbeResult, Prober } from '../../services/discovery/model/prober.js';
 import type { BootId, Identity } from '../../shared/model/identity.js';
 
 export interface FakeAgent {

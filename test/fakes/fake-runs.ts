@@ -1,7 +1,7 @@
 // Runs that end when and how a test says, in place of the sequence.
 
-import type { CutOff } from '../../services/provisioner/run/cut-off.js';
-import type { Interruption, Outcome } from '../../services/provisioner/run/outcome.js';
+import type { CutOff } from '../../services/provisioner/model/incomplete-run.js';
+import type { Interruption, Outcome } from '../../services/provisioner/model/outcome.js';
 import type { RunProgress } from '../../services/provisioner/run/progress.js';
 import type {
   Fetched,

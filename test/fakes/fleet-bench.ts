@@ -2,10 +2,10 @@
 
 import { Breaker } from '../../services/provisioner/fleet/breaker.js';
 import { Fleet, type FleetOptions } from '../../services/provisioner/fleet/fleet.js';
-import { Freshness } from '../../services/provisioner/fleet/freshness.js';
-import type { SightedNode } from '../../services/provisioner/fleet/node-event.js';
-import type { CutOff } from '../../services/provisioner/run/cut-off.js';
-import type { FailureReason, Outcome } from '../../services/provisioner/run/outcome.js';
+import { Freshness } from '../../services/provisioner/fleet/staleness.js';
+import type { CutOff } from '../../services/provisioner/model/incomplete-run.js';
+import type { SightedNode } from '../../services/provisioner/model/node-event.js';
+import type { FailureReason, Outcome } from '../../services/provisioner/model/outcome.js';
 import type { Fetched } from '../../services/provisioner/run/run.js';
 import { FakeClock, settle } from './fake-clock.js';
 import { FakeRuns } from './fake-runs.js';

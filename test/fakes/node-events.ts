@@ -6,7 +6,7 @@ import type {
   NodeEvent,
   SightedNode,
   Sighting,
-} from '../../services/provisioner/fleet/node-event.js';
+} from '../../services/provisioner/model/node-event.js';
 import {
   type BootId,
   type Identity,

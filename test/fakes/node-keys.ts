@@ -1,7 +1,7 @@
 // The keys of one node, made and shown as an agent does: for nodes that are faked.
 
 import { createPublicKey, generateKeyPairSync, type KeyObject, webcrypto } from 'node:crypto';
-import type { NodeCsr, NodeKey, NodeToken } from '../../services/provisioner/run/node.js';
+import type { NodeCsr, NodeKey, NodeToken } from '../../services/provisioner/model/node-agent.js';
 import { signChallenge } from '../../shared/trust/challenge.js';
 import { newX25519Pair, type X25519Pair } from '../../shared/trust/key-transfer.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';

@@ -1,6 +1,6 @@
 // Events as the provisioner publishes them, one of each type, with short names.
 
-import type { ProvisioningEvent } from '../../services/provisioner/events/event.js';
+import type { ProvisioningEvent } from '../../services/provisioner/model/event.js';
 import { newRunId, type RunId } from '../../shared/model/identity.js';
 import { boot, identity } from './node-events.js';
 

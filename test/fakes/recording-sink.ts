@@ -1,6 +1,6 @@
 // Keeps what is published.
 
-import type { EventSink, ProvisioningEvent } from '../../services/provisioner/events/event.js';
+import type { EventSink, ProvisioningEvent } from '../../services/provisioner/model/event.js';
 
 export class RecordingSink implements EventSink {
   readonly events: ProvisioningEvent[] = [];

@@ -1,10 +1,10 @@
 // A registry of nodes on a bench: a clock that a test moves, agents that a test places, events that it reads.
 
-import type { ContestOptions } from '../../services/discovery/leases/contests.js';
-import { Registry } from '../../services/discovery/leases/registry.js';
-import { SightingSlots } from '../../services/discovery/leases/sighting-slots.js';
-import type { Announcement, Outcome } from '../../services/discovery/nodes/announcement.js';
-import type { NodeEvent } from '../../services/discovery/nodes/node-event.js';
+import type { Announcement, Outcome } from '../../services/discovery/model/announcement.js';
+import type { NodeEvent } from '../../services/discovery/model/node-event.js';
+import type { ContestOptions } from '../../services/discovery/registry/conflict-resolver.js';
+import { Registry } from '../../services/discovery/registry/registry.js';
+import { SightingSlots } from '../../services/discovery/registry/sighting-slots.js';
 import { Semaphore } from '../../shared/async/semaphore.js';
 import {
   type BootId,

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { defaultDenyPatterns, parseDenyList } from '../../services/provisioner/enrolment/deny-list.js';
 import { Breaker } from '../../services/provisioner/fleet/breaker.js';
-import type { SightedNode } from '../../services/provisioner/fleet/node-event.js';
+import type { SightedNode } from '../../services/provisioner/model/node-event.js';
 import { Confirmations } from '../../services/provisioner/run/confirmations.js';
 import { Fences } from '../../services/provisioner/run/fences.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from '../../services/provisioner/run/run.js';

@@ -1,13 +1,8 @@
 // Hosts that stand here or there, and what is said of why they do.
 
-import type { LeftHost, Past, RunRecord } from '../../services/provisioner/standing/past.js';
-import type {
-  Circumstances,
-  Standing,
-  Subject,
-  Wait,
-} from '../../services/provisioner/standing/waits/wait.js';
-import { waitsOf } from '../../services/provisioner/standing/waits/waits.js';
+import type { LeftHost, Past, RunRecord } from '../../services/provisioner/status/host-history.js';
+import type { Circumstances, Standing, Subject, Wait } from '../../services/provisioner/status/waits/wait.js';
+import { waitsOf } from '../../services/provisioner/status/waits/waits.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { boot, identity } from './node-events.js';
 

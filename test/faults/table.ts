@@ -1,7 +1,7 @@
 // THE table of faults: which step of a run meets which fault, and what becomes of the node. Data; the page docs/faults.md
 // says the same to people who run fleets, and a test compares the two. matrix/ runs every cell.
 
-import type { OutcomeKind } from '../../services/provisioner/run/outcome.js';
+import type { OutcomeKind } from '../../services/provisioner/model/outcome.js';
 
 /** The steps of a run, in their order; SHUTDOWN in the place of the last ones. */
 export const steps = [

@@ -2,15 +2,15 @@
 // is lost.
 
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Place } from '../../services/provisioner/control/meeting.js';
-import { reprovision } from '../../services/provisioner/control/reprovision.js';
+import type { FirstContact, NodeAgent } from '../../services/provisioner/model/node-agent.js';
 import {
   createDialer,
   createFirstContact,
   type DialerOptions,
-} from '../../services/provisioner/run/dialer.js';
+} from '../../services/provisioner/node-client/dialer.js';
+import type { Place } from '../../services/provisioner/operator/identify-node.js';
+import { reprovision } from '../../services/provisioner/operator/reprovision.js';
 import { Fences } from '../../services/provisioner/run/fences.js';
-import type { FirstContact, NodeAgent } from '../../services/provisioner/run/node.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { EventLog } from '../../services/provisioner/events/log/event-log.js';
-import { openStore } from '../../services/provisioner/events/log/open.js';
+import { openStore } from '../../services/provisioner/store/local/open.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';

@@ -3,7 +3,7 @@
 
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
 import { EventLog } from '../../services/provisioner/events/log/event-log.js';
-import { openStore } from '../../services/provisioner/events/log/open.js';
+import { openStore } from '../../services/provisioner/store/local/open.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { event } from '../fakes/provisioning-events.js';

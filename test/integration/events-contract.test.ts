@@ -3,7 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { mostWatches } from '../../services/provisioner/api/watch-events.js';
-import { StoreError } from '../../services/provisioner/events/log/store.js';
+import { StoreError } from '../../services/provisioner/store/log-store.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { plain } from '../fakes/fake-event-log.js';
 import { FaultProxy } from '../fakes/fault-proxy.js';

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { HelperInput } from '../../services/provisioner/helper/helper.js';
+import type { HelperInput } from '../../services/provisioner/model/helper.js';
 import { ask, HelperBench, inputOf } from './helper-support.js';
 
 let bench: HelperBench;

@@ -8,7 +8,7 @@ import { discoverySchema } from '../../services/discovery/config.js';
 import { discoveryMetrics, showCredentialExpiry } from '../../services/discovery/metrics.js';
 import { usage } from '../../services/mock-node/flags.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
-import { adviceOn } from '../../services/provisioner/standing/waits/advice.js';
+import { adviceOn } from '../../services/provisioner/status/waits/remediation.js';
 import { durationMs } from '../../shared/config/durations.js';
 import { variableOf } from '../../shared/config/environment.js';
 import { settingsOf } from '../../shared/config/schema.js';

@@ -1,14 +1,14 @@
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { type Metadata, Server, ServerCredentials, type ServiceDefinition, status } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
-import { createDialer } from '../../services/provisioner/run/dialer.js';
 import {
   type CallFailure,
   type CallLimits,
   type Dial,
   NodeCallError,
-} from '../../services/provisioner/run/node.js';
-import type { AttemptObserver } from '../../services/provisioner/run/node-client.js';
+} from '../../services/provisioner/model/node-agent.js';
+import { createDialer } from '../../services/provisioner/node-client/dialer.js';
+import type { AttemptObserver } from '../../services/provisioner/node-client/node-client.js';
 import { systemClock } from '../../shared/async/clock.js';
 import {
   ConfigureResponse,

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { MockNodeApp } from '../../services/mock-node/app.js';
-import type { SightedNode } from '../../services/provisioner/fleet/node-event.js';
+import type { SightedNode } from '../../services/provisioner/model/node-event.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { certificateAt, cleanUp, createBench, losing, site, startNodes, waitFor } from './run-support.js';
 

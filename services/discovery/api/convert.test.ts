@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { announcement, RegistryBench } from '../../../test/fakes/registry-bench.js';
-import { announcedNode } from '../leases/lease.js';
+import { announcedNode } from '../registry/lease.js';
 import { encodeEvent } from './convert.js';
 
 it('the bytes of an event, which are kept for other watchers, keep no memory but their own', () => {

@@ -10,8 +10,8 @@ import {
   type Position as WirePosition,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { Node } from '../nodes/node.js';
-import type { NodeEvent } from '../nodes/node-event.js';
+import type { Node } from '../model/node.js';
+import type { NodeEvent } from '../model/node-event.js';
 import type { Position } from '../watch/event-log.js';
 import { everyNode, type NodeFilter, newFilter } from '../watch/filter.js';
 

@@ -15,16 +15,16 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { fitting, nameBefore, pageSizeOf, pageSizeProblem, tokenAfter } from '../../../shared/grpc/pages.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Cycles } from '../cycles/cycles.js';
-import { type Lease, nodeOf } from '../leases/lease.js';
-import type { Registry } from '../leases/registry.js';
-import { pageOf } from '../nodes/page.js';
+import type { Cycles } from '../probes/cycles.js';
+import { type Lease, nodeOf } from '../registry/lease.js';
+import type { Registry } from '../registry/registry.js';
 import type { EventLog } from '../watch/event-log.js';
 import { matches, type NodeFilter } from '../watch/filter.js';
 import { OvertakenError, watch } from '../watch/watch.js';
 import { filterArgument, invalid, positionArgument } from './arguments.js';
 import { encodeEvent, encodeSynced, wireNode } from './convert.js';
 import { EncodedEvents } from './encoded-events.js';
+import { pageOf } from './page.js';
 
 export interface DiscoveryServiceOptions {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 // The newest events as they go over the wire: watchers that keep up share one encoding of each.
 
-import type { NodeEvent } from '../nodes/node-event.js';
+import type { NodeEvent } from '../model/node-event.js';
 import { encodeEvent } from './convert.js';
 
 /** Encodings that are kept. A watcher further behind makes its own. */

@@ -10,7 +10,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { RefusalReason, Refused, ReportType } from '../nodes/announcement.js';
+import type { RefusalReason, Refused, ReportType } from '../model/announcement.js';
 import type { Intake } from '../reports/intake.js';
 import type { ReportTrust } from '../reports/trust.js';
 import { oversizedParts, parseReport, type Violation } from './report.js';

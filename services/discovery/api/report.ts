@@ -9,8 +9,8 @@ import {
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
-import type { Report, ReportType } from '../nodes/announcement.js';
-import { defaultComponent, type Labels } from '../nodes/node.js';
+import type { Report, ReportType } from '../model/announcement.js';
+import { defaultComponent, type Labels } from '../model/node.js';
 
 /** One field that is wrong. */
 export interface Violation {

@@ -13,7 +13,7 @@ import {
 } from '../../../shared/grpc/client/node-credentials.js';
 import { RpcError, statusName } from '../../../shared/grpc/errors.js';
 import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
-import type { ProbeResult, Prober } from './prober.js';
+import type { ProbeResult, Prober } from '../model/prober.js';
 
 export interface GrpcProberOptions {
   readonly clock: Clock;

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
 import { announcement, type Boot, RegistryBench } from '../../../test/fakes/registry-bench.js';
-import type { Report } from '../nodes/announcement.js';
+import type { Report } from '../model/announcement.js';
+import { Load } from './capacity-estimator.js';
 import { Intake, type IntakeOptions } from './intake.js';
-import { Load } from './load.js';
-import { Pace } from './pace.js';
+import { Pace } from './report-rate-limiter.js';
 import { SourceRates } from './source-rates.js';
 
 function setUp(

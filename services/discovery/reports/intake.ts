@@ -3,10 +3,10 @@
 
 import { formatHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
-import type { Registry } from '../leases/registry.js';
-import type { Outcome, Refused, Report } from '../nodes/announcement.js';
-import type { Load } from './load.js';
-import type { Pace } from './pace.js';
+import type { Outcome, Refused, Report } from '../model/announcement.js';
+import type { Registry } from '../registry/registry.js';
+import type { Load } from './capacity-estimator.js';
+import type { Pace } from './report-rate-limiter.js';
 import { originOf, type SourceRates } from './source-rates.js';
 
 export interface IntakeOptions {

@@ -2,7 +2,7 @@
 // however many peers are refused how often. Each refusal by itself is for the debug log.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import type { RefusalReason } from '../nodes/announcement.js';
+import type { RefusalReason } from '../model/announcement.js';
 
 /** What was refused for one reason since the last summary. */
 export interface RefusalSummary {

@@ -6,7 +6,7 @@ import { BootKeys } from '../../../shared/trust/boot-keys.js';
 import { type Sender, verifyReport } from '../../../shared/trust/report-envelope.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { Refused } from '../nodes/announcement.js';
+import type { Refused } from '../model/announcement.js';
 
 /** What a node sent, and the values of the `authorization` that came with it. */
 export interface Envelope {

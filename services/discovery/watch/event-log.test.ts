@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import { RegistryBench } from '../../../test/fakes/registry-bench.js';
-import type { NodeEvent } from '../nodes/node-event.js';
+import type { NodeEvent } from '../model/node-event.js';
 import { EventLog, OutOfRangeError } from './event-log.js';
 
 const { signal } = new AbortController();

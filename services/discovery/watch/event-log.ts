@@ -1,7 +1,7 @@
 // The events of this process, newest last, as many as the ring holds.
 
 import { EventEmitter, once } from 'node:events';
-import type { NodeEvent } from '../nodes/node-event.js';
+import type { NodeEvent } from '../model/node-event.js';
 
 /** A place in the events of one discovery process. */
 export interface Position {

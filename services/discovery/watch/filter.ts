@@ -1,6 +1,6 @@
 // Which nodes a consumer wants to hear of.
 
-import { defaultComponent, type Labels, type Node } from '../nodes/node.js';
+import { defaultComponent, type Labels, type Node } from '../model/node.js';
 
 export interface NodeFilter {
   /** Of which one must match; empty: all do. */

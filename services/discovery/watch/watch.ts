@@ -4,8 +4,8 @@
 // from which place to resume. Nothing is ever left out silently (design, section 4).
 
 import type { Clock } from '../../../shared/async/clock.js';
-import { type Lease, nodeOf } from '../leases/lease.js';
-import type { NodeEvent } from '../nodes/node-event.js';
+import type { NodeEvent } from '../model/node-event.js';
+import { type Lease, nodeOf } from '../registry/lease.js';
 import { type EventLog, OutOfRangeError, type Position } from './event-log.js';
 import { matches, type NodeFilter } from './filter.js';
 

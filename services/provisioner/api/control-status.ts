@@ -3,8 +3,8 @@
 import { status } from '@grpc/grpc-js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import { ControlError, type ControlErrorKind } from '../control/control-error.js';
-import { InputError } from '../control/dry-run/input.js';
+import { ControlError, type ControlErrorKind } from '../operator/control-error.js';
+import { InputError } from '../operator/dry-run/input.js';
 import { invalid } from './arguments.js';
 
 const codes: Readonly<Record<ControlErrorKind, status>> = {

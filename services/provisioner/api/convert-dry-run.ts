@@ -8,8 +8,8 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { NodeFile } from '../../../shared/model/node-files.js';
-import type { DryRun } from '../control/dry-run/dry-run.js';
-import type { HelperReply } from '../helper/helper.js';
+import type { HelperReply } from '../model/helper.js';
+import type { DryRun } from '../operator/dry-run/dry-run.js';
 
 /** Where there is no exit code. */
 const noExitCode = -1;

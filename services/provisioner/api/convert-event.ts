@@ -9,8 +9,8 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { ProvisioningEvent } from '../events/event.js';
 import type { EncodeEvent } from '../events/log/event-log.js';
+import type { ProvisioningEvent } from '../model/event.js';
 
 /** Who tells events. */
 export interface Teller {

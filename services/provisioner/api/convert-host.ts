@@ -9,10 +9,10 @@ import {
   WaitCause,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { StepName } from '../events/event.js';
-import type { OutcomeKind } from '../run/outcome.js';
-import type { HostAccount, RunAccount } from '../standing/accounts.js';
-import type { Wait as DomainWait } from '../standing/waits/wait.js';
+import type { StepName } from '../model/event.js';
+import type { OutcomeKind } from '../model/outcome.js';
+import type { HostAccount, RunAccount } from '../status/host-queries.js';
+import type { Wait as DomainWait } from '../status/waits/wait.js';
 
 const none = Buffer.alloc(0);
 

@@ -11,8 +11,8 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { WatchStanding } from '../sightings/watch.js';
-import type { CredentialStanding } from '../standing/credentials.js';
-import type { LogStanding, ProvisionerStatus } from '../standing/status.js';
+import type { CredentialStanding } from '../status/credentials.js';
+import type { LogStanding, ProvisionerStatus } from '../status/status.js';
 import { toPauseStatus } from './convert-pause.js';
 
 /** The answer to GetStatus. What it is not set up with, an event log or a deadline, is not set. */

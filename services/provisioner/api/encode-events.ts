@@ -8,7 +8,7 @@ import {
   WatchEventsResponse,
   type Gap as WireGap,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { Missing } from '../events/watch/passage.js';
+import type { Missing } from '../events/watch/log-slice.js';
 import type { Position, Replaced } from '../events/watch/start.js';
 
 const lengthDelimited = 2;

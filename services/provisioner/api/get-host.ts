@@ -8,12 +8,12 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
-import type { Overview } from '../standing/overview.js';
-import type { ProvisionerStatus } from '../standing/status.js';
+import type { Overview } from '../status/overview.js';
+import type { ProvisionerStatus } from '../status/status.js';
 import { checked } from './arguments.js';
 import { toHost, toRun, toWait } from './convert-host.js';
 import { identityArgument } from './identity-argument.js';
-import type { Recall } from './recall.js';
+import type { Recall } from './load-history.js';
 
 const requestSchema = z.object({ identity: identityArgument });
 

@@ -7,7 +7,7 @@ import type { Turns } from '../../../shared/async/time-slicer.js';
 import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { firstPlace, list, type Place } from '../events/watch/listing.js';
-import type { EventLogReader, Order } from '../events/watch/log-reader.js';
+import type { EventLogReader, Order } from '../model/log-reader.js';
 import { checked, invalid } from './arguments.js';
 import { encodePage } from './encode-events.js';
 import { filterSchema } from './event-arguments.js';

@@ -10,7 +10,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { fitting, nameBefore, tokenAfter } from '../../../shared/grpc/pages.js';
 import type { HostState } from '../fleet/admission.js';
-import type { Accounts } from '../standing/accounts.js';
+import type { Accounts } from '../status/host-queries.js';
 import { checked, choices } from './arguments.js';
 import { toHost } from './convert-host.js';
 import { identityPrefixArgument } from './identity-argument.js';

@@ -7,7 +7,7 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { toDuration } from '../../../shared/grpc/time.js';
-import type { OperatorControl } from '../control/control.js';
+import type { OperatorControl } from '../operator/operator-control.js';
 import { checked } from './arguments.js';
 import { callerOf, toldToCaller } from './control-status.js';
 import { identityArgument } from './identity-argument.js';

@@ -6,8 +6,8 @@ import type {
   TestHelperResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import type { OperatorControl } from '../control/control.js';
-import type { DryRunInput } from '../control/dry-run/dry-run.js';
+import type { DryRunInput } from '../operator/dry-run/dry-run.js';
+import type { OperatorControl } from '../operator/operator-control.js';
 import { checked, invalid } from './arguments.js';
 import { callerOf, toldToCaller } from './control-status.js';
 import { toTestHelperResponse } from './convert-dry-run.js';

@@ -6,10 +6,9 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { Turns } from '../../../shared/async/time-slicer.js';
 import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { Commits } from '../events/watch/commits.js';
-import type { EventLogReader } from '../events/watch/log-reader.js';
-import type { Batch } from '../events/watch/passage.js';
-import { RecentPassages } from '../events/watch/recent-passages.js';
+import { Commits } from '../events/watch/commit-notifier.js';
+import type { Batch } from '../events/watch/log-slice.js';
+import { RecentPassages } from '../events/watch/slice-cache.js';
 import {
   type Beginning,
   beginningOf,
@@ -18,6 +17,7 @@ import {
   type Start,
 } from '../events/watch/start.js';
 import { type WatchItem, watch } from '../events/watch/watch.js';
+import type { EventLogReader } from '../model/log-reader.js';
 import { checked } from './arguments.js';
 import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.js';
 import { filterSchema, positionSchema } from './event-arguments.js';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { helperReply } from '../../../test/fakes/fake-helper.js';
-import type { HelperReply } from '../helper/helper.js';
+import type { HelperReply } from '../model/helper.js';
 import { type ServerClaimsContext, type ServerClaimsResult, serverClaimsOf } from './server-claims.js';
 
 const now = 1_800_000_000;

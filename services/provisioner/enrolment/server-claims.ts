@@ -1,7 +1,7 @@
 // What a node's server token will say (design, section 8: Server token). Signing it is the issuer's matter.
 
 import type { ServerTokenClaims } from '../../../shared/trust/server-token.js';
-import type { HelperReply } from '../helper/helper.js';
+import type { HelperReply } from '../model/helper.js';
 
 /** Numbers under it are seconds from now, as in the original manual's own example; from it on, Unix seconds. */
 const leastMoment = 1_000_000_000;

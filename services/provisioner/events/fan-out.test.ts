@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { RecordingSink } from '../../../test/fakes/recording-sink.js';
-import type { ProvisioningEvent } from './event.js';
+import type { ProvisioningEvent } from '../model/event.js';
 import { FanOut } from './fan-out.js';
 
 const event: ProvisioningEvent = { type: 'PAUSED', by: '', message: '' };

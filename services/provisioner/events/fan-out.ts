@@ -1,6 +1,6 @@
 // Gives every event to all who take events. One that fails harms neither the others nor the publisher.
 
-import type { EventSink, ProvisioningEvent } from './event.js';
+import type { EventSink, ProvisioningEvent } from '../model/event.js';
 
 /** The order of those who take events is that in which they were added. */
 export class FanOut implements EventSink {

@@ -3,7 +3,7 @@ import { newRunId } from '../../../shared/model/identity.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
 import { identity } from '../../../test/fakes/node-events.js';
 import { event } from '../../../test/fakes/provisioning-events.js';
-import type { ProvisioningEvent } from './event.js';
+import type { ProvisioningEvent } from '../model/event.js';
 import { logLines } from './log-lines.js';
 
 const runId = newRunId();

@@ -2,7 +2,7 @@
 // warn, the rest of a run at debug (design, section 6), what stops all runs at error.
 
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { EventSink, ProvisioningEvent } from './event.js';
+import type { EventSink, ProvisioningEvent } from '../model/event.js';
 
 type EventType = ProvisioningEvent['type'];
 

@@ -3,12 +3,12 @@
 
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { EventSink } from '../events/event.js';
+import type { EventSink } from '../model/event.js';
+import type { Sighting } from '../model/node-event.js';
 import type { Counters } from './counters.js';
 import { activationBackoffMs, type DispositionPolicy } from './disposition.js';
-import type { Entry } from './entry.js';
+import type { Entry } from './enqueuer.js';
 import type { Host } from './host.js';
-import type { Sighting } from './node-event.js';
 
 export interface ActivationFailuresOptions {
   /** Returns true for the first report that a node rolled back one of its own runs. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { everyEventType } from '../../../test/fakes/node-events.js';
+import type { NodeEvent } from '../model/node-event.js';
 import { type Action, admission, meaningOf, type Standing } from './admission.js';
 import type { BootRelation } from './boots.js';
-import type { NodeEvent } from './node-event.js';
 
 type EventType = NodeEvent['type'];
 

@@ -1,8 +1,8 @@
 // THE table of admission (design, section 5): what each kind of event does to a host in each state.
 // Data and a classifier, both pure; the fleet carries the actions out.
 
+import type { NodeEvent } from '../model/node-event.js';
 import type { BootRelation } from './boots.js';
-import type { NodeEvent } from './node-event.js';
 
 export const hostStates = ['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'] as const;
 

@@ -5,9 +5,9 @@ import { backoffMs } from '../../../shared/async/backoff.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { RunId } from '../../../shared/model/identity.js';
-import type { EventSink } from '../events/event.js';
+import type { EventSink } from '../model/event.js';
+import type { HelperFailureReason, Outcome } from '../model/outcome.js';
 import { givenBack, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.js';
-import type { HelperFailureReason, Outcome } from '../run/outcome.js';
 
 export interface BreakerOptions {
   /** Failures in a row at which it opens, at least 1. */

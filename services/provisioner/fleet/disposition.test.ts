@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Outcome } from '../run/outcome.js';
+import type { Outcome } from '../model/outcome.js';
 import {
   afterRun,
   type DispositionPolicy,

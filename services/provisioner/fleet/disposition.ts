@@ -3,7 +3,7 @@
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import type { Random } from '../../../shared/async/random.js';
-import { maxDeferralMs, type Outcome } from '../run/outcome.js';
+import { maxDeferralMs, type Outcome } from '../model/outcome.js';
 import { loopThreshold } from './counters.js';
 
 /** @returns what an outcome does to the row of failures of its node: adds to it, ends it, or leaves it as it is */

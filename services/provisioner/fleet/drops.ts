@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import type { EventSink } from '../events/event.js';
+import type { EventSink } from '../model/event.js';
 
 const everyMs = 1_000;
 const examplesKept = 10;

@@ -5,8 +5,8 @@ import { settle } from '../../../test/fakes/fake-clock.js';
 import type { FakeRun } from '../../../test/fakes/fake-runs.js';
 import { FleetBench, failure, provisioned } from '../../../test/fakes/fleet-bench.js';
 import { sighted } from '../../../test/fakes/node-events.js';
+import type { Outcome } from '../model/outcome.js';
 import type { HelperFailure } from '../run/helper-breaker.js';
-import type { Outcome } from '../run/outcome.js';
 
 const helperFailed: HelperFailure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' };
 const cancelled = (cause: 'BREAKER' | 'PAUSED'): Outcome => ({ kind: 'CANCELLED', cause });

@@ -6,7 +6,7 @@ import { settle } from '../../../test/fakes/fake-clock.js';
 import type { FakeRun } from '../../../test/fakes/fake-runs.js';
 import { FleetBench } from '../../../test/fakes/fleet-bench.js';
 import { cameUp, gone, sighted } from '../../../test/fakes/node-events.js';
-import type { Outcome } from '../run/outcome.js';
+import type { Outcome } from '../model/outcome.js';
 
 const workers = 2;
 const queueLimit = 3;

@@ -4,22 +4,22 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
-import type { EventSink, ReleaseCause } from '../events/event.js';
+import type { EventSink, ReleaseCause } from '../model/event.js';
+import type { Arrival, Conflict, Departure, NodeEvent, Sighting } from '../model/node-event.js';
 import type { StartRun } from '../run/run.js';
 import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
 import { type Action, admission, type HostState, meaningOf } from './admission.js';
-import { Aftermath } from './aftermath.js';
 import type { Breaker } from './breaker.js';
 import { Counters } from './counters.js';
-import { Entry } from './entry.js';
-import type { Freshness } from './freshness.js';
+import { Entry } from './enqueuer.js';
 import { type Host, learnBootOfRun, note } from './host.js';
+import { type HostView, Roster } from './host-reader.js';
 import { Hosts } from './hosts.js';
 import { Incumbents, type IsStillThere } from './incumbents.js';
-import type { Arrival, Conflict, Departure, NodeEvent, Sighting } from './node-event.js';
-import { type HostView, Roster } from './roster.js';
+import { Wishes } from './operator-requests.js';
+import { Aftermath } from './run-completion.js';
+import type { Freshness } from './staleness.js';
 import { UpgradedBoots } from './upgraded-boots.js';
-import { Wishes } from './wishes.js';
 import { Workers } from './workers.js';
 
 export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBack'> {

@@ -2,9 +2,9 @@
 
 import type { Timer } from '../../../shared/async/clock.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
+import type { Arrival, Departure, SightedNode, Sighting } from '../model/node-event.js';
 import type { Fetched, RunInProgress } from '../run/run.js';
 import { Boots } from './boots.js';
-import type { Arrival, Departure, SightedNode, Sighting } from './node-event.js';
 
 /** The end of a hold or a backoff. */
 export interface Deadline {

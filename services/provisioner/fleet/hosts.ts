@@ -5,13 +5,13 @@ import { createRequire } from 'node:module';
 import type sortedBtree from 'sorted-btree';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import type { EventSink, QueueCause, ReleaseCause } from '../events/event.js';
+import type { EventSink, QueueCause, ReleaseCause } from '../model/event.js';
 import type { RunInProgress } from '../run/run.js';
 import type { HostState } from './admission.js';
 import { Drops } from './drops.js';
 import type { Deadline, Host, HostStanding } from './host.js';
 import { releaseMessages } from './release-messages.js';
-import { WaitingLine } from './waiting-line.js';
+import { WaitingLine } from './run-queue.js';
 
 // Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
 const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../test/fakes/fake-clock.js';
 import { node } from '../../../test/fakes/node-events.js';
+import type { SightedNode } from '../model/node-event.js';
 import { Incumbents } from './incumbents.js';
-import type { SightedNode } from './node-event.js';
 
 /** Answers when told to. */
 class Asked {

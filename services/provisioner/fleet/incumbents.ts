@@ -2,8 +2,8 @@
 // takes over their record (design, section 5). One question at a time per node, some nodes at once.
 
 import type { Identity } from '../../../shared/model/identity.js';
+import type { SightedNode } from '../model/node-event.js';
 import { LinkedList } from './linked-list.js';
-import type { SightedNode } from './node-event.js';
 
 /** Whether a node still answers with its boot, on its pinned certificate. */
 export type IsStillThere = (node: SightedNode) => Promise<boolean>;

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FakeClock } from '../../../test/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/fakes/recording-sink.js';
+import { PauseFile } from '../store/local/pause-file.js';
 import type { PauseStore } from '../store/pause-store.js';
 import { OperatorPause, PauseNotKeptError } from './pause.js';
-import { PauseFile } from './pause-file.js';
 
 let folder: string;
 let sink: RecordingSink;

@@ -2,7 +2,7 @@
 // section 5). What it stops is the fleet's matter.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import type { EventSink } from '../events/event.js';
+import type { EventSink } from '../model/event.js';
 import type { PauseNote, PauseStore } from '../store/pause-store.js';
 
 export interface PauseOptions {

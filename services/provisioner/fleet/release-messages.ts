@@ -1,6 +1,6 @@
 // Why a host is no longer known, in sentences for people. When to release one is decided elsewhere.
 
-import type { ReleaseCause } from '../events/event.js';
+import type { ReleaseCause } from '../model/event.js';
 
 export const releaseMessages: Readonly<Record<ReleaseCause, string>> = {
   HOLD_OVER: 'its hold is over; its next sighting admits it',

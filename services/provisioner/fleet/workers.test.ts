@@ -6,9 +6,9 @@ import { RecordingSink } from '../../../test/fakes/recording-sink.js';
 import type { RunResult } from '../run/run.js';
 import { Breaker } from './breaker.js';
 import { Counters } from './counters.js';
-import { Freshness } from './freshness.js';
 import { type Host, newHost } from './host.js';
 import { Hosts } from './hosts.js';
+import { Freshness } from './staleness.js';
 import { Workers } from './workers.js';
 
 const intervalMs = 60_000;

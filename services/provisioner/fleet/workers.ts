@@ -2,14 +2,14 @@
 // be run, starts its run and hands back how it ended. What follows an end is the fleet's matter.
 
 import { newRunId } from '../../../shared/model/identity.js';
-import type { EventSink } from '../events/event.js';
-import type { Interruption, Outcome } from '../run/outcome.js';
+import type { EventSink } from '../model/event.js';
+import type { Interruption, Outcome } from '../model/outcome.js';
 import type { RunInProgress, RunResult, StartRun } from '../run/run.js';
 import type { Breaker } from './breaker.js';
 import type { Counters, CutOffRun } from './counters.js';
-import { type Freshness, staleAfterIntervals } from './freshness.js';
 import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
+import { type Freshness, staleAfterIntervals } from './staleness.js';
 
 export interface WorkersOptions {
   readonly workers: number;

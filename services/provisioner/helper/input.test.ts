@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../shared/model/identity.js';
-import type { Inventory } from '../run/inventory.js';
+import type { Inventory } from '../model/inventory.js';
 import { encodeInput } from './input.js';
 
 const identity = 'n1.example.net' as Identity;

@@ -1,8 +1,8 @@
 // Writes what the helper reads on stdin: one JSON object and a newline (design, section 7).
 
-import type { Inventory } from '../run/inventory.js';
-import type { NodeCsr, NodeKey } from '../run/node.js';
-import type { HelperInput } from './helper.js';
+import type { HelperInput } from '../model/helper.js';
+import type { Inventory } from '../model/inventory.js';
+import type { NodeCsr, NodeKey } from '../model/node-agent.js';
 
 /**
  * Returns the helper's input. `inventory` is a string that holds JSON, as helpers of Choria Provisioner

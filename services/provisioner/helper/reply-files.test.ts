@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { HelperError } from './helper.js';
+import { HelperError } from '../model/helper.js';
 import { parseReply } from './reply.js';
 
 const parse = (files: unknown) => parseReply(JSON.stringify({ files }), { filesEnabled: true }).files;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { HelperError, type HelperReply } from './helper.js';
+import { HelperError, type HelperReply } from '../model/helper.js';
 import { parseReply } from './reply.js';
 
 const nothing: HelperReply = {

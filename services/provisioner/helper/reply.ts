@@ -4,7 +4,8 @@
 import { DurationError, durationMs } from '../../../shared/config/durations.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { maxDeferralMs } from '../run/outcome.js';
+import { HelperError, type HelperReply, type ServerClaims, type ServerPermissions } from '../model/helper.js';
+import { maxDeferralMs } from '../model/outcome.js';
 import {
   booleanField,
   type Field,
@@ -17,7 +18,6 @@ import {
   stringMapField,
   stringsField,
 } from './fields.js';
-import { HelperError, type HelperReply, type ServerClaims, type ServerPermissions } from './helper.js';
 import { JsonError, parseJson } from './json.js';
 import { readFiles } from './reply-files.js';
 

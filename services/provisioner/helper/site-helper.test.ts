@@ -3,7 +3,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import { type FakeProgram, FakeProgramRunner } from '../../../test/fakes/fake-program-runner.js';
-import type { HelperInput } from './helper.js';
+import type { HelperInput } from '../model/helper.js';
 import { type HelperObservation, helperEnvironment, SiteHelper } from './site-helper.js';
 import type { HelperMode } from './spawner/protocol.js';
 

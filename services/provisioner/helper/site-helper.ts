@@ -5,17 +5,23 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { HelperFailureReason } from '../run/outcome.js';
+import {
+  type AskOptions,
+  type Helper,
+  HelperError,
+  type HelperInput,
+  type HelperReply,
+} from '../model/helper.js';
+import type { HelperFailureReason } from '../model/outcome.js';
 import { type HelperCommand, startProblem } from './command.js';
-import { asLine } from './coprocess/line.js';
-import { describeLoss, isInOrder } from './coprocess/loss.js';
-import { type AskOptions, type Helper, HelperError, type HelperInput, type HelperReply } from './helper.js';
+import type { HelperTrial, HelperTrials } from './dry-run.js';
 import { encodeInput } from './input.js';
-import { isForAnother, judge, maxOutputBytes } from './judge.js';
+import { isForAnother, judge, maxOutputBytes } from './interpret-result.js';
 import { type ProgramRunner, Spawner } from './spawner/client.js';
 import { type ProgramResult, SpawnerLostError } from './spawner/connection.js';
+import { asLine } from './spawner/persistent/line.js';
+import { describeLoss, isInOrder } from './spawner/persistent/loss.js';
 import type { HelperMode } from './spawner/protocol.js';
-import type { HelperTrial, HelperTrials } from './trial.js';
 
 /** One helper that ran to its end, or one answer of it, for metrics. Those that were aborted are not observed. */
 export interface HelperObservation {

@@ -1,7 +1,7 @@
 // What Configure sends: made once per pass of the sequence from the helper's reply, never per attempt.
 
-import type { HelperReply } from '../helper/helper.js';
 import type { Configuration } from '../model/configuration.js';
+import type { HelperReply } from '../model/helper.js';
 
 /** What was minted and encrypted for a node. */
 export interface IssuedCredentials {

@@ -3,7 +3,7 @@ import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shar
 import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/fakes/recording-sink.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
-import type { NodeSource } from '../fleet/node-event.js';
+import type { NodeSource } from '../model/node-event.js';
 import type { PastRun } from '../model/past-run.js';
 import { Confirmations, confirmTimeoutMs } from './confirmations.js';
 

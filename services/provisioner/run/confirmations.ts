@@ -4,10 +4,10 @@
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
-import type { EventSink } from '../events/event.js';
-import type { SightedNode } from '../fleet/node-event.js';
+import type { EventSink } from '../model/event.js';
+import type { CutOff } from '../model/incomplete-run.js';
+import type { SightedNode } from '../model/node-event.js';
 import type { PastRun } from '../model/past-run.js';
-import type { CutOff } from './cut-off.js';
 
 /** What is needed to recognise, or to ask a node for, the confirmation of a run. */
 export interface PendingConfirmation {

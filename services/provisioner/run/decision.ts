@@ -6,10 +6,10 @@ import type { Secret } from '../../../shared/trust/secret.js';
 import type { ServerTokenClaims } from '../../../shared/trust/server-token.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import { type ExpiryRule, serverClaimsOf } from '../enrolment/server-claims.js';
-import type { HelperReply } from '../helper/helper.js';
+import type { HelperReply } from '../model/helper.js';
+import type { Outcome } from '../model/outcome.js';
+import { isSameRelease, maxVersionLength } from '../model/release-version.js';
 import type { EncryptedKey } from './configuration.js';
-import type { Outcome } from './outcome.js';
-import { isSameRelease, maxVersionLength } from './release-version.js';
 
 export interface CredentialsContext {
   readonly identity: string;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { RunBench, upgradeBench } from '../../../test/fakes/run-bench.js';
-import { toConfigureRequest } from './convert.js';
+import { toConfigureRequest } from '../node-client/convert.js';
 
 const files = [{ path: '/etc/motd', content: Buffer.from('hello'), mode: 0o640, owner: 'root', group: '' }];
 

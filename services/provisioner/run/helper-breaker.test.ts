@@ -5,7 +5,7 @@ import { newRunId } from '../../../shared/model/identity.js';
 import { helperReply } from '../../../test/fakes/fake-helper.js';
 import { status } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
-import { HelperError } from '../helper/helper.js';
+import { HelperError } from '../model/helper.js';
 
 const failure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' } as const;
 const givenBack = { kind: 'CANCELLED', cause: 'BREAKER' };

@@ -2,7 +2,7 @@
 // breaker, whether it may be asked, and whether a failure of it is held against the node.
 
 import type { RunId } from '../../../shared/model/identity.js';
-import type { HelperFailureReason, Outcome } from './outcome.js';
+import type { HelperFailureReason, Outcome } from '../model/outcome.js';
 
 /** The helper gave no usable reply. */
 export interface HelperFailure {

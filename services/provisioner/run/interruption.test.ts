@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { helperReply } from '../../../test/fakes/fake-helper.js';
 import { dropped, refused, tooLate } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
-import type { Interruption } from './outcome.js';
+import type { Interruption } from '../model/outcome.js';
 
 const fail = { kind: 'FAIL', failure: dropped } as const;
 const hang = { kind: 'HANG' } as const;

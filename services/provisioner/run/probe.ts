@@ -4,11 +4,11 @@ import { backoffMs } from '../../../shared/async/backoff.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import type { SightedNode } from '../fleet/node-event.js';
+import type { Dial, NodeAddress, NodeAgent } from '../model/node-agent.js';
+import type { SightedNode } from '../model/node-event.js';
 import type { AskNode, PendingConfirmation } from './confirmations.js';
-import type { Dial, NodeAddress, NodeAgent } from './node.js';
+import { getRunStatus } from './retry/run-status.js';
 import { Session } from './session.js';
-import { getRunStatus } from './status.js';
 
 export interface ProbeOptions {
   readonly dial: Dial;

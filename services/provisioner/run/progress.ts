@@ -2,8 +2,8 @@
 // reads it.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import type { StepName } from '../events/event.js';
-import type { NodeRpc } from './node-client.js';
+import type { StepName } from '../model/event.js';
+import type { NodeRpc } from '../node-client/node-client.js';
 
 /** What a run waits for. All times are monotonic milliseconds. */
 export type RunWait =

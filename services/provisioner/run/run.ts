@@ -3,12 +3,12 @@
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
-import type { StepName } from '../events/event.js';
-import type { SightedNode } from '../fleet/node-event.js';
-import type { CutOff } from './cut-off.js';
-import type { Inventory } from './inventory.js';
-import type { NodeKey } from './node.js';
-import type { Interruption, Outcome } from './outcome.js';
+import type { StepName } from '../model/event.js';
+import type { CutOff } from '../model/incomplete-run.js';
+import type { Inventory } from '../model/inventory.js';
+import type { NodeKey } from '../model/node-agent.js';
+import type { SightedNode } from '../model/node-event.js';
+import type { Interruption, Outcome } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
 /** What GetJwt gave, verified. */

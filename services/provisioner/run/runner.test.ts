@@ -4,7 +4,7 @@ import { Secret } from '../../../shared/trust/secret.js';
 import { helperReply } from '../../../test/fakes/fake-helper.js';
 import { refused, status, tooLate } from '../../../test/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/fakes/run-bench.js';
-import { HelperError } from '../helper/helper.js';
+import { HelperError } from '../model/helper.js';
 
 describe('a run that goes well', () => {
   it('takes the steps in their order and ends PROVISIONED', async () => {

@@ -3,11 +3,11 @@
 
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import { Control } from './control.js';
-import { cutOffBy, tellCutOff } from './cut-off.js';
+import { cutOffBy, tellCutOff } from '../model/incomplete-run.js';
+import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
+import type { Outcome } from '../model/outcome.js';
+import { Control } from './cancellation.js';
 import type { Fences } from './fences.js';
-import { type Dial, type NodeAgent, NodeCallError } from './node.js';
-import type { Outcome } from './outcome.js';
 import { Progress } from './progress.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
 import {

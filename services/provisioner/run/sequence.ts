@@ -1,7 +1,7 @@
 // The sequence: which steps a run takes, in which order (design, section 6). The order never changes; gates
 // only leave steps out.
 
-import type { StepName } from '../events/event.js';
+import type { StepName } from '../model/event.js';
 import type { RunContext, RunFeatures, StepResult } from './run-context.js';
 import { askHelper } from './steps/ask-helper.js';
 import { configure } from './steps/configure.js';

@@ -2,7 +2,7 @@
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import type { Caller, NodeDescription } from './node.js';
+import type { Caller, NodeDescription } from '../model/node-agent.js';
 
 export class Session {
   readonly runId: RunId;

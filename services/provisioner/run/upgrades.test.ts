@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { anotherCertificate, type Fault, refused, status } from '../../../test/fakes/fake-node-agent.js';
 import { type RunBench, upgradeBench } from '../../../test/fakes/run-bench.js';
-import type { CallFailure } from './node.js';
+import type { CallFailure } from '../model/node-agent.js';
 
 const upgraded = { kind: 'UPGRADED', from: '1.0.0', to: '2.0.0' };
 const undone = (failure: CallFailure): Fault => ({ kind: 'FAIL', failure });

@@ -10,7 +10,7 @@ import { maxActivationMessageBytes } from '../../../shared/model/activation-fail
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import { clip } from '../../../shared/text.js';
-import type { NodeEvent, SightedNode, Sighting } from '../fleet/node-event.js';
+import type { NodeEvent, SightedNode, Sighting } from '../model/node-event.js';
 
 /** An event that cannot be understood. The message says what is wrong with it. */
 export class InvalidEventError extends Error {

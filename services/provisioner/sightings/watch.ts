@@ -12,7 +12,7 @@ import type {
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { plainFailure } from '../../../shared/grpc/client/describe-failure.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
-import type { NodeEvent } from '../fleet/node-event.js';
+import type { NodeEvent } from '../model/node-event.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
 import type { DiscoveryClient, WatchMessage } from './discovery-client.js';
 

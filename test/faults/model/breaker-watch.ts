@@ -1,7 +1,7 @@
 // Watches what one life of a provisioner does while its helper fails for every node: that it tries the helper with one
 // run at a time, and holds nothing against a node (design, section 7).
 
-import type { ProvisioningEvent } from '../../../services/provisioner/events/event.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 
 export class BreakerWatch {
   readonly problems: string[] = [];

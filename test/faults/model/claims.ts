@@ -1,6 +1,6 @@
 // What a provisioner tells of its nodes, held against what is on their disks.
 
-import type { ProvisioningEvent } from '../../../services/provisioner/events/event.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { RunRecord } from '../../../shared/agent/state/node-state.js';
 import type { World } from '../world/world.js';
 

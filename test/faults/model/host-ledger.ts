@@ -1,10 +1,10 @@
 // The hosts of one life of a provisioner, as who reads nothing but its events would have them; and whether its fleet
 // agrees.
 
-import type { NextState, ProvisioningEvent } from '../../../services/provisioner/events/event.js';
 import { type HostState, hostStates } from '../../../services/provisioner/fleet/admission.js';
 import type { FleetStatus } from '../../../services/provisioner/fleet/fleet.js';
-import type { OutcomeKind } from '../../../services/provisioner/run/outcome.js';
+import type { NextState, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
 
 /** Design, section 5: where an outcome may send a host. */
 const mayFollow: Readonly<Record<OutcomeKind, readonly NextState[]>> = {

@@ -1,7 +1,7 @@
 // What must hold of a site at any time, whatever happens to it. What must have come about when everything is well
 // again is ending.ts's matter.
 
-import type { ProvisioningEvent } from '../../../services/provisioner/events/event.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { WorldNode } from '../world/node.js';
 import type { World } from '../world/world.js';
 import type { Setting } from './action.js';

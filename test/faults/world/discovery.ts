@@ -2,18 +2,18 @@
 // watched by provisioners without a network.
 
 import { status } from '@grpc/grpc-js';
-import { Cycles } from '../../../services/discovery/cycles/cycles.js';
-import { TargetProbes } from '../../../services/discovery/cycles/target-probes.js';
-import { Targets } from '../../../services/discovery/cycles/targets.js';
-import { Ticker } from '../../../services/discovery/cycles/ticker.js';
-import { Registry } from '../../../services/discovery/leases/registry.js';
-import { SightingSlots } from '../../../services/discovery/leases/sighting-slots.js';
-import type { Report } from '../../../services/discovery/nodes/announcement.js';
-import { defaultComponent } from '../../../services/discovery/nodes/node.js';
-import type { Prober } from '../../../services/discovery/probes/prober.js';
+import type { Report } from '../../../services/discovery/model/announcement.js';
+import { defaultComponent } from '../../../services/discovery/model/node.js';
+import type { Prober } from '../../../services/discovery/model/prober.js';
+import { Cycles } from '../../../services/discovery/probes/cycles.js';
+import { TargetProbes } from '../../../services/discovery/probes/target-probes.js';
+import { Targets } from '../../../services/discovery/probes/targets.js';
+import { Ticker } from '../../../services/discovery/probes/ticker.js';
+import { Registry } from '../../../services/discovery/registry/registry.js';
+import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.js';
+import { Load } from '../../../services/discovery/reports/capacity-estimator.js';
 import { Intake } from '../../../services/discovery/reports/intake.js';
-import { Load } from '../../../services/discovery/reports/load.js';
-import { Pace } from '../../../services/discovery/reports/pace.js';
+import { Pace } from '../../../services/discovery/reports/report-rate-limiter.js';
 import { SourceRates } from '../../../services/discovery/reports/source-rates.js';
 import { EventLog, type Position } from '../../../services/discovery/watch/event-log.js';
 import { everyNode } from '../../../services/discovery/watch/filter.js';

@@ -1,7 +1,7 @@
 // What goes wrong, and where: at the doors between the parts of the world, call by call. How a door carries a fault
 // out is the door's matter (wire.ts, helper.ts, signing.ts).
 
-import type { NodeRpc } from '../../../services/provisioner/run/node-client.js';
+import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
 
 /** An RPC to a node, its reports to discovery, the helper's program, or the files that server tokens are signed with. */
 export type Door = NodeRpc | 'Report' | 'Helper' | 'Signing';

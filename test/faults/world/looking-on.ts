@@ -1,6 +1,6 @@
 // Checks that the status of a host always explains what it is waiting for.
 
-import type { FullAccount } from '../../../services/provisioner/standing/accounts.js';
+import type { FullAccount } from '../../../services/provisioner/status/host-queries.js';
 
 /**
  * What a host is not told of: why it is where it is, and what it waits for.

@@ -1,6 +1,7 @@
 // The RPCs of a node from end to end: what the provisioner asks becomes a message of the contract, that becomes a
 // call of the mock node's agent, and its answer goes the same way back. How a call travels is wire.ts's matter.
 
+import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import {
   toConfigureRequest,
   toDigest,
@@ -10,9 +11,8 @@ import {
   toNodeKey,
   toNodeToken,
   toRunStatus,
-} from '../../../services/provisioner/run/convert.js';
-import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/run/node.js';
-import type { NodeRpc } from '../../../services/provisioner/run/node-client.js';
+} from '../../../services/provisioner/node-client/convert.js';
+import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
 import {
   fromAgentInfo,
   fromInventory,

@@ -1,6 +1,6 @@
 // How discovery asks the world's nodes who they are.
 
-import type { Prober } from '../../../services/discovery/probes/prober.js';
+import type { Prober } from '../../../services/discovery/model/prober.js';
 import type { WorldNode } from './node.js';
 
 /** @param nodeAt gives the machine at an address, up or down */

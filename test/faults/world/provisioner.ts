@@ -3,9 +3,9 @@
 import { randomUUID } from 'node:crypto';
 import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
 import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
-import type { EventSink } from '../../../services/provisioner/events/event.js';
 import type { OperatorPause } from '../../../services/provisioner/fleet/pause.js';
-import type { Overview } from '../../../services/provisioner/standing/overview.js';
+import type { EventSink } from '../../../services/provisioner/model/event.js';
+import type { Overview } from '../../../services/provisioner/status/overview.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import type { Trust } from '../../../services/provisioner/trust.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';

@@ -1,8 +1,8 @@
 // What happened in the world, as its provisioners told it: the runs of each node and how they ended, confirmations,
 // and whatever contradicts itself.
 
-import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/events/event.js';
-import type { OutcomeKind } from '../../../services/provisioner/run/outcome.js';
+import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 

@@ -2,7 +2,6 @@
 // site, without any of them. Certificates, deadlines, broken connections and refusals are as a caller has them there.
 
 import { status } from '@grpc/grpc-js';
-import { ReplyError, toCallFailure } from '../../../services/provisioner/run/convert.js';
 import {
   type Caller,
   type CallFailure,
@@ -10,8 +9,9 @@ import {
   type Dial,
   type NodeAddress,
   NodeCallError,
-} from '../../../services/provisioner/run/node.js';
-import type { NodeRpc } from '../../../services/provisioner/run/node-client.js';
+} from '../../../services/provisioner/model/node-agent.js';
+import { ReplyError, toCallFailure } from '../../../services/provisioner/node-client/convert.js';
+import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
 import { toRpcError } from '../../../shared/agent/api/refusals.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';

@@ -3,9 +3,9 @@
 
 import { EventEmitter } from 'node:events';
 import { status } from '@grpc/grpc-js';
-import { type Expiring, Expiry, unscheduled } from '../../../services/discovery/leases/expiry.js';
-import { Load } from '../../../services/discovery/reports/load.js';
-import { Pace } from '../../../services/discovery/reports/pace.js';
+import { type Expiring, Expiry, unscheduled } from '../../../services/discovery/registry/expiry.js';
+import { Load } from '../../../services/discovery/reports/capacity-estimator.js';
+import { Pace } from '../../../services/discovery/reports/report-rate-limiter.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';

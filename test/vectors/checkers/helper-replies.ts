@@ -2,8 +2,8 @@
 // signed for the node.
 
 import { z } from 'zod';
-import { HelperError, type HelperReply } from '../../../services/provisioner/helper/helper.js';
-import { type HelperRun, judge } from '../../../services/provisioner/helper/judge.js';
+import { type HelperRun, judge } from '../../../services/provisioner/helper/interpret-result.js';
+import { HelperError, type HelperReply } from '../../../services/provisioner/model/helper.js';
 import type { EncryptedKey } from '../../../services/provisioner/run/configuration.js';
 import {
   type Credentials,

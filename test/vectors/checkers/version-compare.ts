@@ -1,7 +1,7 @@
 // version-compare.json: the order of releases.
 
 import { z } from 'zod';
-import { compareReleases } from '../../../services/provisioner/run/release-version.js';
+import { compareReleases } from '../../../services/provisioner/model/release-version.js';
 import { checker, same } from '../checker.js';
 
 /** `expected`: -1 where a is older than b, 0 where they are the same, 1 where it is newer. */

@@ -4,17 +4,17 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { EventSink, ProvisioningEvent } from '../event.js';
-import type { EventHeader, EventLogReader, LogItem, Stretch } from '../watch/log-reader.js';
+import type { EventSink, ProvisioningEvent } from '../../model/event.js';
+import type { EventHeader, EventLogReader, LogItem, Stretch } from '../../model/log-reader.js';
+import { type LogStore, StoreError } from '../../store/log-store.js';
+import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.js';
 import { headerOf } from './header.js';
-import { Pace } from './pace.js';
 import { type Moment, Pending } from './pending.js';
 import { readItems } from './reading.js';
-import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from './record.js';
 import { Retention, type RetentionLimits } from './retention.js';
 import type { EventLogStatus } from './status.js';
-import { type LogStore, StoreError } from './store.js';
 import { readTimeline } from './timeline.js';
+import { Pace } from './write-pacer.js';
 
 /** What an event is told with. */
 export interface Envelope {

@@ -1,7 +1,7 @@
 // What filters look at, of an event.
 
-import type { ProvisioningEvent } from '../event.js';
-import type { EventHeader } from '../watch/log-reader.js';
+import type { ProvisioningEvent } from '../../model/event.js';
+import type { EventHeader } from '../../model/log-reader.js';
 
 export function headerOf(event: ProvisioningEvent): EventHeader {
   return {

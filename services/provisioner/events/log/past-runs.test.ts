@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
 import { event, sampleEvents } from '../../../../test/fakes/provisioning-events.js';
-import type { ProvisioningEvent } from '../event.js';
+import type { ProvisioningEvent } from '../../model/event.js';
+import { StoreError } from '../../store/log-store.js';
 import { headerOf } from './header.js';
 import { PastRuns } from './past-runs.js';
-import { StoreError } from './store.js';
 
 const runId = newRunId();
 const { identity } = event('RUN_STARTED');

@@ -2,9 +2,9 @@
 
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { PastRun } from '../../model/past-run.js';
+import { StoreError } from '../../store/log-store.js';
+import { RecordError } from '../../store/record.js';
 import type { EventLog } from './event-log.js';
-import { RecordError } from './record.js';
-import { StoreError } from './store.js';
 
 /** Events of a node that are looked at, from the newest on. */
 const mostLookedAt = 200;

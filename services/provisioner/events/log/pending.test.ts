@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { type EventRecord, firstOf, type LogRecord, lastOf } from '../../store/record.js';
 import { Pending } from './pending.js';
-import { type EventRecord, firstOf, type LogRecord, lastOf } from './record.js';
 
 const later = { at: 2_000, monotonic: 1_000 };
 /** With what else an event costs, a quarter of the room. */

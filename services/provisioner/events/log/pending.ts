@@ -1,7 +1,7 @@
 // Events that are not in the log yet, in order. How much they may be is bounded, and so is how long they wait for a log
 // that cannot be written. The oldest are lost first: they keep their numbers, as a gap before what still waits.
 
-import { type EventRecord, firstOf, type GapRecord, type LogRecord, lastOf } from './record.js';
+import { type EventRecord, firstOf, type GapRecord, type LogRecord, lastOf } from '../../store/record.js';
 
 interface Waiting {
   readonly record: LogRecord;

@@ -1,8 +1,8 @@
 // Events and gaps that follow a place in the log. What was removed is a gap as well.
 
-import type { LogItem } from '../watch/log-reader.js';
-import { firstOf } from './record.js';
-import type { LogStore } from './store.js';
+import type { LogItem } from '../../model/log-reader.js';
+import type { LogStore } from '../../store/log-store.js';
+import { firstOf } from '../../store/record.js';
 
 export interface Wanted {
   /** Number of the event that they come after. */

@@ -1,7 +1,7 @@
 // What is too old, or too much, to be kept.
 
-import { lastOf, type StoredRecord } from './record.js';
-import type { LogStore } from './store.js';
+import type { LogStore } from '../../store/log-store.js';
+import { lastOf, type StoredRecord } from '../../store/record.js';
 
 export interface RetentionLimits {
   /** Events that are kept at most. */

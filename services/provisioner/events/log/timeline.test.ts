@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { LogItem, Order } from '../watch/log-reader.js';
-import { firstOf, lastOf } from './record.js';
-import type { LogStore, NumberSpan } from './store.js';
+import type { LogItem, Order } from '../../model/log-reader.js';
+import type { LogStore, NumberSpan } from '../../store/log-store.js';
+import { firstOf, lastOf } from '../../store/record.js';
 import { readTimeline } from './timeline.js';
 
 /** Spans of a log: an event of that node, or so many that could not be written. */

@@ -1,8 +1,8 @@
 // The events of one node, in either direction, with the gaps between them: what is missing may have been about it.
 
-import type { LogItem, Stretch } from '../watch/log-reader.js';
-import { firstOf, lastOf } from './record.js';
-import type { LogStore } from './store.js';
+import type { LogItem, Stretch } from '../../model/log-reader.js';
+import type { LogStore } from '../../store/log-store.js';
+import { firstOf, lastOf } from '../../store/record.js';
 
 type TimelineStore = Pick<LogStore, 'numbers' | 'record'>;
 

@@ -1,6 +1,6 @@
 // Which events a consumer wants to hear of: every part that is set must match.
 
-import type { EventHeader } from './log-reader.js';
+import type { EventHeader } from '../../model/log-reader.js';
 
 export interface EventFilter {
   /** Of which one must match; empty: all do. */

@@ -2,9 +2,9 @@
 // through, so that one that matches hardly anything has few events, or none, and yet is not the last.
 
 import type { Turns } from '../../../../shared/async/time-slicer.js';
+import type { EventLogReader, LogItem, Order } from '../../model/log-reader.js';
 import { type EventFilter, matches } from './filter.js';
-import type { EventLogReader, LogItem, Order } from './log-reader.js';
-import { lastOf, type Missing, mostBytes, mostEvents, readItems } from './passage.js';
+import { lastOf, type Missing, mostBytes, mostEvents, readItems } from './log-slice.js';
 
 /** Where a page begins. */
 export interface Place {

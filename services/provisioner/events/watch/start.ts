@@ -1,6 +1,6 @@
 // Where a watch begins, and what it is told about that.
 
-import type { EventLogReader } from './log-reader.js';
+import type { EventLogReader } from '../../model/log-reader.js';
 
 /** A place in a log: after the event of that number. */
 export interface Position {

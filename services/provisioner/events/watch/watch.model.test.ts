@@ -6,7 +6,7 @@ import { EventReader, sequenceOf, Watching } from '../../../../test/fakes/event-
 import { settle } from '../../../../test/fakes/fake-clock.js';
 import { FakeEventLog } from '../../../../test/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
-import { mostEvents } from './passage.js';
+import { mostEvents } from './log-slice.js';
 import type { WatchItem } from './watch.js';
 
 type Move =

@@ -3,7 +3,7 @@ import { EventReader, Watching } from '../../../../test/fakes/event-reader.js';
 import { settle } from '../../../../test/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
-import { mostBytes } from './passage.js';
+import { mostBytes } from './log-slice.js';
 import { beginningOf, NotReachedError, type Start } from './start.js';
 
 const earliest: Start = { kind: 'EARLIEST' };

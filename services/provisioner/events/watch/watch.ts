@@ -4,11 +4,11 @@
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Turns } from '../../../../shared/async/time-slicer.js';
-import type { Commits } from './commits.js';
+import type { EventLogReader } from '../../model/log-reader.js';
+import type { Commits } from './commit-notifier.js';
 import type { EventFilter } from './filter.js';
-import type { EventLogReader } from './log-reader.js';
-import { type Batch, type Missing, selected } from './passage.js';
-import type { RecentPassages } from './recent-passages.js';
+import { type Batch, type Missing, selected } from './log-slice.js';
+import type { RecentPassages } from './slice-cache.js';
 import type { Beginning, Position, Replaced } from './start.js';
 
 export type WatchItem =

@@ -3,9 +3,9 @@
 
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../../shared/async/clock.js';
-import { CoprocessPool } from '../coprocess/pool.js';
 import { FrameReader } from './frames.js';
 import { notStarted } from './launch.js';
+import { CoprocessPool } from './persistent/pool.js';
 import type { PipePool } from './pipes.js';
 import { FreshPrograms } from './program.js';
 import { decodeToSpawner, encodeMessage, type FromSpawner, type Setup, type ToSpawner } from './protocol.js';

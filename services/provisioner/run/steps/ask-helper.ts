@@ -1,6 +1,6 @@
 // The helper: the site's own program decides what becomes of the node (design, section 7).
 
-import { HelperError, type HelperInput, type HelperReply } from '../../helper/helper.js';
+import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
 import { deferralOf } from '../decision.js';
 import { givenBack } from '../helper-breaker.js';
 import { failStep, known, type RunContext, type StepResult } from '../run-context.js';

@@ -1,14 +1,14 @@
 // Configure: everything that the node needs, in one call. With its first attempt the run passes the point of
 // no return (design, section 6).
 
+import { type Caller, type CallLimits, NodeCallError } from '../../model/node-agent.js';
+import { configurationDigestOf } from '../../node-client/convert.js';
 import { configurationFrom } from '../configuration.js';
-import { configurationDigestOf } from '../convert.js';
 import { configurationRefusal } from '../decision.js';
-import { type Caller, type CallLimits, NodeCallError } from '../node.js';
-import { asCaller, callNode } from '../rpc.js';
+import { settleConfigure } from '../retry/reconcile.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
+import { describe } from '../retry/retry-policy.js';
 import { failStep, known, type RunContext, type StepResult } from '../run-context.js';
-import { settleConfigure } from '../settle.js';
-import { describe } from '../verdict.js';
 
 export async function configure(run: RunContext, tries: number): Promise<StepResult> {
   const reply = known(run.reply, 'the helper’s reply');

@@ -3,7 +3,7 @@
 
 import { checkCsr } from '../../enrolment/csr.js';
 import { CsrError } from '../../enrolment/request/csr-error.js';
-import { asCaller, callNode } from '../rpc.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, type StepResult } from '../run-context.js';
 
 export async function generateCsr(run: RunContext, tries: number): Promise<StepResult> {

@@ -2,7 +2,7 @@
 // else, that it holds it (design, section 3).
 
 import { verifyChallenge } from '../../../../shared/trust/challenge.js';
-import { asCaller, callNode } from '../rpc.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
 import { failStep, keep, type RunContext, type StepResult } from '../run-context.js';
 
 export async function generateKey(run: RunContext, tries: number): Promise<StepResult> {

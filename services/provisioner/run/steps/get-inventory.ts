@@ -1,8 +1,8 @@
 // GetInventory: facts about the node, for the helper. What an earlier run fetched from the same boot serves
 // as long as it is young.
 
-import { inventoryServesIntervals } from '../inventory.js';
-import { asCaller, callNode } from '../rpc.js';
+import { inventoryServesIntervals } from '../../model/inventory.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
 import { keep, type RunContext, type StepResult } from '../run-context.js';
 
 export async function getInventory(run: RunContext, tries: number): Promise<StepResult> {

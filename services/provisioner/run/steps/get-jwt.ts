@@ -4,8 +4,8 @@
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { TrustError } from '../../../../shared/trust/trust-error.js';
-import type { FailureReason } from '../outcome.js';
-import { asCaller, callNode } from '../rpc.js';
+import type { FailureReason } from '../../model/outcome.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
 import { failStep, keep, known, type RunContext, type StepResult } from '../run-context.js';
 
 export async function getJwt(run: RunContext, tries: number): Promise<StepResult> {

@@ -1,9 +1,9 @@
 // Step 1: who answers at the node's address, and in what state. What it says is the truth, whatever the
 // sighting said (design, sections 5 and 6).
 
-import type { NodeDescription } from '../node.js';
-import type { Outcome } from '../outcome.js';
-import { callNode } from '../rpc.js';
+import type { NodeDescription } from '../../model/node-agent.js';
+import type { Outcome } from '../../model/outcome.js';
+import { callNode } from '../retry/retry-loop.js';
 import type { Fetched } from '../run.js';
 import { failStep, type RunContext, type StepResult } from '../run-context.js';
 

@@ -4,9 +4,9 @@
 import { encryptKey, newX25519Pair, sharedSecret } from '../../../../shared/trust/key-transfer.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { ServerTokenIssuer } from '../../../../shared/trust/server-token.js';
+import type { FailureReason } from '../../model/outcome.js';
 import type { EncryptedKey } from '../configuration.js';
 import { decideCredentials } from '../decision.js';
-import type { FailureReason } from '../outcome.js';
 import { failStep, known, type RunContext, type StepResult } from '../run-context.js';
 import { unlessOver, wait } from '../wait.js';
 

@@ -1,9 +1,9 @@
 // Restart: the node leaves provisioning mode with what it was sent. A configured node that answers is never
 // left without it.
 
-import { asCaller, callNode } from '../rpc.js';
+import { settleRestart } from '../retry/reconcile.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
 import { known, type RunContext, type StepResult } from '../run-context.js';
-import { settleRestart } from '../settle.js';
 
 export async function restart(run: RunContext, tries: number): Promise<StepResult> {
   const configurationDigest = known(run.configurationDigest, 'the configuration');

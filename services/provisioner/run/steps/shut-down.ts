@@ -1,11 +1,11 @@
 // Shutdown: the helper does not want the node. A node that refuses is warned about and left alone.
 
+import type { Outcome } from '../../model/outcome.js';
 import { reasonGiven } from '../decision.js';
-import type { Outcome } from '../outcome.js';
-import { asCaller, callNode } from '../rpc.js';
+import { settleShutdown } from '../retry/reconcile.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
+import { describe } from '../retry/retry-policy.js';
 import { known, type RunContext, type StepResult } from '../run-context.js';
-import { settleShutdown } from '../settle.js';
-import { describe } from '../verdict.js';
 
 export async function shutDown(run: RunContext, tries: number): Promise<StepResult> {
   const message = reasonGiven(known(run.reply, 'the helper’s reply'));

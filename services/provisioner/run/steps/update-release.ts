@@ -1,12 +1,12 @@
 // UpdateRelease: the node gets the release that the helper wants before it is configured, restarts into it and comes back
 // in provisioning mode; the next run configures it (design, section 9). Whether it is asked to is decision.ts's matter.
 
+import type { Release } from '../../model/node-agent.js';
 import { decideUpgrade, type UpgradeFailure } from '../decision.js';
-import type { Release } from '../node.js';
-import { asCaller, callNode } from '../rpc.js';
+import { settleUpdateRelease } from '../retry/reconcile.js';
+import { asCaller, callNode } from '../retry/retry-loop.js';
+import { isOfTheCall } from '../retry/retry-policy.js';
 import { failStep, known, type RunContext, type StepResult } from '../run-context.js';
-import { settleUpdateRelease } from '../settle.js';
-import { isOfTheCall } from '../verdict.js';
 
 export async function updateRelease(run: RunContext, tries: number): Promise<StepResult> {
   const { version: from, upgradable } = known(run.inventory, 'the inventory');

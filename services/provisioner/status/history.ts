@@ -1,0 +1,223 @@
+// Remembers of each node its last runs and how its record ended, also after the fleet has forgotten it. Bounded in
+// number and in time; kept up by events and by the fleet, which tells what it forgets.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import { TtlCache } from '../../../shared/async/ttl-cache.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { EventSink, ProvisioningEvent } from '../model/event.js';
+import {
+  type Conflict,
+  type LeftHost,
+  type Loop,
+  mostRuns,
+  onlyBegun,
+  type Past,
+  type RunRecord,
+} from './host-history.js';
+import {
+  flat,
+  noRuns,
+  type PackedHost,
+  type PackedRuns,
+  packHost,
+  packRuns,
+  unpackHost,
+  unpackRuns,
+} from './packed.js';
+
+export interface HistoryLimits {
+  /** Runs of one node. */
+  readonly runs: number;
+  readonly identities: number;
+  /** How long a node is remembered after the last that was heard of it. */
+  readonly lifeMs: number;
+}
+
+const historyLimits: HistoryLimits = { runs: mostRuns, identities: 100_000, lifeMs: 2 * 3_600_000 };
+
+/** Characters of the message of a node's last run that are kept, and of the runs before it. */
+const longestMessage = { last: 1_000, earlier: 200 } as const;
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
+
+interface Entry {
+  /** The newest, until the fleet forgets the node. */
+  last: Writable<RunRecord> | undefined;
+  /** Those before it, newest first. */
+  earlier: PackedRuns;
+  left: PackedHost | undefined;
+  loop: Loop | undefined;
+  conflict: Conflict | undefined;
+}
+
+type OfType<T extends ProvisioningEvent['type']> = Extract<ProvisioningEvent, { readonly type: T }>;
+
+export interface HistoryOptions {
+  readonly clock: Clock;
+  /** Whether the fleet has a record of the node: its past is not forgotten by time. */
+  readonly isKnown: (identity: Identity) => boolean;
+  readonly limits?: HistoryLimits;
+}
+
+export class History implements EventSink {
+  readonly #clock: Clock;
+  readonly #limits: HistoryLimits;
+  /** Set anew whenever it is touched. */
+  readonly #entries: TtlCache<Identity, Entry>;
+
+  constructor({ clock, isKnown, limits = historyLimits }: HistoryOptions) {
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#entries = new TtlCache(clock, {
+      maxEntries: limits.identities,
+      ttlMs: limits.lifeMs,
+      renew: isKnown,
+    });
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  /** @returns undefined where nothing at all is known of the node */
+  of(identity: Identity): Past | undefined {
+    const entry = this.#entries.get(identity);
+    if (entry === undefined) return undefined;
+    const { left, loop, conflict } = entry;
+    return { identity, runs: runsOf(entry), left: left && unpackHost(left), loop, conflict };
+  }
+
+  /** Its newest run that has ended. */
+  lastEnded(identity: Identity): RunRecord | undefined {
+    const entry = this.#entries.get(identity);
+    if (entry?.last?.outcome !== undefined) return entry.last;
+    return entry && unpackRuns(entry.earlier).find(({ outcome }) => outcome !== undefined);
+  }
+
+  publish(event: ProvisioningEvent): void {
+    switch (event.type) {
+      case 'HOST_QUEUED': {
+        const entry = this.#entries.get(event.identity);
+        if (entry !== undefined) entry.left = undefined;
+        return;
+      }
+      case 'RUN_STARTED':
+        this.#start(event);
+        return;
+      case 'RUN_FINISHED':
+        this.#finish(event);
+        return;
+      case 'NODE_CONFIRMED':
+        this.#settle(event.identity, event.runId, { confirmation: 'CONFIRMED' });
+        return;
+      case 'CONFIRMATION_MISSED':
+        this.#settle(event.identity, event.runId, { confirmation: 'MISSED' });
+        return;
+      case 'ACTIVATION_FAILED':
+        this.#settle(event.identity, event.runId, {
+          confirmation: 'ACTIVATION_FAILED',
+          activationMessage: event.message,
+        });
+        return;
+      case 'PROVISION_LOOP':
+        this.#touch(event.identity).loop = { times: event.times, withinMs: event.withinMs };
+        return;
+      case 'NODE_CONFLICT': {
+        const { address, newcomerAddress } = event;
+        this.#touch(event.identity).conflict = { at: this.#clock.now(), address, newcomerAddress };
+        return;
+      }
+      default:
+    }
+  }
+
+  /** The fleet has forgotten the host. Little more will happen to its runs: they are kept in little memory. */
+  left(identity: Identity, host: LeftHost): void {
+    const entry = this.#touch(identity);
+    entry.left = packHost(host);
+    if (entry.last?.outcome === undefined) return;
+    entry.earlier = packRuns(runsOf(entry));
+    entry.last = undefined;
+  }
+
+  #start({ identity, runId, fence, bootId }: OfType<'RUN_STARTED'>): void {
+    const entry = this.#touch(identity);
+    entry.left = undefined;
+    entry.loop = undefined;
+    const before = runsOf(entry).slice(0, this.#limits.runs - 1);
+    // The newest activation failure keeps its full hook output, which explains the retries that follow.
+    const newestRollback = before.find((run) => run.activationMessage !== undefined);
+    entry.earlier = packRuns(
+      before.map((run) => ({
+        ...run,
+        message: clipped(run.message, longestMessage.earlier),
+        ...(run.activationMessage !== undefined &&
+          run !== newestRollback && {
+            activationMessage: clipped(run.activationMessage, longestMessage.earlier),
+          }),
+      })),
+    );
+    entry.last = {
+      runId: flat(runId),
+      fence,
+      bootId: flat(bootId),
+      startedAt: this.#clock.now(),
+      ...onlyBegun,
+    };
+  }
+
+  #finish(event: OfType<'RUN_FINISHED'>): void {
+    const run = this.#touch(event.identity).last;
+    if (run?.runId !== event.runId) return;
+    // Whole numbers take no memory of their own.
+    run.durationMs = Math.round(event.durationMs);
+    run.outcome = event.outcome;
+    run.reason = event.reason;
+    run.message = clipped(event.message, longestMessage.last);
+    run.lastStep = event.lastStep;
+    run.unsettled = event.unsettled;
+  }
+
+  #settle(
+    identity: Identity,
+    runId: RunId,
+    result: Pick<RunRecord, 'confirmation' | 'activationMessage'>,
+  ): void {
+    const entry = this.#entries.get(identity);
+    if (entry === undefined) return;
+    const settled = { ...result, confirmationAt: this.#clock.now() };
+    if (entry.last?.runId === runId) {
+      entry.last = { ...entry.last, ...settled };
+    } else {
+      const earlier = unpackRuns(entry.earlier);
+      if (!earlier.some((run) => run.runId === runId)) return;
+      entry.earlier = packRuns(earlier.map((run) => (run.runId === runId ? { ...run, ...settled } : run)));
+    }
+    this.#touch(identity);
+  }
+
+  #touch(identity: Identity): Entry {
+    const entry = this.#entries.get(identity) ?? newEntry();
+    this.#entries.set(identity, entry);
+    return entry;
+  }
+}
+
+function newEntry(): Entry {
+  return {
+    last: undefined,
+    earlier: noRuns,
+    left: undefined,
+    loop: undefined,
+    conflict: undefined,
+  };
+}
+
+/** Newest first. */
+function runsOf({ last, earlier }: Entry): RunRecord[] {
+  return last === undefined ? unpackRuns(earlier) : [last, ...unpackRuns(earlier)];
+}
+
+function clipped(text: string, length: number): string {
+  return flat(text.length <= length ? text : `${text.slice(0, length - 3)}...`);
+}

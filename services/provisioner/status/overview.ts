@@ -1,0 +1,138 @@
+// What operators see: how the provisioner does, which hosts there are, and why one of them is where it is. Follows the
+// events from the start, and asks the parts at the moment of a question.
+
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Readiness } from '../../../shared/telemetry/monitor.js';
+import type { Breaker } from '../fleet/breaker.js';
+import type { Fleet } from '../fleet/fleet.js';
+import type { HostView } from '../fleet/host-reader.js';
+import type { OperatorPause } from '../fleet/pause.js';
+import type { Freshness } from '../fleet/staleness.js';
+import type { SiteHelper } from '../helper/site-helper.js';
+import type { EventSink, ProvisioningEvent, ReleaseCause } from '../model/event.js';
+import type { NodeEvent } from '../model/node-event.js';
+import type { Confirmations } from '../run/confirmations.js';
+import type { Sightings } from '../sightings/sightings.js';
+import type { CredentialStanding } from './credentials.js';
+import { History } from './history.js';
+import { Accounts } from './host-queries.js';
+import { Tally } from './run-counters.js';
+import type { About, Bounds, LogStanding, ProvisionerStatus } from './status.js';
+import type { Circumstances } from './waits/wait.js';
+
+export interface OverviewOptions {
+  readonly about: About;
+  readonly clock: Clock;
+  readonly bounds: Bounds & {
+    /** Helpers that run at once. */
+    readonly helperSlots: number;
+    readonly helperTimeoutMs: number;
+  };
+  readonly fleet: Pick<Fleet, 'status' | 'roster'>;
+  readonly freshness: Pick<Freshness, 'intervalMs'>;
+  readonly confirmations: Pick<Confirmations, 'pending' | 'waitsFor'>;
+  readonly helper: Pick<SiteHelper, 'waiting'>;
+  readonly breaker: Pick<Breaker, 'standing'>;
+  readonly sightings: Pick<Sightings, 'standings' | 'whyNone'>;
+  readonly pause: Pick<OperatorPause, 'note'>;
+  readonly readiness: () => Readiness;
+  readonly log: () => LogStanding;
+  readonly credentials: () => readonly CredentialStanding[];
+}
+
+export class Overview implements EventSink {
+  readonly accounts: Accounts;
+  /** Who this provisioner is. */
+  readonly about: About;
+  readonly #options: OverviewOptions;
+  readonly #tally: Tally;
+  readonly #history: History;
+
+  constructor(options: OverviewOptions) {
+    const { clock, confirmations } = options;
+    const { roster } = options.fleet;
+    this.#options = options;
+    this.about = options.about;
+    this.#tally = new Tally(clock);
+    this.#history = new History({
+      clock,
+      isKnown: (identity) => roster.get(identity) !== undefined,
+    });
+    this.accounts = new Accounts({
+      clock,
+      roster,
+      history: this.#history,
+      pendingConfirmation: (runId) => confirmations.waitsFor(runId),
+      circumstances: () => this.#circumstances(),
+    });
+  }
+
+  /** Returns the provisioner's current status. */
+  status(): ProvisionerStatus {
+    const { about, bounds, readiness, pause, fleet, confirmations, breaker, sightings, log, credentials } =
+      this.#options;
+    const { dropped, perSecond, outcomes, confirmed, missed } = this.#tally;
+    return {
+      ...about,
+      bounds,
+      readiness: readiness(),
+      pause: pause.note,
+      fleet: fleet.status,
+      dropped,
+      perSecond,
+      outcomes,
+      confirmations: { pending: confirmations.pending, confirmed, missed },
+      breaker: breaker.standing,
+      discoveries: sightings.standings,
+      log: log(),
+      credentials: credentials(),
+    };
+  }
+
+  publish(event: ProvisioningEvent): void {
+    this.#tally.publish(event);
+    this.#history.publish(event);
+  }
+
+  /** A discovery service said something of a node. */
+  heard(type: NodeEvent['type']): void {
+    if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') this.#tally.sighted();
+  }
+
+  /** The fleet forgets a host. */
+  forgetting({ identity, node, version, admittedAt, lastSightedAt }: HostView, cause: ReleaseCause): void {
+    const { address, bootId, certificateSha256, discovery } = node;
+    const at = this.#options.clock.now();
+    this.#history.left(identity, {
+      cause,
+      at,
+      address,
+      bootId,
+      version,
+      certificateSha256,
+      discovery,
+      admittedAt,
+      lastSightedAt,
+    });
+  }
+
+  #circumstances(): Circumstances {
+    const { clock, bounds, pause, breaker, fleet, freshness, sightings, helper } = this.#options;
+    return {
+      now: clock.now(),
+      pause: pause.note,
+      breaker: breaker.standing,
+      workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
+      runsPerSecond: this.#tally.perSecond.runs,
+      intervalMs: freshness.intervalMs,
+      discoveryMissing: sightings.whyNone,
+      queueLimit: bounds.queueLimit,
+      queueIsFull: fleet.status.queued >= bounds.queueLimit,
+      helper: {
+        slots: bounds.helperSlots,
+        waiting: helper.waiting,
+        timeoutMs: bounds.helperTimeoutMs,
+      },
+    };
+  }
+}

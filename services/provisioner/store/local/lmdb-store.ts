@@ -1,0 +1,235 @@
+// The log's records in LMDB. What is there when it is opened, and whether it may be, is the matter of open.ts.
+
+import type { LogItem } from '../../model/log-reader.js';
+import { type Change, type LogStore, type NumberSpan, StoreError } from '../log-store.js';
+import {
+  firstOf,
+  gapValue,
+  type LogRecord,
+  lastOf,
+  RecordError,
+  readRecord,
+  type StoredRecord,
+} from '../record.js';
+import { whyNotWritten } from './disk.js';
+import { committed, LmdbFile, type Tables, type TimelineKey } from './lmdb-file.js';
+import { Reserve } from './preallocator.js';
+
+const present = Buffer.from([1]);
+
+export class LmdbStore implements LogStore {
+  readonly logId: string;
+  readonly #folder: string;
+  /** Undefined where the file is to be opened again. */
+  #opened: { readonly file: LmdbFile; readonly tables: Tables } | undefined;
+  #removed: number;
+  #last: number;
+  readonly #reserve: Reserve;
+  /** Whether LMDB was given something and has not said that it was written. */
+  #mayBeBroken = false;
+  /** The last number that may be in the file: LMDB may have written what it was given, and not have said so. */
+  #given: number;
+  /** Whether the disk was tried for the next write, and took it. */
+  #isPrepared = false;
+
+  /** @throws RecordError where its ends are no records */
+  constructor(file: LmdbFile, logId: string) {
+    const tables = file.tables();
+    this.logId = logId;
+    this.#folder = file.folder;
+    this.#opened = { file, tables };
+    this.#reserve = new Reserve(file.folder);
+    this.#removed = removedIn(tables);
+    this.#last = this.#lastIn(tables);
+    this.#given = this.#last;
+    this.read(this.#removed + 1, 1);
+  }
+
+  get removed(): number {
+    return this.#removed;
+  }
+
+  get last(): number {
+    return this.#last;
+  }
+
+  read(from: number, max: number): StoredRecord[] {
+    const { events } = this.#tables;
+    const records = readRecords(events.getRange({ start: from, limit: max }));
+    if (records[0] !== undefined && firstOf(records[0].item) === from) return records;
+    const [before] = readRecords(events.getRange({ start: from, reverse: true, limit: 1 }));
+    if (before === undefined || lastOf(before.item) < from) return records;
+    return [before, ...records].slice(0, max);
+  }
+
+  record(first: number): StoredRecord | undefined {
+    const value = this.#tables.events.get(first);
+    return value && readRecord(first, value);
+  }
+
+  *numbers(identity: string, { order, from, max }: NumberSpan): Iterable<number> {
+    const reverse = order === 'NEWEST_FIRST';
+    const end: TimelineKey = [identity, reverse ? 0 : Number.MAX_SAFE_INTEGER];
+    const start: TimelineKey = [identity, from];
+    for (const { key } of this.#tables.timelines.getRange({ start, end, reverse, limit: max })) yield key[1];
+  }
+
+  async prepare(): Promise<void> {
+    this.#isPrepared = await this.#diskTakesWrites();
+  }
+
+  async write(change: Change): Promise<void> {
+    const { added, removed } = change;
+    const newest = added.at(-1);
+    const isPrepared = this.#isPrepared;
+    this.#isPrepared = false;
+    try {
+      if (this.#mayBeBroken) {
+        await this.#reserve.close();
+        await this.#reopen();
+      }
+      const { file, tables } = this.#usable;
+      const { extent } = file;
+      if (!isPrepared || !this.#reserve.fits(extent, change)) await this.#reserve.take(extent, change);
+      this.#mayBeBroken = true;
+      if (newest !== undefined) this.#given = Math.max(this.#given, lastOf(newest));
+      await committed(tables.root.batch(() => put(tables, added, removed)));
+      this.#mayBeBroken = false;
+    } catch (error) {
+      throw storeError(this.#folder, error);
+    }
+    this.#removed = endOf(removed) ?? this.#removed;
+    if (newest !== undefined) this.#last = lastOf(newest);
+  }
+
+  /**
+   * Reads all there is.
+   *
+   * @throws RecordError where something of it is missing or is no record
+   */
+  verify(): void {
+    const { events, timelines } = this.#tables;
+    let at = this.#removed;
+    let inTimelines = 0;
+    for (const { key, value } of events.getRange()) {
+      if (key !== at + 1) throw new RecordError(`event ${at + 1} is missing`);
+      const { item } = readRecord(key, value);
+      at = lastOf(item);
+      if (timelineOf(item) !== undefined) inTimelines += 1;
+    }
+    for (const { key } of timelines.getRange()) {
+      const sequence = Array.isArray(key) ? key[1] : 0;
+      if (sequence <= this.#removed || sequence > at)
+        throw new RecordError('a timeline has an event too much');
+      inTimelines -= 1;
+    }
+    if (inTimelines !== 0) throw new RecordError('events and timelines do not fit together');
+  }
+
+  async close(): Promise<void> {
+    await this.#reserve.close();
+    await this.#closeFile();
+  }
+
+  async #closeFile(): Promise<void> {
+    const opened = this.#opened;
+    this.#opened = undefined;
+    await opened?.file.close();
+  }
+
+  get #usable(): { readonly file: LmdbFile; readonly tables: Tables } {
+    if (this.#opened === undefined) throw new StoreError(`${this.#folder} is not open`);
+    return this.#opened;
+  }
+
+  get #tables(): Tables {
+    return this.#usable.tables;
+  }
+
+  /** False without a try where the file is not ours to write to just now. */
+  async #diskTakesWrites(): Promise<boolean> {
+    if (this.#mayBeBroken) return false;
+    try {
+      await this.#reserve.take(this.#usable.file.extent, { added: [], removed: [] });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /**
+   * Where LMDB could not write one of the pages that describe the file it takes nothing more, and does not even say so
+   * of what it is given after that. Where the disk was mounted anew meanwhile it is another file.
+   */
+  async #reopen(): Promise<void> {
+    await this.#closeFile();
+    const file = new LmdbFile(this.#folder);
+    try {
+      if (file.isTaken()) throw new StoreError(`${this.#folder} is open in another process`);
+      const tables = file.tables();
+      this.#mustBeOurs(tables);
+      this.#opened = { file, tables };
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
+  }
+
+  /** @throws StoreError where another process has written to it, or it is another: numbers would be given twice */
+  #mustBeOurs(tables: Tables): void {
+    const last = this.#lastIn(tables);
+    if (last >= this.#last && last <= this.#given) return;
+    throw new StoreError(`${this.#folder} was changed by others; start the provisioner again`);
+  }
+
+  #lastIn(tables: Tables): number {
+    const [newest] = readRecords(tables.events.getRange({ reverse: true, limit: 1 }));
+    return newest === undefined ? removedIn(tables) : lastOf(newest.item);
+  }
+}
+
+function readRecords(entries: Iterable<{ key: number; value: Buffer }>): StoredRecord[] {
+  return Array.from(entries, ({ key, value }) => readRecord(key, value));
+}
+
+function removedIn({ root }: Tables): number {
+  return Number(root.get('removed')?.toString() ?? 0);
+}
+
+function put({ root, events, timelines }: Tables, added: Change['added'], removed: Change['removed']): void {
+  for (const { item } of removed) {
+    ignore(events.remove(firstOf(item)));
+    const key = timelineOf(item);
+    if (key !== undefined) ignore(timelines.remove(key));
+  }
+  for (const record of added) {
+    ignore(events.put(firstOf(record), storedValue(record)));
+    const key = timelineOf(record);
+    if (key !== undefined) ignore(timelines.put(key, present));
+  }
+  const end = endOf(removed);
+  if (end !== undefined) ignore(root.put('removed', Buffer.from(String(end))));
+}
+
+/** @returns undefined for events of no one node */
+function timelineOf(record: LogRecord | LogItem): TimelineKey | undefined {
+  if (record.kind === 'GAP') return ['', record.first];
+  const { identity } = 'header' in record ? record.header : record;
+  return identity === '' ? undefined : [identity, record.sequence];
+}
+
+function storedValue(record: LogRecord): Buffer {
+  return record.kind === 'GAP' ? gapValue(record) : record.value;
+}
+
+function endOf(records: readonly StoredRecord[]): number | undefined {
+  const newest = records.at(-1);
+  return newest && lastOf(newest.item);
+}
+
+/** Writes of a batch promise nothing of their own: the batch does. */
+function ignore(_written: Promise<boolean>): void {}
+
+function storeError(folder: string, error: unknown): StoreError {
+  return error instanceof StoreError ? error : new StoreError(whyNotWritten(folder, error), { cause: error });
+}
