@@ -13,10 +13,7 @@ export default defineConfig({
           name: 'unit',
           // Nothing here has state that outlives a test: a process for each file would take longer than its tests.
           isolate: false,
-          include: [
-            '{services,shared,cli}/**/*.test.ts',
-            'test/{fakes,vectors,check,queries,bench,soak}/**/*.test.ts',
-          ],
+          include: ['{services,shared,cli}/**/*.test.ts', 'test/{support,vectors,check,bench}/**/*.test.ts'],
           exclude: generated,
           testTimeout: 10_000,
         },

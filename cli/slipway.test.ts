@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { slipway } from '../test/fakes/fake-terminal.js';
+import { slipway } from '../test/support/fakes/fake-terminal.js';
 import { commandTable } from './command-table.js';
 import { serviceNames } from './terminal.js';
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { slipway, testFolder } from '../../test/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 
 function file(text: string): string {
   const path = join(testFolder(), 'slipway.yaml');

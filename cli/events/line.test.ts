@@ -9,7 +9,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration } from '../../shared/grpc/time.js';
-import { fromNoon, plainView } from '../../test/fakes/views.js';
+import { fromNoon, plainView } from '../../test/support/views.js';
 import { namesOf } from '../text/name.js';
 import { eventLine, gapLine } from './line.js';
 import { formatPosition, parsePosition } from './position.js';

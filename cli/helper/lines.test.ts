@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { toTestHelperResponse } from '../../services/provisioner/api/convert-dry-run.js';
-import { helperReply } from '../../test/fakes/fake-helper.js';
-import { plainView } from '../../test/fakes/views.js';
+import { helperReply } from '../../test/support/fakes/fake-helper.js';
+import { plainView } from '../../test/support/views.js';
 import { helperLines } from './lines.js';
 
 test('lists files without their content', () => {

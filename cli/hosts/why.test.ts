@@ -7,7 +7,7 @@ import {
   WaitCause,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../shared/grpc/time.js';
-import { fromNoon, plainView } from '../../test/fakes/views.js';
+import { fromNoon, plainView } from '../../test/support/views.js';
 import { namesOf } from '../text/name.js';
 import { reasonMeanings } from '../words/reasons.js';
 import { hostDetails } from './details.js';

@@ -9,7 +9,7 @@ import { loadDiscoveryConfig } from '../../services/discovery/config.js';
 import { loadProvisionerConfig } from '../../services/provisioner/config.js';
 import { dialRefusal, parseCidr } from '../../shared/net/dial-policy.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
-import { slipway, testFolder } from '../../test/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 
 function newDirectory(): string {
   return join(testFolder(), `Ann's "new" $site`);

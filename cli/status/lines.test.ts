@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { GetStatusResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../shared/grpc/time.js';
-import { fromNoon, plainView } from '../../test/fakes/views.js';
+import { fromNoon, plainView } from '../../test/support/views.js';
 import { statusLines } from './lines.js';
 
 const well: Parameters<typeof GetStatusResponse.create>[0] = {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fromNoon, plainView } from '../../test/fakes/views.js';
+import { fromNoon, plainView } from '../../test/support/views.js';
 import { calendarOf } from './calendar.js';
 import { clock, distance, moment, since, span } from './moments.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { plainView } from '../../test/fakes/views.js';
+import { plainView } from '../../test/support/views.js';
 import { facts } from './facts.js';
 import { fold, glue } from './fold.js';
 import { table } from './table.js';

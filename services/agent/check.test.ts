@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ConfigError } from '../../shared/config-error.js';
-import { makeAuthority } from '../../test/fakes/certificates.js';
-import { temporaryDirectory } from '../../test/fakes/temporary-directory.js';
+import { makeAuthority } from '../../test/support/certificates.js';
+import { temporaryDirectory } from '../../test/support/temporary-directory.js';
 import { checkAgent } from './check.js';
 import { loadAgentConfig } from './config.js';
 

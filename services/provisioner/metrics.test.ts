@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Metrics } from '../../shared/telemetry/metrics.js';
-import { event } from '../../test/fakes/provisioning-events.js';
+import { event } from '../../test/support/provisioning-events.js';
 import { createMeters, showState } from './metrics.js';
 import type { LogStanding } from './status/status.js';
 

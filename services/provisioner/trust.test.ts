@@ -6,8 +6,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { ConfigError } from '../../shared/config-error.js';
 import { loggerTo } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../../test/fakes/fake-clock.js';
-import { SiteKeys } from '../../test/fakes/site-keys.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.js';
+import { SiteKeys } from '../../test/support/site-keys.js';
 import { loadProvisionerConfig } from './config.js';
 import { openTrust } from './trust.js';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/fakes/sample-config.js';
+import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/support/sample-config.js';
 import { Secret } from '../trust/secret.js';
 
 const files = new ConfigFiles();

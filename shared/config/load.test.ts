@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ConfigFiles, loadSample, minimalConfig, sampleSchema } from '../../test/fakes/sample-config.js';
+import { ConfigFiles, loadSample, minimalConfig, sampleSchema } from '../../test/support/sample-config.js';
 import { ConfigError } from '../config-error.js';
 import { insecureWarnings } from './common.js';
 import { loadConfig } from './load.js';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/fakes/sample-config.js';
+import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/support/sample-config.js';
 import { ConfigError } from '../config-error.js';
 import { loadConfig } from './load.js';
 

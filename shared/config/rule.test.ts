@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { ConfigFiles, problemsOf } from '../../test/fakes/sample-config.js';
+import { ConfigFiles, problemsOf } from '../../test/support/sample-config.js';
 import { duration, wholeNumber } from './fields.js';
 import { loadConfig } from './load.js';
 import { rule } from './rule.js';

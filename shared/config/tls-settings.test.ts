@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { ConfigFiles, loadSample, problemsOf, sampleSchema } from '../../test/fakes/sample-config.js';
+import { ConfigFiles, loadSample, problemsOf, sampleSchema } from '../../test/support/sample-config.js';
 import { defaultRolePatterns } from '../tls/roles.js';
 import { insecureWarnings } from './common.js';
 import { loadConfig } from './load.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runScript } from '../../test/fakes/script.js';
+import { runScript } from '../../test/support/script.js';
 
 /** Keeps 80 MB in use, which are replaced over and over, as hosts and events are; prints how large the heap was at the most. */
 const work = `

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runScript, started } from '../../test/fakes/script.js';
+import { runScript, started } from '../../test/support/script.js';
 
 /** A script that runs an app; `app` is the source of it. */
 function script(app: string): string {

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { beforeAll, expect, test } from 'vitest';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../../test/fakes/certificates.js';
+import { makeAuthority, makeCertificate, type TestCertificate } from '../../test/support/certificates.js';
 import { leadsTo, pathFrom } from './certificate-chain.js';
 
 let ca: TestCertificate;

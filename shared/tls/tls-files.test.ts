@@ -8,9 +8,9 @@ import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
-} from '../../test/fakes/certificates.js';
-import { FakeClock } from '../../test/fakes/fake-clock.js';
-import { TlsFolder } from '../../test/fakes/tls-folder.js';
+} from '../../test/support/certificates.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.js';
+import { TlsFolder } from '../../test/support/tls-folder.js';
 import { ConfigError } from '../config-error.js';
 import { loggerTo } from '../telemetry/logger.js';
 import { TlsFiles } from './tls-files.js';

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.js';
 import { BootKeys } from './boot-keys.js';
 
 const { publicKey: key } = generateKeyPairSync('ed25519');

@@ -8,7 +8,7 @@ import {
   publicOf,
   seeds,
   signatureBy,
-} from '../../test/fakes/organization.js';
+} from '../../test/support/organization.js';
 import { newKsuid } from './ksuid.js';
 import { verifyServerToken } from './server-token.js';
 import { parseSigningKey, signToken } from './signing-key.js';

@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { publicOf, seeds } from '../../test/fakes/organization.js';
+import { publicOf, seeds } from '../../test/support/organization.js';
 import { mintProvisioningToken, type NewProvisioningToken } from './mint-provisioning-token.js';
 import { verifyProvisioningToken } from './provisioning-token.js';
 import { Secret } from './secret.js';

@@ -1,7 +1,7 @@
 import { createHmac, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { faultOf as faultOfAttempt } from '../../test/fakes/organization.js';
+import { faultOf as faultOfAttempt } from '../../test/support/organization.js';
 import {
   type ProvisioningClaims,
   readProvisioningToken,

@@ -7,7 +7,7 @@ import {
 } from 'node:crypto';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { FakeClock } from '../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.js';
 import { BootKeys } from './boot-keys.js';
 import { issueCertificate } from './issue-certificate.js';
 import { certificateSha256, signReport, verifyReport } from './report-envelope.js';

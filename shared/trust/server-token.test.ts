@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { faultOf, issuedAt, publicOf, seeds, signingToken } from '../../test/fakes/organization.js';
+import { faultOf, issuedAt, publicOf, seeds, signingToken } from '../../test/support/organization.js';
 import { newKsuid } from './ksuid.js';
 import { ed25519KeyFromSeed } from './raw-keys.js';
 import { createServerTokenIssuer, type ServerTokenClaims, verifyServerToken } from './server-token.js';

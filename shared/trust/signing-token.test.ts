@@ -7,7 +7,7 @@ import {
   publicOf,
   seeds,
   signingToken,
-} from '../../test/fakes/organization.js';
+} from '../../test/support/organization.js';
 import { newKsuid } from './ksuid.js';
 import { createServerTokenIssuer } from './server-token.js';
 

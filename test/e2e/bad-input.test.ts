@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { entryPoint, type ServiceName } from '../../cli/launch/project.js';
 import { until } from '../../cli/launch/until.js';
-import { untilConfirmed } from './confirmed.js';
-import { listenAnywhere } from './listen.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { listenAnywhere } from '../support/e2e/listen.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
 test('a configuration with mistakes names every one of them, with the nearest key, and exits with 2', () => {
   const { status, stderr } = runWith('provisioner', {

@@ -11,9 +11,9 @@ import {
   ProvisioningEventServiceService,
   WatchEventsRequest,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { untilConfirmed } from './confirmed.js';
-import { eventsOf } from './events-client.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { eventsOf } from '../support/e2e/events-client.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
 const fromTheStart = { start: { $case: 'earliest', value: {} }, filter: undefined } as const;
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { announce } from './announce.js';
-import { droppingPort, silentPort } from './black-holes.js';
-import { untilConfirmed } from './confirmed.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { announce } from '../support/e2e/announce.js';
+import { droppingPort, silentPort } from '../support/e2e/black-holes.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
 test('90 of 100 announced nodes are dead: the 10 live ones are provisioned within seconds', async () => {
   const stack = await prepareStack({ nodes: 10, helper: testHelper('stamped.sh') });

@@ -4,8 +4,8 @@ import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { builtFile, projectRoot } from '../../cli/launch/project.js';
 import { until } from '../../cli/launch/until.js';
-import { processesWith } from './processes.js';
-import { testHelper } from './workspace.js';
+import { processesWith } from '../support/e2e/processes.js';
+import { testHelper } from '../support/e2e/workspace.js';
 
 interface Demo {
   readonly child: ChildProcess;

@@ -17,11 +17,11 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
 import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { mayMount, SmallDisk } from '../fakes/small-disk.js';
-import { startAnotherSwarm } from './another-swarm.js';
-import { untilConfirmed } from './confirmed.js';
-import { type Heard, hearEvents } from './heard-events.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { type Heard, hearEvents } from '../support/e2e/heard-events.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { mayMount, SmallDisk } from '../support/small-disk.js';
 
 const patienceMs = 60_000;
 const wave = 20;

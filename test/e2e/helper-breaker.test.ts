@@ -7,10 +7,10 @@ import { projectRoot } from '../../cli/launch/project.js';
 import { quoteWord } from '../../cli/launch/quote.js';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
-import { temporaryDirectory } from '../fakes/temporary-directory.js';
-import { untilConfirmed } from './confirmed.js';
-import { LogLines } from './log-lines.js';
-import { prepareStack } from './workspace.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { LogLines } from '../support/e2e/log-lines.js';
+import { prepareStack } from '../support/e2e/workspace.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
 
 const nodes = 60;
 const limit = 5;

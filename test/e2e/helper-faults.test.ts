@@ -2,11 +2,11 @@ import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
-import { FakeNodes } from '../fakes/fake-nodes.js';
-import { announce } from './announce.js';
-import { untilConfirmed } from './confirmed.js';
-import { peakMemoryMiB, processesWith } from './processes.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { announce } from '../support/e2e/announce.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { peakMemoryMiB, processesWith } from '../support/e2e/processes.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { FakeNodes } from '../support/fakes/fake-nodes.js';
 
 /** What helpers/faulty.sh does for the node of each number, and how its run ends. */
 const reasons: Readonly<Record<string, number>> = {

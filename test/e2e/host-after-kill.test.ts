@@ -3,10 +3,10 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
-import { FakeNodes } from '../fakes/fake-nodes.js';
-import { slipway } from '../fakes/fake-terminal.js';
-import { announce } from './announce.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { announce } from '../support/e2e/announce.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { FakeNodes } from '../support/fakes/fake-nodes.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
 
 test('after a kill the host is told of, with the run that was broken off', async () => {
   const stack = await prepareStack({ nodes: 1, helper: testHelper('stamped.sh') });

@@ -5,12 +5,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
 import { NodeReport, ReportType } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { FakeNodes } from '../fakes/fake-nodes.js';
-import { announce, connectRegistry, sendReport } from './announce.js';
-import { untilConfirmed } from './confirmed.js';
-import { listenAnywhere } from './listen.js';
-import { nodesOnDisk, notWhole } from './nodes-on-disk.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { announce, connectRegistry, sendReport } from '../support/e2e/announce.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { listenAnywhere } from '../support/e2e/listen.js';
+import { nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { FakeNodes } from '../support/fakes/fake-nodes.js';
 
 test('what junk a node reports is refused, and nodes beside it are provisioned', async () => {
   const stack = await prepareStack({ nodes: 3, helper: testHelper('stamped.sh') });

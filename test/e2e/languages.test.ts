@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { untilConfirmed } from './confirmed.js';
-import { nodesOnDisk, notWhole } from './nodes-on-disk.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
 /** Helpers as sites of Choria Provisioner have them, and what each needs. */
 const siteHelpers = [

@@ -4,17 +4,22 @@
 import { expect, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { exampleHelper, prepareStack, testHelper } from '../support/e2e/workspace.js';
 import {
   type Exposition,
   metricOf,
   readExposition,
   type Series,
   selectedFrom,
-} from '../queries/exposition.js';
-import { type Query, readQuery, type Selector } from '../queries/promql.js';
-import { alertRules, prometheusConfig, type ShippedQuery, shippedQueries } from '../queries/shipped.js';
-import { untilConfirmed } from './confirmed.js';
-import { exampleHelper, prepareStack, testHelper } from './workspace.js';
+} from '../support/queries/exposition.js';
+import { type Query, readQuery, type Selector } from '../support/queries/promql.js';
+import {
+  alertRules,
+  prometheusConfig,
+  type ShippedQuery,
+  shippedQueries,
+} from '../support/queries/shipped.js';
 
 /** Of the design, section 11, with their types; all have the label `site` as well. */
 const designed = {

@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
-import { FakeNodes } from '../fakes/fake-nodes.js';
-import { announce } from './announce.js';
-import { untilCommitted } from './confirmed.js';
-import { nodesOnDisk } from './nodes-on-disk.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { announce } from '../support/e2e/announce.js';
+import { untilCommitted } from '../support/e2e/confirmed.js';
+import { nodesOnDisk } from '../support/e2e/nodes-on-disk.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { FakeNodes } from '../support/fakes/fake-nodes.js';
 
 const endedWell = { code: 0, signal: null };
 

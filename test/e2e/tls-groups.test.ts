@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, test } from 'vitest';
-import { untilCommitted } from './confirmed.js';
-import { prepareStack, testHelper } from './workspace.js';
+import { untilCommitted } from '../support/e2e/confirmed.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
 test('services agree on keys by tls.groups alone, also with nodes that prefer another group', async () => {
   const stack = await prepareStack({

@@ -4,10 +4,10 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
-import { openCompactToken } from '../e2e/compact-tokens.js';
-import { untilConfirmed } from '../e2e/confirmed.js';
-import { nodesOnDisk, notWhole } from '../e2e/nodes-on-disk.js';
-import { linesOf } from '../e2e/strangers/log.js';
+import { openCompactToken } from '../support/e2e/compact-tokens.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { linesOf } from '../support/e2e/strangers/log.js';
 import {
   fleetToken,
   newSigner,
@@ -15,10 +15,10 @@ import {
   registryAt,
   reportBytes,
   sealed,
-} from '../e2e/strangers/reports.js';
-import { encode, RefusedCall } from '../e2e/strangers/wire.js';
-import { prepareStack, testHelper } from '../e2e/workspace.js';
-import { SiteKeys } from '../fakes/site-keys.js';
+} from '../support/e2e/strangers/reports.js';
+import { encode, RefusedCall } from '../support/e2e/strangers/wire.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { SiteKeys } from '../support/site-keys.js';
 
 const nodes = 100;
 /** For ten seconds, if the machine is quick enough. */

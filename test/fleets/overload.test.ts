@@ -6,7 +6,7 @@ import { ReportingFleet } from '../bench/overload/fleet.js';
 import { Observer } from '../bench/overload/observer.js';
 import type { Phase } from '../bench/overload/phase.js';
 import { probeNames } from '../bench/programs/probes.js';
-import { prepareStack, testHelper } from '../e2e/workspace.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
 const nodes = size('FLEET_NODES', 1_000);

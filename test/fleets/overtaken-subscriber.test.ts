@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 import { GapReason, type WatchEventsResponse } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { untilConfirmed } from '../e2e/confirmed.js';
-import { eventsOf } from '../e2e/events-client.js';
-import { prepareStack, testHelper } from '../e2e/workspace.js';
+import { untilConfirmed } from '../support/e2e/confirmed.js';
+import { eventsOf } from '../support/e2e/events-client.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 import { wholeLog } from './subscribers/whole-log.js';
 

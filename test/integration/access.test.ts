@@ -17,8 +17,8 @@ import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import type { Access } from '../../shared/grpc/server/access.js';
 import { type Role, roles } from '../../shared/tls/roles.js';
-import { dayMs, makeAuthority, makeCertificate, type TestCertificate } from '../fakes/certificates.js';
-import { TlsFolder } from '../fakes/tls-folder.js';
+import { dayMs, makeAuthority, makeCertificate, type TestCertificate } from '../support/certificates.js';
+import { TlsFolder } from '../support/tls-folder.js';
 import { startDiscovery } from './discovery-support.js';
 import { NodeClient, newRun, startMockNode, temporaryFolder } from './mock-node-support.js';
 import { Site } from './provisioner-support.js';

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { eventMessage, synced, wireNode } from '../fakes/fake-discovery.js';
+import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
 import { contractClient } from './provisioner-client.js';
 import { arrival, metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import { projectRoot } from '../../cli/launch/project.js';
-import { alertRules } from '../queries/shipped.js';
+import { alertRules } from '../support/queries/shipped.js';
 
 const promtool = spawnSync('promtool', ['--version']).error === undefined;
 if (!promtool) process.stderr.write('There is no promtool: when alerts fire is not tested.\n');

@@ -20,8 +20,8 @@ import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
-} from '../fakes/certificates.js';
-import { TlsFolder } from '../fakes/tls-folder.js';
+} from '../support/certificates.js';
+import { TlsFolder } from '../support/tls-folder.js';
 
 const both = ['serverAuth', 'clientAuth'] as const;
 

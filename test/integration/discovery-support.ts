@@ -34,7 +34,7 @@ import { fixedServerCredentials } from '../../shared/grpc/server/server-credenti
 import { newBootId } from '../../shared/model/identity.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
-import type { TestCertificate } from '../fakes/certificates.js';
+import type { TestCertificate } from '../support/certificates.js';
 import { signed } from './discovery-site.js';
 import { open } from './grpc-support.js';
 

@@ -15,7 +15,7 @@ import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { newBootId } from '../../shared/model/identity.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { makeAuthority } from '../fakes/certificates.js';
+import { makeAuthority } from '../support/certificates.js';
 import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
 import {
   captured,

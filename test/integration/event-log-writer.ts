@@ -6,7 +6,7 @@ import { EventLog } from '../../services/provisioner/events/log/event-log.js';
 import { openStore } from '../../services/provisioner/store/local/open.js';
 import { systemClock } from '../../shared/async/clock.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { event } from '../fakes/provisioning-events.js';
+import { event } from '../support/provisioning-events.js';
 
 const [dataDir = ''] = process.argv.slice(2);
 const log = silentLogger();

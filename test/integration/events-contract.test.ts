@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { mostWatches } from '../../services/provisioner/api/watch-events.js';
 import { StoreError } from '../../services/provisioner/store/log-store.js';
 import { newRunId } from '../../shared/model/identity.js';
-import { plain } from '../fakes/fake-event-log.js';
-import { FaultProxy } from '../fakes/fault-proxy.js';
+import { plain } from '../support/fakes/fake-event-log.js';
+import { FaultProxy } from '../support/fault-proxy.js';
 import { eventsClient, type Message, serveEvents } from './events-support.js';
 
 const runId = newRunId();

@@ -18,7 +18,7 @@ import { systemClock } from '../../shared/async/clock.js';
 import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { FakeEventLog } from '../fakes/fake-event-log.js';
+import { FakeEventLog } from '../support/fakes/fake-event-log.js';
 
 export type Message = Record<string, unknown>;
 

@@ -7,7 +7,7 @@ import { identityOf } from '../../services/mock-node/swarm/names.js';
 import { Reporter } from '../../shared/agent/reports/reporter.js';
 import { newBootId } from '../../shared/model/identity.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { CoarseClock } from '../fakes/coarse-clock.js';
+import { CoarseClock } from '../support/fakes/coarse-clock.js';
 import { ModelledDiscovery } from './comeback/modelled-discovery.js';
 
 const nodes = 4_000;

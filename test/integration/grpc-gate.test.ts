@@ -14,8 +14,8 @@ import { unary } from '../../shared/grpc/server/handler.js';
 import { startServer } from '../../shared/grpc/server/server.js';
 import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { makeCertificate } from '../fakes/certificates.js';
-import { FakeClock } from '../fakes/fake-clock.js';
+import { makeCertificate } from '../support/certificates.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
 import { agentServing, open } from './grpc-support.js';
 
 const cases: readonly [string, () => Promise<ServerCredentials | undefined>, () => ChannelCredentials][] = [

@@ -20,7 +20,7 @@ import { Injectors } from '../../shared/grpc/server/injectors.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { makeCertificate, type TestCertificate } from '../fakes/certificates.js';
+import { makeCertificate, type TestCertificate } from '../support/certificates.js';
 import { open } from './grpc-support.js';
 
 let certificates: [TestCertificate, TestCertificate];

@@ -16,7 +16,7 @@ import {
 import { unary } from '../../shared/grpc/server/handler.js';
 import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { dayMs, makeCertificate, type TestCertificate } from '../fakes/certificates.js';
+import { dayMs, makeCertificate, type TestCertificate } from '../support/certificates.js';
 import { startRig } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';
 

@@ -12,7 +12,7 @@ import { PipePool } from '../../services/provisioner/helper/spawner/pipes.js';
 import type { Loss, ProgramReport, Setup } from '../../services/provisioner/helper/spawner/protocol.js';
 import { HelperError } from '../../services/provisioner/model/helper.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../fakes/fake-clock.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
 import { ask, eventually, HelperBench, inputOf } from './helper-support.js';
 
 let bench: HelperBench;

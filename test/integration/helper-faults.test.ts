@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { loggerTo } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../fakes/fake-clock.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
 import { ask, configured, eventually, growthMb, HelperBench, inputOf, residentMb } from './helper-support.js';
 
 let bench: HelperBench;

@@ -11,10 +11,10 @@ import {
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { verifyServerToken } from '../../shared/trust/server-token.js';
-import { makeCertificate } from '../fakes/certificates.js';
-import { eventMessage, synced, wireNode } from '../fakes/fake-discovery.js';
-import type { FakeNode, FakeNodes } from '../fakes/fake-nodes.js';
-import { SiteKeys } from '../fakes/site-keys.js';
+import { makeCertificate } from '../support/certificates.js';
+import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
+import type { FakeNode, FakeNodes } from '../support/fakes/fake-nodes.js';
+import { SiteKeys } from '../support/site-keys.js';
 import { isServing, metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
 
 const keys = new SiteKeys();

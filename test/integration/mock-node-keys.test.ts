@@ -13,7 +13,7 @@ import { type Logger, loggerTo, silentLogger } from '../../shared/telemetry/logg
 import { encryptKey, newX25519Pair, sharedSecret } from '../../shared/trust/key-transfer.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { createServerTokenIssuer } from '../../shared/trust/server-token.js';
-import { SiteKeys } from '../fakes/site-keys.js';
+import { SiteKeys } from '../support/site-keys.js';
 import {
   configureRequest,
   NodeClient,

@@ -12,7 +12,7 @@ import { anchoredServerCredentials } from '../../shared/grpc/server/server-crede
 import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
 import type { NewProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { certificateSha256, verifyReport } from '../../shared/trust/report-envelope.js';
-import { SiteKeys } from '../fakes/site-keys.js';
+import { SiteKeys } from '../support/site-keys.js';
 import {
   configureRequest,
   NodeClient,

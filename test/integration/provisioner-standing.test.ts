@@ -3,8 +3,8 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, vi } from 'vitest';
 import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { eventMessage, wireNode } from '../fakes/fake-discovery.js';
-import { boot } from '../fakes/node-events.js';
+import { eventMessage, wireNode } from '../support/fakes/fake-discovery.js';
+import { boot } from '../support/node-events.js';
 import { contractClient, type Message } from './provisioner-client.js';
 import { arrival, Site, sighting, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
 

@@ -13,9 +13,9 @@ import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.j
 import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
 import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
-import type { TestCertificate } from '../fakes/certificates.js';
-import { eventMessage, FakeDiscovery, synced, wireNode } from '../fakes/fake-discovery.js';
-import { type FakeNode, FakeNodes } from '../fakes/fake-nodes.js';
+import type { TestCertificate } from '../support/certificates.js';
+import { eventMessage, FakeDiscovery, synced, wireNode } from '../support/fakes/fake-discovery.js';
+import { type FakeNode, FakeNodes } from '../support/fakes/fake-nodes.js';
 
 const helperScript = `#!/bin/sh
 cat > /dev/null

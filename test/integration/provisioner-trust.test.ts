@@ -15,10 +15,10 @@ import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
-} from '../fakes/certificates.js';
-import type { FakeNode } from '../fakes/fake-nodes.js';
-import { SiteKeys } from '../fakes/site-keys.js';
-import { TlsFolder } from '../fakes/tls-folder.js';
+} from '../support/certificates.js';
+import type { FakeNode } from '../support/fakes/fake-nodes.js';
+import { SiteKeys } from '../support/site-keys.js';
+import { TlsFolder } from '../support/tls-folder.js';
 import { metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
 
 const authority = await makeAuthority();

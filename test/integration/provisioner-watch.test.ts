@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { DiscoveryClient } from '../../services/provisioner/sightings/discovery-client.js';
 import { Watch } from '../../services/provisioner/sightings/watch.js';
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { eventMessage, synced, wireNode } from '../fakes/fake-discovery.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
+import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
 import {
   isServing,
   metric,

@@ -24,7 +24,7 @@ import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { verifyProof } from '../../shared/trust/proof.js';
 import { Secret } from '../../shared/trust/secret.js';
-import { makeCertificate, type TestCertificate } from '../fakes/certificates.js';
+import { makeCertificate, type TestCertificate } from '../support/certificates.js';
 
 const [own, another] = await Promise.all([
   makeCertificate({ name: 'n1' }),

@@ -7,8 +7,8 @@ import type { Identity } from '../../shared/model/identity.js';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { verifyServerToken } from '../../shared/trust/server-token.js';
-import { makeCertificate } from '../fakes/certificates.js';
-import type { RecordingSink } from '../fakes/recording-sink.js';
+import { makeCertificate } from '../support/certificates.js';
+import type { RecordingSink } from '../support/fakes/recording-sink.js';
 
 import { cleanUp, createBench, losing, site, startNodes, waitFor } from './run-support.js';
 

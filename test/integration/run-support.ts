@@ -25,9 +25,9 @@ import { parseCidr } from '../../shared/net/dial-policy.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
 import { Secret } from '../../shared/trust/secret.js';
-import { FakeHelper } from '../fakes/fake-helper.js';
-import { RecordingSink } from '../fakes/recording-sink.js';
-import { SiteKeys } from '../fakes/site-keys.js';
+import { FakeHelper } from '../support/fakes/fake-helper.js';
+import { RecordingSink } from '../support/fakes/recording-sink.js';
+import { SiteKeys } from '../support/site-keys.js';
 
 /** Whose tokens the nodes have, and what is signed for them. */
 export const site = new SiteKeys();

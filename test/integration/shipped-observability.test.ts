@@ -7,8 +7,14 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { projectRoot } from '../../cli/launch/project.js';
-import { readQuery } from '../queries/promql.js';
-import { alertRules, dashboardPanels, prometheusConfig, read, shippedQueries } from '../queries/shipped.js';
+import { readQuery } from '../support/queries/promql.js';
+import {
+  alertRules,
+  dashboardPanels,
+  prometheusConfig,
+  read,
+  shippedQueries,
+} from '../support/queries/shipped.js';
 import { Page, quoted } from './manual-support.js';
 
 const rules = alertRules();

@@ -28,9 +28,9 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { mutualServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { answering, type FakeServices, startFakeServices } from '../fakes/fake-provisioner.js';
-import { type SlipwayOptions, type SlipwayResult, slipway } from '../fakes/fake-terminal.js';
-import { fromNoon, noon } from '../fakes/views.js';
+import { answering, type FakeServices, startFakeServices } from '../support/fakes/fake-provisioner.js';
+import { type SlipwayOptions, type SlipwayResult, slipway } from '../support/fakes/fake-terminal.js';
+import { fromNoon, noon } from '../support/views.js';
 import { ofService, TestSite } from './tls-support.js';
 
 async function ask(

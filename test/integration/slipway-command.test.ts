@@ -14,7 +14,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { serverStream } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { startFakeServices } from '../fakes/fake-provisioner.js';
+import { startFakeServices } from '../support/fakes/fake-provisioner.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

@@ -15,9 +15,9 @@ import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { serverStream } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { answering, startFakeServices } from '../fakes/fake-provisioner.js';
-import { type SlipwayOptions, slipway } from '../fakes/fake-terminal.js';
-import { fromNoon, noon } from '../fakes/views.js';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
+import { type SlipwayOptions, slipway } from '../support/fakes/fake-terminal.js';
+import { fromNoon, noon } from '../support/views.js';
 
 const logId = '0192f0c0-0000-4000-8000-000000000001';
 

@@ -1,8 +1,8 @@
 // The slipway command and a provisioner that works: what it does is seen, and what it is told happens.
 
 import { describe, expect, test } from 'vitest';
-import { plain } from '../fakes/fake-event-log.js';
-import { type SlipwayResult, slipway } from '../fakes/fake-terminal.js';
+import { plain } from '../support/fakes/fake-event-log.js';
+import { type SlipwayResult, slipway } from '../support/fakes/fake-terminal.js';
 import { serveEvents } from './events-support.js';
 import { Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { plain } from '../fakes/fake-event-log.js';
+import { plain } from '../support/fakes/fake-event-log.js';
 import { serveEvents } from './events-support.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

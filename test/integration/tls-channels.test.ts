@@ -18,7 +18,7 @@ import {
   mutualServerCredentials,
 } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { type CertificateWish, dayMs, makeAuthority, makeCertificate } from '../fakes/certificates.js';
+import { type CertificateWish, dayMs, makeAuthority, makeCertificate } from '../support/certificates.js';
 import { startRig } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';
 import { hold, ofService, TestSite } from './tls-support.js';

@@ -23,7 +23,7 @@ import {
 } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../fakes/certificates.js';
+import { makeAuthority, makeCertificate, type TestCertificate } from '../support/certificates.js';
 import { deferred, numbered, numberOf } from './grpc-support.js';
 import { startPeer } from './peers.js';
 import { type Held, hold, ofService } from './tls-support.js';

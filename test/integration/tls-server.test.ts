@@ -23,7 +23,7 @@ import {
 } from '../../shared/grpc/server/server-credentials.js';
 import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { makeCertificate, type TestCertificate } from '../fakes/certificates.js';
+import { makeCertificate, type TestCertificate } from '../support/certificates.js';
 import { deferred, open, startRig } from './grpc-support.js';
 import { ofService, TestSite } from './tls-support.js';
 

@@ -12,8 +12,8 @@ import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
-} from '../fakes/certificates.js';
-import { TlsFolder } from '../fakes/tls-folder.js';
+} from '../support/certificates.js';
+import { TlsFolder } from '../support/tls-folder.js';
 
 /** What certificates of services have. */
 export const ofService = (service: string): CertificateWish => ({

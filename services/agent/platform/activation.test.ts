@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { LinuxAgentBench } from '../../../test/fakes/linux-agent-bench.js';
-import { mayMount, SmallDisk } from '../../../test/fakes/small-disk.js';
+import { LinuxAgentBench } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
 import { resetState } from '../control/state-dir.js';
 
 const wait = { timeout: 30_000 };

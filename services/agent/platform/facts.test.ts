@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/fakes/temporary-directory.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
 import { readCustomFacts, stringifyFacts } from './custom-facts.js';
 import { collectFacts, readFactsJson } from './facts.js';
 

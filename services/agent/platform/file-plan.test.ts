@@ -2,8 +2,8 @@ import { mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { LinuxAgentBench } from '../../../test/fakes/linux-agent-bench.js';
-import { mayMount, SmallDisk } from '../../../test/fakes/small-disk.js';
+import { LinuxAgentBench } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
 import { readState } from '../control/state-dir.js';
 
 const isRoot = process.geteuid?.() === 0;

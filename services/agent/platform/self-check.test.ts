@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../shared/model/identity.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
-import { LinuxAgentBench } from '../../../test/fakes/linux-agent-bench.js';
+import { LinuxAgentBench } from '../../../test/support/harnesses/linux-agent-harness.js';
 
 const dayMs = 86_400_000;
 const start = Date.UTC(2030, 0, 1);

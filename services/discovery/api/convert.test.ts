@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { announcement, RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { announcement, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import { announcedNode } from '../registry/lease.js';
 import { encodeEvent } from './convert.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Semaphore } from '../../../shared/async/semaphore.js';
-import { RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import { Cycles } from './cycles.js';
 import { TargetProbes } from './target-probes.js';
 import { Targets } from './targets.js';

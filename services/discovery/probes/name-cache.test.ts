@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import { cachedLookup } from './name-cache.js';
 
 test('a name is asked for once in a while, by however many', async () => {

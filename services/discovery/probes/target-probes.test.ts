@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import { TargetProbes } from './target-probes.js';
 
 function setUp(networks: string[] = []) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { Ticker } from './ticker.js';
 
 /** A clock whose timers all come late, as those of a busy process do. */

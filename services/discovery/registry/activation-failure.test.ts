@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import { wireNode } from '../api/convert.js';
 import { nodeOf } from './lease.js';
 

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { announcement, type BenchOptions, RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import {
+  announcement,
+  type BenchOptions,
+  RegistryBench,
+} from '../../../test/support/harnesses/registry-harness.js';
 
 const here = '10.0.0.1:7430';
 const there = '10.0.0.2:7430';

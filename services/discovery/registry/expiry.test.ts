@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { heapBytesOf } from '../../../test/fakes/heap.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { heapBytesOf } from '../../../test/support/heap.js';
 import { type Expiring, Expiry, unscheduled } from './expiry.js';
 
 interface Item extends Expiring {

@@ -4,8 +4,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { newBootId } from '../../../shared/model/identity.js';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { announcement, type Boot, RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { announcement, type Boot, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import { type Announcement, reportTypes } from '../model/announcement.js';
 
 const home = '10.0.0.1:7430';

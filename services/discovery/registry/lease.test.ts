@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { heapBytesOf } from '../../../test/fakes/heap.js';
-import { announcement, type Boot, RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { announcement, type Boot, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import { heapBytesOf } from '../../../test/support/heap.js';
 import type { Announcement } from '../model/announcement.js';
 import { handOver, newLease, nodeOf, refresh } from './lease.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { announcement, leaseMs, RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { announcement, leaseMs, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 
 describe('a node in provisioning mode', () => {
   it('is told of when it starts, and stays while it reports', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
-import { announcement, type Boot, RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { announcement, type Boot, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import type { Report } from '../model/announcement.js';
 import { Load } from './capacity-estimator.js';
 import { Intake, type IntakeOptions } from './intake.js';

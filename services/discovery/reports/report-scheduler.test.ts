@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { Turns } from './report-scheduler.js';
 
 function giveMany(turns: Turns, count: number, soonestMs: number, perSecond: number): number[] {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { originOf, SourceRates } from './source-rates.js';
 
 test('a source over its rate is told to wait, others are not', async () => {

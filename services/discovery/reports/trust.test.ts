@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import { certificateSha256, signReport } from '../../../shared/trust/report-envelope.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { type Envelope, ReportTrust } from './trust.js';
 
 const report = Buffer.from('what a node says');

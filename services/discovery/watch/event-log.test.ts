@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { EventLog, OutOfRangeError } from './event-log.js';
 

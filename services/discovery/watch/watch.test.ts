@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { RegistryBench } from '../../../test/fakes/registry-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 import { EventLog, type Position } from './event-log.js';
 import { everyNode, type NodeFilter, newFilter } from './filter.js';
 import { OvertakenError, type WatchItem, watch } from './watch.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { RefusedProofs } from './refused-proofs.js';
 
 test('warns about the first refused proof immediately, then once a minute with a count', async () => {

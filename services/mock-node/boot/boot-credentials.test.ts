@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { signReport, verifyReport } from '../../../shared/trust/report-envelope.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { type BootCredentialsOptions, bootCredentials } from './boot-credentials.js';
 
 const identity = parseIdentity('web-1.example.net') ?? expect.fail();

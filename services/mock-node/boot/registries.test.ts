@@ -1,6 +1,6 @@
 import { beforeAll, beforeEach, expect, test } from 'vitest';
-import { makeAuthority, type TestCertificate } from '../../../test/fakes/certificates.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { makeAuthority, type TestCertificate } from '../../../test/support/certificates.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { Registries, type RegistriesOptions } from './registries.js';
 
 let authority: TestCertificate;

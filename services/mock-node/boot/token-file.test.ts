@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { StartError } from '../../../shared/process/start-error.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { SiteKeys } from '../../../test/fakes/site-keys.js';
+import { SiteKeys } from '../../../test/support/site-keys.js';
 import { TokenFile } from './token-file.js';
 
 const site = new SiteKeys();

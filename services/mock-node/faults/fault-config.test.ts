@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { identity } from '../../../test/fakes/node-events.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { identity } from '../../../test/support/node-events.js';
 import { loadFaultConfig } from './fault-config.js';
 import { parseFaults } from './parse.js';
 

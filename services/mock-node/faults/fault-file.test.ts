@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { StartError } from '../../../shared/process/start-error.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { FaultFile } from './fault-file.js';
 import { formatFaults } from './parse.js';
 

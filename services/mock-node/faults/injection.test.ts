@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { RefusedError } from '../../../shared/agent/core/refusal.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { ActiveFaults } from './active-faults.js';
 import type { FaultedRpc } from './fault.js';
 import { FaultInjector, UnansweredError } from './injection.js';

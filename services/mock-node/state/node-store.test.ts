@@ -11,8 +11,8 @@ import {
 } from '../../../shared/agent/state/node-state.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity, type RunId } from '../../../shared/model/identity.js';
-import { CrashingFiles, PowerLossError } from '../../../test/fakes/crashing-files.js';
-import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
+import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
+import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? fail();

@@ -3,8 +3,8 @@ import { commitConfiguration, findRun, withStage } from '../../../shared/agent/s
 import { beginUpgrade, completeUpgrade, failUpgrade } from '../../../shared/agent/state/upgrade.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId, parseIdentity, type RunId } from '../../../shared/model/identity.js';
-import { CrashingFiles } from '../../../test/fakes/crashing-files.js';
-import { MockNodeStore } from '../../../test/fakes/mock-node-store.js';
+import { CrashingFiles } from '../../../test/support/fakes/crashing-files.js';
+import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
 import { readNodeState } from './read-node-state.js';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();

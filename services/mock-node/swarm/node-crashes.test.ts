@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { agentOf, NodeBench } from '../../../test/support/harnesses/node-harness.js';
 import { readNodeState } from '../state/read-node-state.js';
 import type { Node } from './node.js';
 

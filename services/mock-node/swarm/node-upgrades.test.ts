@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
+import { agentOf, NodeBench } from '../../../test/support/harnesses/node-harness.js';
 
 let bench: NodeBench;
 

@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { newRunId } from '../../../shared/model/identity.js';
-import { agentOf, digestOf, NodeBench } from '../../../test/fakes/node-bench.js';
+import { agentOf, digestOf, NodeBench } from '../../../test/support/harnesses/node-harness.js';
 
 let bench: NodeBench;
 

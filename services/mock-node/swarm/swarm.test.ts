@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { agentOf, NodeBench } from '../../../test/fakes/node-bench.js';
+import { agentOf, NodeBench } from '../../../test/support/harnesses/node-harness.js';
 import { Swarm } from './swarm.js';
 
 let bench: NodeBench;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { event, sampleEvents } from '../../../test/fakes/provisioning-events.js';
+import { event, sampleEvents } from '../../../test/support/provisioning-events.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import { eventEncoder } from './convert-event.js';
 

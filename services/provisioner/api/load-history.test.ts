@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { boot, identity } from '../../../test/fakes/node-events.js';
-import { event } from '../../../test/fakes/provisioning-events.js';
+import { boot, identity } from '../../../test/support/node-events.js';
+import { event } from '../../../test/support/provisioning-events.js';
 import { headerOf } from '../events/log/header.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import type { LogItem, Stretch } from '../model/log-reader.js';

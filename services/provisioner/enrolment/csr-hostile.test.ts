@@ -9,8 +9,8 @@ import {
   makeCsr,
   makeCsrDer,
   toPem,
-} from '../../../test/fakes/csr-maker.js';
-import { der, sequence, set } from '../../../test/fakes/der.js';
+} from '../../../test/support/csr-maker.js';
+import { der, sequence, set } from '../../../test/support/der.js';
 import { checkCsr } from './csr.js';
 import { defaultDenyPatterns, parseDenyList } from './deny-list.js';
 import { CsrError } from './request/csr-error.js';

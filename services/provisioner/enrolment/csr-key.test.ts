@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { type CsrWishes, faultIn, makeCsr } from '../../../test/fakes/csr-maker.js';
-import { bitString, der, oid, sequence } from '../../../test/fakes/der.js';
+import { type CsrWishes, faultIn, makeCsr } from '../../../test/support/csr-maker.js';
+import { bitString, der, oid, sequence } from '../../../test/support/der.js';
 import { checkCsr } from './csr.js';
 import { parseDenyList } from './deny-list.js';
 

@@ -8,8 +8,8 @@ import {
   extensionRequest,
   faultIn,
   makeCsr,
-} from '../../../test/fakes/csr-maker.js';
-import { der, oid, sequence, set } from '../../../test/fakes/der.js';
+} from '../../../test/support/csr-maker.js';
+import { der, oid, sequence, set } from '../../../test/support/der.js';
 import { checkCsr } from './csr.js';
 import { parseDenyList } from './deny-list.js';
 

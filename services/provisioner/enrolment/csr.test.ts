@@ -1,8 +1,8 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { type CsrWishes, faultIn, makeCsr, makeCsrDer, toPem } from '../../../test/fakes/csr-maker.js';
-import { der, oid, sequence, set } from '../../../test/fakes/der.js';
+import { type CsrWishes, faultIn, makeCsr, makeCsrDer, toPem } from '../../../test/support/csr-maker.js';
+import { der, oid, sequence, set } from '../../../test/support/der.js';
 import { type AcceptedCsr, checkCsr } from './csr.js';
 import { defaultDenyPatterns, parseDenyList } from './deny-list.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { helperReply } from '../../../test/fakes/fake-helper.js';
+import { helperReply } from '../../../test/support/fakes/fake-helper.js';
 import type { HelperReply } from '../model/helper.js';
 import { type ServerClaimsContext, type ServerClaimsResult, serverClaimsOf } from './server-claims.js';
 

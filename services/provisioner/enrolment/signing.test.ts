@@ -3,8 +3,8 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { SiteKeys } from '../../../test/fakes/site-keys.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { SiteKeys } from '../../../test/support/site-keys.js';
 import { SigningFiles, type SigningState } from './signing.js';
 
 let folder: string;

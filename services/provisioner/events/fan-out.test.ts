@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RecordingSink } from '../../../test/fakes/recording-sink.js';
+import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import { FanOut } from './fan-out.js';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { identity } from '../../../test/fakes/node-events.js';
-import { event } from '../../../test/fakes/provisioning-events.js';
+import { identity } from '../../../test/support/node-events.js';
+import { event } from '../../../test/support/provisioning-events.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import { logLines } from './log-lines.js';
 

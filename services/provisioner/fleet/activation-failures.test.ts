@@ -1,7 +1,12 @@
 import { expect, it } from 'vitest';
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
-import { FleetBench, failure, intervalMs, provisioned } from '../../../test/fakes/fleet-bench.js';
-import { gone, identity, node, sighted } from '../../../test/fakes/node-events.js';
+import {
+  FleetBench,
+  failure,
+  intervalMs,
+  provisioned,
+} from '../../../test/support/harnesses/fleet-harness.js';
+import { gone, identity, node, sighted } from '../../../test/support/node-events.js';
 import type { Sighting } from '../model/node-event.js';
 
 const name = identity('a');

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { everyEventType } from '../../../test/fakes/node-events.js';
+import { everyEventType } from '../../../test/support/node-events.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { type Action, admission, meaningOf, type Standing } from './admission.js';
 import type { BootRelation } from './boots.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { boot } from '../../../test/fakes/node-events.js';
+import { boot } from '../../../test/support/node-events.js';
 import { Boots } from './boots.js';
 
 describe('the boots of a node', () => {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { RecordingSink } from '../../../test/fakes/recording-sink.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
 import type { HelperFailure } from '../run/helper-breaker.js';
 import { Breaker } from './breaker.js';
 

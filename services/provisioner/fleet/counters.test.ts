@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { heapBytesOf } from '../../../test/fakes/heap.js';
-import { boot, identity } from '../../../test/fakes/node-events.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { heapBytesOf } from '../../../test/support/heap.js';
+import { boot, identity } from '../../../test/support/node-events.js';
 import { Counters } from './counters.js';
 
 const a = identity('a');

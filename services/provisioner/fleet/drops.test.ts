@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { identity } from '../../../test/fakes/node-events.js';
-import { RecordingSink } from '../../../test/fakes/recording-sink.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
+import { identity } from '../../../test/support/node-events.js';
 import { Drops } from './drops.js';
 
 describe('dropped hosts', () => {

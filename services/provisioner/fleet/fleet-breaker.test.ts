@@ -1,10 +1,10 @@
 // What a helper that fails for every node does to the fleet (design, section 7).
 
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import type { FakeRun } from '../../../test/fakes/fake-runs.js';
-import { FleetBench, failure, provisioned } from '../../../test/fakes/fleet-bench.js';
-import { sighted } from '../../../test/fakes/node-events.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import type { FakeRun } from '../../../test/support/fakes/fake-runs.js';
+import { FleetBench, failure, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { sighted } from '../../../test/support/node-events.js';
 import type { Outcome } from '../model/outcome.js';
 import type { HelperFailure } from '../run/helper-breaker.js';
 

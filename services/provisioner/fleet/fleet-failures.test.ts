@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { FakeNode } from '../../../test/fakes/fake-node-agent.js';
+import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
 import {
   FleetBench,
   failure,
   intervalMs,
   provisioned,
   supersededByBoot,
-} from '../../../test/fakes/fleet-bench.js';
-import { boot, gone, sighted } from '../../../test/fakes/node-events.js';
+} from '../../../test/support/harnesses/fleet-harness.js';
+import { boot, gone, sighted } from '../../../test/support/node-events.js';
 
 describe('failures', () => {
   it('are released twice and admitted again by a later sighting, then back off', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FleetBench, intervalMs, provisioned } from '../../../test/fakes/fleet-bench.js';
-import { boot, gone, node, sighted } from '../../../test/fakes/node-events.js';
+import { FleetBench, intervalMs, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { boot, gone, node, sighted } from '../../../test/support/node-events.js';
 import type { Outcome, UpgradeFailureReason } from '../model/outcome.js';
 
 function upgraded(from = '1.0', to = '2.0'): Outcome {

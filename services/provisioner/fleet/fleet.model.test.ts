@@ -2,10 +2,10 @@
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import type { FakeRun } from '../../../test/fakes/fake-runs.js';
-import { FleetBench } from '../../../test/fakes/fleet-bench.js';
-import { cameUp, gone, sighted } from '../../../test/fakes/node-events.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import type { FakeRun } from '../../../test/support/fakes/fake-runs.js';
+import { FleetBench } from '../../../test/support/harnesses/fleet-harness.js';
+import { cameUp, gone, sighted } from '../../../test/support/node-events.js';
 import type { Outcome } from '../model/outcome.js';
 
 const workers = 2;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { FleetBench, provisioned, supersededByBoot } from '../../../test/fakes/fleet-bench.js';
-import { boot, cameUp, gone, node, sighted } from '../../../test/fakes/node-events.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { FleetBench, provisioned, supersededByBoot } from '../../../test/support/harnesses/fleet-harness.js';
+import { boot, cameUp, gone, node, sighted } from '../../../test/support/node-events.js';
 
 const elsewhere = { discovery: 'discovery-2:7412', address: '192.0.2.2:7430' };
 

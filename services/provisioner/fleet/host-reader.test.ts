@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { FleetBench, failure, intervalMs, provisioned } from '../../../test/fakes/fleet-bench.js';
-import { gone, identity, sighted } from '../../../test/fakes/node-events.js';
+import {
+  FleetBench,
+  failure,
+  intervalMs,
+  provisioned,
+} from '../../../test/support/harnesses/fleet-harness.js';
+import { gone, identity, sighted } from '../../../test/support/node-events.js';
 import type { HostState } from './admission.js';
 import type { HostQuery, HostView } from './host-reader.js';
 

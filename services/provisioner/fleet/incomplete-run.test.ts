@@ -1,8 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { FleetBench, failure, intervalMs, provisioned } from '../../../test/fakes/fleet-bench.js';
-import { boot, cameUp, identity, sighted } from '../../../test/fakes/node-events.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import {
+  FleetBench,
+  failure,
+  intervalMs,
+  provisioned,
+} from '../../../test/support/harnesses/fleet-harness.js';
+import { boot, cameUp, identity, sighted } from '../../../test/support/node-events.js';
 import { Counters } from './counters.js';
 
 const a = identity('a');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { node } from '../../../test/fakes/node-events.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { node } from '../../../test/support/node-events.js';
 import type { SightedNode } from '../model/node-event.js';
 import { Incumbents } from './incumbents.js';
 

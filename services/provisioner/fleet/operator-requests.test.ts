@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
 import {
   FleetBench,
   failure,
   intervalMs,
   provisioned,
   supersededByBoot,
-} from '../../../test/fakes/fleet-bench.js';
-import { boot, cameUp, gone, identity, node, sighted } from '../../../test/fakes/node-events.js';
+} from '../../../test/support/harnesses/fleet-harness.js';
+import { boot, cameUp, gone, identity, node, sighted } from '../../../test/support/node-events.js';
 import type { HostState } from './admission.js';
 import type { ProvisionWish } from './operator-requests.js';
 

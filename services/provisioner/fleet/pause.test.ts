@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { RecordingSink } from '../../../test/fakes/recording-sink.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
 import { PauseFile } from '../store/local/pause-file.js';
 import type { PauseStore } from '../store/pause-store.js';
 import { OperatorPause, PauseNotKeptError } from './pause.js';

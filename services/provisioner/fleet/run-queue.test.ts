@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { node } from '../../../test/fakes/node-events.js';
+import { node } from '../../../test/support/node-events.js';
 import { type Host, newHost } from './host.js';
 import { WaitingLine } from './run-queue.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { Freshness } from './staleness.js';
 
 const interval = 60_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { boot, identity } from '../../../test/fakes/node-events.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { boot, identity } from '../../../test/support/node-events.js';
 import { UpgradedBoots } from './upgraded-boots.js';
 
 const a = identity('a');

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { FakeRuns } from '../../../test/fakes/fake-runs.js';
-import { node } from '../../../test/fakes/node-events.js';
-import { RecordingSink } from '../../../test/fakes/recording-sink.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { FakeRuns } from '../../../test/support/fakes/fake-runs.js';
+import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
+import { node } from '../../../test/support/node-events.js';
 import type { RunResult } from '../run/run.js';
 import { Breaker } from './breaker.js';
 import { Counters } from './counters.js';

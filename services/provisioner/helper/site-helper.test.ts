@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
-import { type FakeProgram, FakeProgramRunner } from '../../../test/fakes/fake-program-runner.js';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
+import { type FakeProgram, FakeProgramRunner } from '../../../test/support/fakes/fake-program-runner.js';
 import type { HelperInput } from '../model/helper.js';
 import { type HelperObservation, helperEnvironment, SiteHelper } from './site-helper.js';
 import type { HelperMode } from './spawner/protocol.js';

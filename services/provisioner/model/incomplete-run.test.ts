@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { dropped, type Fault, refused, status } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { dropped, type Fault, refused, status } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import { cutOffBy } from './incomplete-run.js';
 
 const done: Fault = { kind: 'LOSE_REPLY', failure: dropped };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { FakeNode } from '../../../test/fakes/fake-node-agent.js';
-import { FleetBench, provisioned } from '../../../test/fakes/fleet-bench.js';
-import { sighted } from '../../../test/fakes/node-events.js';
+import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
+import { FleetBench, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { sighted } from '../../../test/support/node-events.js';
 import { type ProvisionOrder, provision } from './provision.js';
 
 const address = '192.0.2.1:7430';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import {
   anotherCertificate,
   dropped,
@@ -9,7 +9,7 @@ import {
   refused,
   status,
   tooLate,
-} from '../../../test/fakes/fake-node-agent.js';
+} from '../../../test/support/fakes/fake-node-agent.js';
 import { Fences } from '../run/fences.js';
 import { ControlError } from './control-error.js';
 import type { Place } from './identify-node.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Fault, status } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { type Fault, status } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import type { CallFailure } from '../model/node-agent.js';
 
 const rejectWith = (failure: CallFailure): Fault => ({ kind: 'FAIL', failure });

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
-import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
-import { RecordingSink } from '../../../test/fakes/recording-sink.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
+import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import type { NodeSource } from '../model/node-event.js';
 import type { PastRun } from '../model/past-run.js';
 import { Confirmations, confirmTimeoutMs } from './confirmations.js';

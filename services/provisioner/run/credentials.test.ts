@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { decryptKey, sharedSecret } from '../../../shared/trust/key-transfer.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { createServerTokenIssuer, verifyServerToken } from '../../../shared/trust/server-token.js';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { helperReply } from '../../../test/fakes/fake-helper.js';
-import { status, tooLate } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench, type RunBenchOptions } from '../../../test/fakes/run-bench.js';
-import { SiteKeys } from '../../../test/fakes/site-keys.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { helperReply } from '../../../test/support/fakes/fake-helper.js';
+import { status, tooLate } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench, type RunBenchOptions } from '../../../test/support/harnesses/run-harness.js';
+import { SiteKeys } from '../../../test/support/site-keys.js';
 import type { RunResult } from './run.js';
 
 const site = new SiteKeys();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Secret } from '../../../shared/trust/secret.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
-import { helperReply } from '../../../test/fakes/fake-helper.js';
+import { helperReply } from '../../../test/support/fakes/fake-helper.js';
 import type { HelperReply } from '../model/helper.js';
 import { type Decision, type DecisionContext, decide } from './decision.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { status } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { status } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import { Fences, greatestFence } from './fences.js';
 
 const dayMs = 24 * 3_600_000;

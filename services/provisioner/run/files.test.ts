@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RunBench, upgradeBench } from '../../../test/fakes/run-bench.js';
+import { RunBench, upgradeBench } from '../../../test/support/harnesses/run-harness.js';
 import { toConfigureRequest } from '../node-client/convert.js';
 
 const files = [{ path: '/etc/motd', content: Buffer.from('hello'), mode: 0o640, owner: 'root', group: '' }];

@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { helperReply } from '../../../test/fakes/fake-helper.js';
-import { status } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { helperReply } from '../../../test/support/fakes/fake-helper.js';
+import { status } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import { HelperError } from '../model/helper.js';
 
 const failure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' } as const;

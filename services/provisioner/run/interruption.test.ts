@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { helperReply } from '../../../test/fakes/fake-helper.js';
-import { dropped, refused, tooLate } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { helperReply } from '../../../test/support/fakes/fake-helper.js';
+import { dropped, refused, tooLate } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import type { Interruption } from '../model/outcome.js';
 
 const fail = { kind: 'FAIL', failure: dropped } as const;

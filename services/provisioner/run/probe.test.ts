@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { newBootId, newRunId } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { FakeClock, settle } from '../../../test/fakes/fake-clock.js';
-import { FakeNode } from '../../../test/fakes/fake-node-agent.js';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
+import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
 import { createAskNode, createIncumbentCheck } from './probe.js';
 
 function sighted(node: FakeNode) {

@@ -1,9 +1,9 @@
 // Runs of which somebody looks on while they go on.
 
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/fakes/fake-clock.js';
-import { status } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { status } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import type { RunProgress } from './progress.js';
 
 /** What a run was at, by its own word, at every call to its node and in the end. */

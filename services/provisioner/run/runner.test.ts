@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { newBootId, parseIdentity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
-import { helperReply } from '../../../test/fakes/fake-helper.js';
-import { refused, status, tooLate } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/fakes/run-bench.js';
+import { helperReply } from '../../../test/support/fakes/fake-helper.js';
+import { refused, status, tooLate } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import { HelperError } from '../model/helper.js';
 
 describe('a run that goes well', () => {

@@ -1,9 +1,9 @@
 import { createHash, createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../shared/trust/secret.js';
-import { dropped, refused, status } from '../../../test/fakes/fake-node-agent.js';
-import { RunBench, type RunBenchOptions } from '../../../test/fakes/run-bench.js';
-import { SiteKeys } from '../../../test/fakes/site-keys.js';
+import { dropped, refused, status } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunBench, type RunBenchOptions } from '../../../test/support/harnesses/run-harness.js';
+import { SiteKeys } from '../../../test/support/site-keys.js';
 
 const site = new SiteKeys();
 

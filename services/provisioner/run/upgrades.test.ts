@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { anotherCertificate, type Fault, refused, status } from '../../../test/fakes/fake-node-agent.js';
-import { type RunBench, upgradeBench } from '../../../test/fakes/run-bench.js';
+import {
+  anotherCertificate,
+  type Fault,
+  refused,
+  status,
+} from '../../../test/support/fakes/fake-node-agent.js';
+import { type RunBench, upgradeBench } from '../../../test/support/harnesses/run-harness.js';
 import type { CallFailure } from '../model/node-agent.js';
 
 const upgraded = { kind: 'UPGRADED', from: '1.0.0', to: '2.0.0' };

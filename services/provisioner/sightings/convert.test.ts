@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { NodeEventType, NodeSource } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { wireEvent, wireNode } from '../../../test/fakes/fake-discovery.js';
-import { boot } from '../../../test/fakes/node-events.js';
+import { wireEvent, wireNode } from '../../../test/support/fakes/fake-discovery.js';
+import { boot } from '../../../test/support/node-events.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
 
 const bytes = Buffer.from('ab'.repeat(32), 'hex');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { watchLog } from './watch-log.js';
 
 function lines() {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import { newRunId } from '../../../shared/model/identity.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { heapBytesOf } from '../../../test/fakes/heap.js';
-import { boot, identity } from '../../../test/fakes/node-events.js';
-import { event } from '../../../test/fakes/provisioning-events.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { heapBytesOf } from '../../../test/support/heap.js';
+import { boot, identity } from '../../../test/support/node-events.js';
+import { event } from '../../../test/support/provisioning-events.js';
 import { History, type HistoryLimits } from './history.js';
 import type { LeftHost } from './host-history.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { identity } from '../../../test/fakes/node-events.js';
-import { left, run } from '../../../test/fakes/waits-bench.js';
+import { left, run } from '../../../test/support/harnesses/waits-harness.js';
+import { identity } from '../../../test/support/node-events.js';
 import type { Past, RunRecord } from './host-history.js';
 import { withRecalled } from './merge-history.js';
 

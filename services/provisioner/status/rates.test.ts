@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { Rates } from './rates.js';
 
 it('a rate is the mean over the last minute, and forgets what is older', async () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { event } from '../../../test/fakes/provisioning-events.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { event } from '../../../test/support/provisioning-events.js';
 import { Tally } from './run-counters.js';
 
 it('counts how runs ended, by reason, and how fast', () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { AgentBench, reasonOf } from '../../../test/fakes/agent-bench.js';
-import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.js';
+import { AgentBench, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
 import type { NodeFile } from '../../model/node-files.js';
 
 function file(path: string, content = path): NodeFile {

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { AgentBench, configuration, reasonOf } from '../../../test/fakes/agent-bench.js';
-import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
-import { settle } from '../../../test/fakes/fake-clock.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { AgentBench, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
 import { verifyChallenge } from '../../trust/challenge.js';
 import { proof } from '../../trust/proof.js';
 import { Secret } from '../../trust/secret.js';

@@ -1,7 +1,12 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { AgentBench, configuration, type Run, reasonOf } from '../../../test/fakes/agent-bench.js';
-import { PowerLossError } from '../../../test/fakes/crashing-files.js';
-import { settle } from '../../../test/fakes/fake-clock.js';
+import { PowerLossError } from '../../../test/support/fakes/crashing-files.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import {
+  AgentBench,
+  configuration,
+  type Run,
+  reasonOf,
+} from '../../../test/support/harnesses/agent-harness.js';
 import type { Agent } from './agent.js';
 import { AgentStoppedError } from './refusal.js';
 

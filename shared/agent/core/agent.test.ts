@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { AgentBench, configuration, reasonOf } from '../../../test/fakes/agent-bench.js';
-import { settle } from '../../../test/fakes/fake-clock.js';
+import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { AgentBench, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
 import { newRunId, type RunId } from '../../model/identity.js';
 import { proof } from '../../trust/proof.js';
 

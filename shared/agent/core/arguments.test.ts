@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { AgentBench } from '../../../test/fakes/agent-bench.js';
-import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.js';
+import { AgentBench } from '../../../test/support/harnesses/agent-harness.js';
 import { checkConfiguration, checkNonce, checkSplay, checkSubject, readSettings } from './arguments.js';
 import { type Configuration, filesOf } from './configuration.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { AgentBench } from '../../../test/fakes/agent-bench.js';
-import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.js';
+import { AgentBench } from '../../../test/support/harnesses/agent-harness.js';
 import { newBootId, newRunId, parseIdentity } from '../../model/identity.js';
 import type { Arguments, Caller, PendingStop, Rpc, StopRpc } from './call.js';
 import { type AdmissionContext, checkAdmission, checkRequest } from './checks.js';

@@ -1,7 +1,7 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { agentConfiguration } from '../../../test/fakes/agent-configurations.js';
-import { makeCertificate, type TestCertificate } from '../../../test/fakes/certificates.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.js';
+import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.js';
 import { encryptKey, newX25519Pair, sharedSecret } from '../../trust/key-transfer.js';
 import { Secret } from '../../trust/secret.js';
 import { type KeyMatch, matchNodeKeys, type NodeKeys } from './key-match.js';

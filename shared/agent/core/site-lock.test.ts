@@ -1,5 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { AgentBench, configuration, type Run, reasonOf } from '../../../test/fakes/agent-bench.js';
+import {
+  AgentBench,
+  configuration,
+  type Run,
+  reasonOf,
+} from '../../../test/support/harnesses/agent-harness.js';
 import { newRunId } from '../../model/identity.js';
 import type { Agent } from './agent.js';
 

@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { RpcError } from '../../grpc/errors.js';
 import { ReportFailureLog } from './report-failure-log.js';
 

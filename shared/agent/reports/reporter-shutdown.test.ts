@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
-import { FakeRegistry } from '../../../test/fakes/fake-registry.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { FakeRegistry } from '../../../test/support/fakes/fake-registry.js';
 import { RpcError } from '../../grpc/errors.js';
 import { newBootId, parseIdentity } from '../../model/identity.js';
 import { silentLogger } from '../../telemetry/logger.js';

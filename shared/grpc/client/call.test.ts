@@ -1,6 +1,6 @@
 import { type ClientUnaryCall, Metadata, status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { RpcError } from '../errors.js';
 import { callUnary, type RetryOptions, retrying, type UnaryMethod } from './call.js';
 

@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { type CertificateWish, dayMs, makeCertificate } from '../../../test/fakes/certificates.js';
-import { FakeClock } from '../../../test/fakes/fake-clock.js';
+import { type CertificateWish, dayMs, makeCertificate } from '../../../test/support/certificates.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { defaultRolePatterns } from '../../tls/roles.js';
 import { certificateAuthenticator } from './certificate-authenticator.js';
 import type { AuthContext } from './peer-name.js';

@@ -4,7 +4,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Clock } from '../../../shared/async/clock.js';
-import { CoarseClock } from '../../fakes/coarse-clock.js';
+import { CoarseClock } from '../../support/fakes/coarse-clock.js';
 
 const everyMs = 20;
 

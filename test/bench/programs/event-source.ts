@@ -11,7 +11,7 @@ import { openStore } from '../../../services/provisioner/store/local/open.js';
 import { systemClock } from '../../../shared/async/clock.js';
 import { startServer } from '../../../shared/grpc/server/server.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { sampleEvents } from '../../fakes/provisioning-events.js';
+import { sampleEvents } from '../../support/provisioning-events.js';
 
 const everyMs = 10;
 /** What waits to be written, while as many are published as are written. */

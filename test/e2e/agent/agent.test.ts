@@ -3,8 +3,8 @@ import { release } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
-import { snapshot } from '../../fakes/directory-snapshot.js';
-import { mayMount, SmallDisk } from '../../fakes/small-disk.js';
+import { snapshot } from '../../support/directory-snapshot.js';
+import { mayMount, SmallDisk } from '../../support/small-disk.js';
 import { Site, slipway } from './site.js';
 
 const named = { SLIPWAY_IDENTITY: 'n1' };

@@ -14,7 +14,7 @@ import {
 import { callUnary } from '../../../shared/grpc/client/call.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import { proof } from '../../../shared/trust/proof.js';
-import { snapshot } from '../../fakes/directory-snapshot.js';
+import { snapshot } from '../../support/directory-snapshot.js';
 import { Site, slipway, timeoutMs } from './site.js';
 
 /** Connects as a caller that knows the fleet's secret. @param certificate a path without ".pem" */

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { snapshot } from '../../fakes/directory-snapshot.js';
+import { snapshot } from '../../support/directory-snapshot.js';
 import { Site } from './site.js';
 
 const preload = new URL('./kill-at.mjs', import.meta.url).href;

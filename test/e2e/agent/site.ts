@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
 import { builtFile } from '../../../cli/launch/project.js';
 import { until } from '../../../cli/launch/until.js';
-import { temporaryDirectory } from '../../fakes/temporary-directory.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 type Env = Readonly<Record<string, string>>;
 

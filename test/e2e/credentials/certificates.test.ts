@@ -7,13 +7,13 @@ import { expect, test } from 'vitest';
 import { projectRoot } from '../../../cli/launch/project.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { temporaryDirectory } from '../../fakes/temporary-directory.js';
-import { untilConfirmed } from '../confirmed.js';
-import { loggedOf, secretsOf } from '../logged.js';
-import { filesOfNodes, type NodeFiles } from '../node-files.js';
-import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { exampleHelper, prepareStack, testHelper } from '../workspace.js';
-import { needsOpenssl, openssl } from './openssl.js';
+import { untilConfirmed } from '../../support/e2e/confirmed.js';
+import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.js';
+import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
+import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
+import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { exampleHelper, prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 /** An RSA key takes a while. */
 const nodes = 8;

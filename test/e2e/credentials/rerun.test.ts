@@ -6,13 +6,17 @@ import { expect, test } from 'vitest';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
-import { temporaryDirectory } from '../../fakes/temporary-directory.js';
-import { openCompactToken, publicKeyOf } from '../compact-tokens.js';
-import { untilCommitted, untilConfigured, untilConfirmed } from '../confirmed.js';
-import { credentialsOf, type NodeCredentials, withoutCredentials } from '../credentials-on-disk.js';
-import { filesOfNodes, type NodeFiles } from '../node-files.js';
-import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { prepareStack, testHelper } from '../workspace.js';
+import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
+import { untilCommitted, untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.js';
+import {
+  credentialsOf,
+  type NodeCredentials,
+  withoutCredentials,
+} from '../../support/e2e/credentials-on-disk.js';
+import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
+import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { reprovision } from './reprovision.js';
 
 const nodes = 24;

@@ -5,7 +5,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { temporaryDirectory } from '../../fakes/temporary-directory.js';
 import {
   type CompactToken,
   ed25519PublicKey,
@@ -16,13 +15,14 @@ import {
   openCompactToken,
   publicKeyOf,
   secondsOfKsuid,
-} from '../compact-tokens.js';
-import { untilConfirmed } from '../confirmed.js';
-import { loggedOf, secretsOf } from '../logged.js';
-import { filesOfNodes, type NodeFiles } from '../node-files.js';
-import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { exampleHelper, prepareStack } from '../workspace.js';
-import { needsOpenssl, needsProgram, openssl } from './openssl.js';
+} from '../../support/e2e/compact-tokens.js';
+import { untilConfirmed } from '../../support/e2e/confirmed.js';
+import { needsOpenssl, needsProgram, openssl } from '../../support/e2e/credentials/openssl.js';
+import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
+import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
+import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { exampleHelper, prepareStack } from '../../support/e2e/workspace.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const nodes = 40;
 const yearSeconds = 365 * 86_400;

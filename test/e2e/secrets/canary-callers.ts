@@ -16,7 +16,7 @@ import { pinnedNodeCredentials } from '../../../shared/grpc/client/node-credenti
 import { registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
 import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
 import { signReport } from '../../../shared/trust/report-envelope.js';
-import { makeCertificate } from '../../fakes/certificates.js';
+import { makeCertificate } from '../../support/certificates.js';
 
 const timeoutMs = 10_000;
 

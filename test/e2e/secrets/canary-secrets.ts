@@ -11,9 +11,9 @@ import {
 } from '../../../shared/trust/mint-provisioning-token.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
-import { makeCertificate } from '../../fakes/certificates.js';
-import { newEd25519Pair } from '../compact-tokens.js';
-import type { RotatingIssuer } from '../rotating-issuer.js';
+import { makeCertificate } from '../../support/certificates.js';
+import { newEd25519Pair } from '../../support/e2e/compact-tokens.js';
+import type { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
 import { Mark } from './marks.js';
 
 /** The texts: whatever is made of them holds them. */

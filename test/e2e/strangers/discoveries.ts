@@ -6,8 +6,8 @@ import { createServer } from 'node:tls';
 import { onTestFinished } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../../fakes/certificates.js';
-import { trusted } from './reports.js';
+import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
+import { trusted } from '../../support/e2e/strangers/reports.js';
 import { listen } from './servers.js';
 
 /** What it shows: its own certificate first, PEM. */

@@ -10,12 +10,9 @@ import { freePorts } from '../../../cli/launch/ports.js';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import { launch } from '../../../cli/launch/service-process.js';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { temporaryDirectory } from '../../fakes/temporary-directory.js';
-import { untilConfigured, untilConfirmed } from '../confirmed.js';
-import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { prepareStack, testHelper } from '../workspace.js';
-import { introduction, obedient, startAgent } from './agents.js';
-import { untilLine } from './log.js';
+import { untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.js';
+import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { untilLine } from '../../support/e2e/strangers/log.js';
 import {
   fleetToken,
   newSigner,
@@ -26,7 +23,10 @@ import {
   type SeenNode,
   say,
   type Voice,
-} from './reports.js';
+} from '../../support/e2e/strangers/reports.js';
+import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { introduction, obedient, startAgent } from './agents.js';
 import type { StrangersServer } from './servers.js';
 
 /** One is run first and waits for the helper; the others wait for their turn. */

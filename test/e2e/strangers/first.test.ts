@@ -4,15 +4,15 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
-import { openCompactToken, publicKeyOf } from '../compact-tokens.js';
-import { untilConfirmed } from '../confirmed.js';
-import { launchNode } from '../lone-node.js';
-import { NodeFiles } from '../node-files.js';
-import { prepareStack, testHelper } from '../workspace.js';
+import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
+import { untilConfirmed } from '../../support/e2e/confirmed.js';
+import { launchNode } from '../../support/e2e/lone-node.js';
+import { NodeFiles } from '../../support/e2e/node-files.js';
+import { linesOf, untilLine, untilRunEnded } from '../../support/e2e/strangers/log.js';
+import { fleetToken, newSigner, Onlooker, registryAt, say } from '../../support/e2e/strangers/reports.js';
+import { decode } from '../../support/e2e/strangers/wire.js';
+import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { introduction, obedient, startAgent } from './agents.js';
-import { linesOf, untilLine, untilRunEnded } from './log.js';
-import { fleetToken, newSigner, Onlooker, registryAt, say } from './reports.js';
-import { decode } from './wire.js';
 
 const identity = 'late.example.net';
 

@@ -6,13 +6,12 @@ import { setInterval as every } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { openCompactToken, publicKeyOf } from '../compact-tokens.js';
-import { untilConfirmed } from '../confirmed.js';
-import { loggedOf, secretsOf } from '../logged.js';
-import { filesOfNodes } from '../node-files.js';
-import { nodesOnDisk, notWhole } from '../nodes-on-disk.js';
-import { prepareStack, testHelper } from '../workspace.js';
-import { linesOf } from './log.js';
+import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
+import { untilConfirmed } from '../../support/e2e/confirmed.js';
+import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
+import { filesOfNodes } from '../../support/e2e/node-files.js';
+import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { linesOf } from '../../support/e2e/strangers/log.js';
 import {
   deliver,
   fleetToken,
@@ -25,10 +24,11 @@ import {
   say,
   sealed,
   type Voice,
-} from './reports.js';
+} from '../../support/e2e/strangers/reports.js';
+import { RefusedCall } from '../../support/e2e/strangers/wire.js';
+import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { agentPaths, passOn, StrangersServer } from './servers.js';
 import { ReportTap } from './tap.js';
-import { RefusedCall } from './wire.js';
 
 /** Where the impostor is. */
 const elsewhere = '127.0.0.66';

@@ -3,9 +3,9 @@
 
 import { expect } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { type Envelope, registryAt, trusted } from './reports.js';
+import { type Envelope, registryAt, trusted } from '../../support/e2e/strangers/reports.js';
+import { decode } from '../../support/e2e/strangers/wire.js';
 import { type HeardCall, StrangersServer } from './servers.js';
-import { decode } from './wire.js';
 
 const path = '/slipway.discovery.v1.NodeRegistryService/Report';
 

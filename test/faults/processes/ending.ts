@@ -3,9 +3,9 @@
 
 import { until } from '../../../cli/launch/until.js';
 import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
-import { credentialsOf } from '../../e2e/credentials-on-disk.js';
-import { mixedStamps } from '../../e2e/nodes-on-disk.js';
-import { processesWith } from '../../e2e/processes.js';
+import { credentialsOf } from '../../support/e2e/credentials-on-disk.js';
+import { mixedStamps } from '../../support/e2e/nodes-on-disk.js';
+import { processesWith } from '../../support/e2e/processes.js';
 import type { Cell, FaultStep } from '../table.js';
 import { newRelease, patienceMs, type Scene } from './scene.js';
 import type { NodeStory } from './story.js';

@@ -4,7 +4,7 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LogLine, untilLine } from '../../e2e/strangers/log.js';
+import { type LogLine, untilLine } from '../../support/e2e/strangers/log.js';
 import type { FaultName, FaultStep } from '../table.js';
 import { type Form, intervalFor, type ProgramFault } from './forms.js';
 import { Gate } from './gate.js';

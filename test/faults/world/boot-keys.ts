@@ -3,7 +3,7 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import type { CsrSubject, CsrWithKey } from '../../../shared/agent/core/own-keys.js';
 import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import { makeCsr } from '../../fakes/csr-maker.js';
+import { makeCsr } from '../../support/csr-maker.js';
 
 /** Nothing is signed or served with it: only its hash counts here. */
 const key = generateKeyPairSync('ed25519').privateKey;

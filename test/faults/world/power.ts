@@ -1,7 +1,7 @@
 // A disk whose end is the machine's: where it loses power, so does all the rest.
 
 import type { Files } from '../../../shared/agent/state/files.js';
-import { PowerLossError } from '../../fakes/crashing-files.js';
+import { PowerLossError } from '../../support/fakes/crashing-files.js';
 
 /** @param lost called when an operation finds that the power is gone */
 export function tellingOfPowerLoss(files: Files, lost: () => void): Files {

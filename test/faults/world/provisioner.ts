@@ -12,7 +12,7 @@ import { createProvisioner, type Provisioner } from '../../../services/provision
 import type { Random } from '../../../shared/async/random.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
-import type { FakeClock } from '../../fakes/fake-clock.js';
+import type { FakeClock } from '../../support/fakes/fake-clock.js';
 import type { WorldDiscovery } from './discovery.js';
 import type { Faults } from './faults.js';
 import { worldHelper } from './helper.js';

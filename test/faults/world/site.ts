@@ -3,8 +3,8 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import { Secret } from '../../../shared/trust/secret.js';
 import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.js';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../../fakes/certificates.js';
-import { SiteKeys } from '../../fakes/site-keys.js';
+import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
+import { SiteKeys } from '../../support/site-keys.js';
 
 /** What the helper reads on standard input, as far as the world's helper looks at it. */
 export interface HelperQuestion {

@@ -6,7 +6,7 @@ import type { RunFeatures } from '../../../services/provisioner/run/run-context.
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import { parseIdentity } from '../../../shared/model/identity.js';
 import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { FakeClock, settle } from '../../fakes/fake-clock.js';
+import { FakeClock, settle } from '../../support/fakes/fake-clock.js';
 import { WorldDiscovery } from './discovery.js';
 import { Faults } from './faults.js';
 import { Invariants } from './invariants.js';

@@ -9,7 +9,7 @@ import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { TlsFiles } from '../../../shared/tls/tls-files.js';
-import { RotatingTrust } from '../../e2e/rotating-trust.js';
+import { RotatingTrust } from '../../support/e2e/rotating-trust.js';
 
 /** A provisioner on a busy machine takes its time. */
 const timeoutMs = 30_000;

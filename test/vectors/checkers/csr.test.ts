@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { makeCsr } from '../../fakes/csr-maker.js';
+import { makeCsr } from '../../support/csr-maker.js';
 import { MalformedFileError } from '../checker.js';
 import { csr } from './csr.js';
 

@@ -6,7 +6,7 @@ import {
   numbers,
   startEventLog,
   untilCommitted,
-} from '../../../../test/fakes/event-log-bench.js';
+} from '../../../../test/support/harnesses/event-log-harness.js';
 import type { EventLogOptions } from './event-log.js';
 
 describe('an event log that cannot be written', () => {

@@ -1,6 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { numbers, startEventLog, untilCommitted } from '../../../../test/fakes/event-log-bench.js';
+import {
+  numbers,
+  startEventLog,
+  untilCommitted,
+} from '../../../../test/support/harnesses/event-log-harness.js';
 
 describe('the event log', () => {
   it('gives events to readers once they are committed, in order and as they were encoded', async () => {

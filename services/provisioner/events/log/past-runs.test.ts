@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../../shared/model/identity.js';
-import { event, sampleEvents } from '../../../../test/fakes/provisioning-events.js';
+import { event, sampleEvents } from '../../../../test/support/provisioning-events.js';
 import type { ProvisioningEvent } from '../../model/event.js';
 import { StoreError } from '../../store/log-store.js';
 import { headerOf } from './header.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../../test/fakes/fake-clock.js';
-import { FakeEventLog, plain } from '../../../../test/fakes/fake-event-log.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
 import { Commits, lingerMs } from './commit-notifier.js';
 
 function setUp() {

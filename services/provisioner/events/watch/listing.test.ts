@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Turns } from '../../../../shared/async/time-slicer.js';
-import { sequenceOf } from '../../../../test/fakes/event-reader.js';
-import { FakeClock } from '../../../../test/fakes/fake-clock.js';
-import { FakeEventLog, plain } from '../../../../test/fakes/fake-event-log.js';
+import { sequenceOf } from '../../../../test/support/event-reader.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
 import type { Order } from '../../model/log-reader.js';
 import { type EventFilter, everyEvent } from './filter.js';
 import { firstPlace, list, mostLookedAt, type Page, type Place } from './listing.js';

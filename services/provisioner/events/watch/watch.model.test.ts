@@ -2,9 +2,9 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EventReader, sequenceOf, Watching } from '../../../../test/fakes/event-reader.js';
-import { settle } from '../../../../test/fakes/fake-clock.js';
-import { FakeEventLog } from '../../../../test/fakes/fake-event-log.js';
+import { EventReader, sequenceOf, Watching } from '../../../../test/support/event-reader.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.js';
+import { FakeEventLog } from '../../../../test/support/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
 import { mostEvents } from './log-slice.js';
 import type { WatchItem } from './watch.js';

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { EventReader, Watching } from '../../../../test/fakes/event-reader.js';
-import { settle } from '../../../../test/fakes/fake-clock.js';
-import { FakeEventLog, plain } from '../../../../test/fakes/fake-event-log.js';
+import { EventReader, Watching } from '../../../../test/support/event-reader.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.js';
+import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
 import { mostBytes } from './log-slice.js';
 import { beginningOf, NotReachedError, type Start } from './start.js';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { FakeClock } from '../../../../test/fakes/fake-clock.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import type { HelperTrial } from '../../helper/dry-run.js';
 import { encodeInput } from '../../helper/input.js';
 import { parseReply } from '../../helper/reply.js';

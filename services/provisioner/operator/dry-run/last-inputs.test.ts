@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../../shared/model/identity.js';
-import { FakeHelper } from '../../../../test/fakes/fake-helper.js';
+import { FakeHelper } from '../../../../test/support/fakes/fake-helper.js';
 import type { HelperInput } from '../../model/helper.js';
 import { LastInputs } from './last-inputs.js';
 

@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { dropped, type Fault, refused, status, tooLate } from '../../../../test/fakes/fake-node-agent.js';
-import { RunBench, upgradeBench } from '../../../../test/fakes/run-bench.js';
+import {
+  dropped,
+  type Fault,
+  refused,
+  status,
+  tooLate,
+} from '../../../../test/support/fakes/fake-node-agent.js';
+import { RunBench, upgradeBench } from '../../../../test/support/harnesses/run-harness.js';
 import type { Interruption } from '../../model/outcome.js';
 
 const done: Fault = { kind: 'LOSE_REPLY', failure: dropped };

@@ -7,8 +7,8 @@ import {
   refused,
   status,
   tooLate,
-} from '../../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../../test/fakes/run-bench.js';
+} from '../../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../../test/support/harnesses/run-harness.js';
 import type { CallFailure } from '../../model/node-agent.js';
 
 /** Ways in which nobody learns what became of a call. */

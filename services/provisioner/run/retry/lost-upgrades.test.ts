@@ -6,8 +6,8 @@ import {
   refused,
   status,
   tooLate,
-} from '../../../../test/fakes/fake-node-agent.js';
-import { type RunBench, upgradeBench } from '../../../../test/fakes/run-bench.js';
+} from '../../../../test/support/fakes/fake-node-agent.js';
+import { type RunBench, upgradeBench } from '../../../../test/support/harnesses/run-harness.js';
 import type { CallFailure } from '../../model/node-agent.js';
 
 const upgraded = { kind: 'UPGRADED', from: '1.0.0', to: '2.0.0' };

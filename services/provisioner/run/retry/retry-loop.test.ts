@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { dropped, refused, status, tooLate } from '../../../../test/fakes/fake-node-agent.js';
-import { RunBench } from '../../../../test/fakes/run-bench.js';
+import { dropped, refused, status, tooLate } from '../../../../test/support/fakes/fake-node-agent.js';
+import { RunBench } from '../../../../test/support/harnesses/run-harness.js';
 import type { CallFailure } from '../../model/node-agent.js';
 
 const fail = (failure: CallFailure) => ({ kind: 'FAIL', failure }) as const;

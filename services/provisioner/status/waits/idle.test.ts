@@ -13,7 +13,7 @@ import {
   said,
   until,
   waits,
-} from '../../../../test/fakes/waits-bench.js';
+} from '../../../../test/support/harnesses/waits-harness.js';
 import type { OutcomeKind } from '../../model/outcome.js';
 import type { LeftHost, RunRecord } from '../host-history.js';
 import { adviceOn } from './remediation.js';

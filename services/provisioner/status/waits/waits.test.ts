@@ -1,7 +1,14 @@
 // Each test is a line of the table that waits.ts is: where the host stands, and what is said of it.
 
 import { describe, expect, it } from 'vitest';
-import { breaker, causes, now, pause, said, waits } from '../../../../test/fakes/waits-bench.js';
+import {
+  breaker,
+  causes,
+  now,
+  pause,
+  said,
+  waits,
+} from '../../../../test/support/harnesses/waits-harness.js';
 import { adviceOn } from './remediation.js';
 import type { Standing } from './wait.js';
 

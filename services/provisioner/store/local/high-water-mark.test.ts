@@ -1,9 +1,9 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { dataFolder, numbers, untilCommitted } from '../../../../test/fakes/event-log-bench.js';
-import { FakeClock } from '../../../../test/fakes/fake-clock.js';
-import { event } from '../../../../test/fakes/provisioning-events.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
+import { dataFolder, numbers, untilCommitted } from '../../../../test/support/harnesses/event-log-harness.js';
+import { event } from '../../../../test/support/provisioning-events.js';
 import { EventLog } from '../../events/log/event-log.js';
 import { beginningOf } from '../../events/watch/start.js';
 import { HeadNote } from './high-water-mark.js';

@@ -1,8 +1,8 @@
 import { copyFileSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { dataFolder } from '../../../../test/fakes/event-log-bench.js';
-import { usedBytes } from '../../../../test/fakes/log-file.js';
+import { dataFolder } from '../../../../test/support/harnesses/event-log-harness.js';
+import { usedBytes } from '../../../../test/support/log-file.js';
 import { eventRecord } from '../record.js';
 import { LmdbFile } from './lmdb-file.js';
 import { LmdbStore } from './lmdb-store.js';

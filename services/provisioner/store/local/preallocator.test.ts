@@ -3,7 +3,7 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
-import { dataFolder } from '../../../../test/fakes/event-log-bench.js';
+import { dataFolder } from '../../../../test/support/harnesses/event-log-harness.js';
 import type { Change } from '../log-store.js';
 import { eventRecord } from '../record.js';
 import { LmdbFile } from './lmdb-file.js';

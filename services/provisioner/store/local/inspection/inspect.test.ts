@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, truncateSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../../test/fakes/fake-clock.js';
-import { usedBytes } from '../../../../../test/fakes/log-file.js';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
+import { usedBytes } from '../../../../../test/support/log-file.js';
 import { eventRecord } from '../../record.js';
 import { openStore } from '../open.js';
 import { isDamage } from '../origin.js';
