@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Decides as facts.py does, in a process that lives on from node to node: for `helper_mode: persistent`.
+"""A version of facts.py for `helper_mode: persistent`.
 
-What takes long, such as connecting to a database, is done once, before the loop. An exception ends the process: the
-node fails with what it says, and another process is started for the next one.
+Put slow set-up, such as a database connection, before the loop. An uncaught exception fails the current node's run,
+and the provisioner starts a new process.
 """
 
 import json
@@ -10,7 +10,7 @@ import sys
 
 
 def decide(request):
-    # The inventory is a string that holds JSON, so it is decoded once more.
+    # The inventory is a JSON string, so it needs a second decode.
     facts = json.loads(request["inventory"])["facts"]
 
     if facts.get("retired"):
@@ -24,11 +24,11 @@ def decide(request):
 
     return {
         "configuration": {
-            # Out of provisioning mode: without this the node would come back for more.
+            # Without this setting, the node can restart into provisioning mode.
             "plugin.choria.server.provision": "false",
             "identity": request["identity"],
             "collectives": ",".join(collectives),
-            # Every value is a string, also where it means a number.
+            # All values must be strings, including numbers.
             "registerinterval": str(300),
         }
     }
@@ -38,7 +38,7 @@ if __name__ == "__main__":
     # The loop ends when the provisioner closes standard input.
     for line in sys.stdin:
         request = json.loads(line)
-        # Says for which node it is: an answer that got out of step is refused, and configures no other node.
+        # With the identity, the provisioner rejects a stray reply instead of applying it to another node.
         reply = {"identity": request["identity"], **decide(request)}
-        # One line, and at once: without flush it would wait in a buffer until there is more.
+        # Flush, or the reply stays in the buffer and the request times out.
         print(json.dumps(reply), flush=True)

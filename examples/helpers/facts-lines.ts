@@ -1,14 +1,13 @@
 #!/usr/bin/env node
-// Decides as facts.ts does, in a process that lives on from node to node: for `helper_mode: persistent`. What takes
-// long, such as connecting to a database, is done once, before the loop. An exception ends the process: the node fails
-// with what it says, and another process is started for the next one.
-// Node runs this file as it is from version 22.18 on; before that, `node --import tsx facts-lines.ts` does.
+// A version of facts.ts for `helper_mode: persistent`. Put slow set-up, such as a database connection, before the
+// loop. An uncaught exception fails the current node's run, and the provisioner starts a new process.
+// Before Node.js 22.18, run this file with `node --import tsx facts-lines.ts`.
 
 import { createInterface } from 'node:readline';
 
 interface Request {
   readonly identity: string;
-  /** A string that holds JSON, so it is decoded once more. */
+  /** A JSON string, which needs a second decode. */
   readonly inventory: string;
 }
 
@@ -17,7 +16,7 @@ interface Facts {
   readonly role?: string;
 }
 
-/** The part of a reply that this helper makes use of. */
+/** The reply keys that this helper uses. */
 interface Reply {
   readonly defer?: boolean;
   readonly shutdown?: boolean;
@@ -36,11 +35,11 @@ function decide(request: Request): Reply {
 
   return {
     configuration: {
-      // Out of provisioning mode: without this the node would come back for more.
+      // Without this setting, the node can restart into provisioning mode.
       'plugin.choria.server.provision': 'false',
       identity: request.identity,
       collectives: ['mcollective', ...(facts.role ? [facts.role] : [])].join(','),
-      // Every value is a string, also where it means a number.
+      // All values must be strings, including numbers.
       registerinterval: String(300),
     },
   };
@@ -49,7 +48,7 @@ function decide(request: Request): Reply {
 // The loop ends when the provisioner closes standard input.
 for await (const line of createInterface({ input: process.stdin })) {
   const request: Request = JSON.parse(line);
-  // Says for which node it is: an answer that got out of step is refused, and configures no other node.
+  // With the identity, the provisioner rejects a stray reply instead of applying it to another node.
   const reply = { identity: request.identity, ...decide(request) };
   process.stdout.write(`${JSON.stringify(reply)}\n`);
 }

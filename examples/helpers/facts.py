@@ -6,7 +6,7 @@ import sys
 
 
 def decide(request):
-    # The inventory is a string that holds JSON, so it is decoded once more.
+    # The inventory is a JSON string, so it needs a second decode.
     inventory = json.loads(request["inventory"])
     facts = inventory["facts"]
 
@@ -21,11 +21,11 @@ def decide(request):
 
     return {
         "configuration": {
-            # Out of provisioning mode: without this the node would come back for more.
+            # Without this setting, the node can restart into provisioning mode.
             "plugin.choria.server.provision": "false",
             "identity": request["identity"],
             "collectives": ",".join(collectives),
-            # Every value is a string, also where it means a number.
+            # All values must be strings, including numbers.
             "registerinterval": str(300),
         }
     }

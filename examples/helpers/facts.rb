@@ -5,7 +5,7 @@ require "json"
 
 def parse_input
   request = JSON.parse(STDIN.read)
-  # The inventory is a string that holds JSON, so it is decoded once more.
+  # The inventory is a JSON string, so it needs a second decode.
   request["inventory"] = JSON.parse(request["inventory"])
   request
 end
@@ -21,11 +21,11 @@ def decide(request)
 
   {
     "configuration" => {
-      # Out of provisioning mode: without this the node would come back for more.
+      # Without this setting, the node can restart into provisioning mode.
       "plugin.choria.server.provision" => "false",
       "identity" => request["identity"],
       "collectives" => ["mcollective", facts["role"]].compact.join(","),
-      # Every value is a string, also where it means a number.
+      # All values must be strings, including numbers.
       "registerinterval" => 300.to_s
     }
   }

@@ -1,12 +1,12 @@
 #!/usr/bin/env node
 // Configures a node by its facts: nodes of a role share a collective, and retired machines are shut down.
-// Node runs this file as it is from version 22.18 on; before that, `node --import tsx facts.ts` does.
+// Before Node.js 22.18, run this file with `node --import tsx facts.ts`.
 
 import { json } from 'node:stream/consumers';
 
 interface Request {
   readonly identity: string;
-  /** A string that holds JSON, so it is decoded once more. */
+  /** A JSON string, which needs a second decode. */
   readonly inventory: string;
 }
 
@@ -15,7 +15,7 @@ interface Facts {
   readonly role?: string;
 }
 
-/** The part of a reply that this helper makes use of. */
+/** The reply keys that this helper uses. */
 interface Reply {
   readonly defer?: boolean;
   readonly shutdown?: boolean;
@@ -34,11 +34,11 @@ function decide(request: Request): Reply {
 
   return {
     configuration: {
-      // Out of provisioning mode: without this the node would come back for more.
+      // Without this setting, the node can restart into provisioning mode.
       'plugin.choria.server.provision': 'false',
       identity: request.identity,
       collectives: ['mcollective', ...(facts.role ? [facts.role] : [])].join(','),
-      // Every value is a string, also where it means a number.
+      // All values must be strings, including numbers.
       registerinterval: String(300),
     },
   };

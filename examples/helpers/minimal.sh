@@ -1,6 +1,5 @@
 #!/bin/sh
-# The smallest useful helper: every node gets the same configuration. It does not read its input, which is
-# allowed, and starts no other program, so that it is fast.
+# Gives every node the same configuration. A helper does not have to read its input.
 
 printf '%s\n' '{
   "configuration": {

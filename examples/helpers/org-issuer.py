@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Enrols nodes into an organisation: for a site whose nodes prove who they are with tokens that Slipway signs
-(features.ed25519, jwt_signing_key). The node makes its key and keeps it; Slipway writes the token for it.
+"""Enrols nodes in a Choria organisation, in which they authenticate with tokens that Slipway signs
+(features.ed25519, jwt_signing_key). The node generates its own key, which never leaves it.
 
-The organisation's public key is read from a file, as "slipway keys new KEY --public FILE" writes it. The brokers
-have it too, and believe no token that does not come of it.
+Reads the organisation's public key from a file written by "slipway keys new KEY --public FILE". The brokers accept
+only tokens that chain to this key.
 """
 
 import json
@@ -16,7 +16,7 @@ YEAR = 365 * 24 * 60 * 60
 
 
 class Later(Exception):
-    """The node can be configured, but not now."""
+    """A temporary problem that defers the node."""
 
 
 def issuer_key():
@@ -35,7 +35,7 @@ def decide(request):
     return {
         "configuration": {
             "identity": request["identity"],
-            # Out of provisioning mode: without this the node would come back for more.
+            # Without this setting, the node can restart into provisioning mode.
             "plugin.choria.server.provision": "false",
             "plugin.security.provider": "choria",
             "plugin.security.issuer.names": ORGANISATION,
@@ -44,10 +44,10 @@ def decide(request):
             "plugin.security.choria.seed_file": os.path.join(key["directory"], "server.seed"),
             "plugin.choria.middleware_hosts": "broker.example.net:4222",
             "collectives": "choria",
-            # Every value is a string, also where it means a number.
+            # All values must be strings, including numbers.
             "registerinterval": str(300),
         },
-        # What the token says; "exp" is in seconds from now.
+        # Claims for the server token; "exp" is in seconds from now.
         "server_claims": {
             "exp": YEAR,
             "permissions": {"streams": True, "submission": True},

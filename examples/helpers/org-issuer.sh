@@ -1,9 +1,9 @@
 #!/bin/sh
-# Enrols nodes into an organisation: for a site whose nodes prove who they are with tokens that Slipway signs
-# (features.ed25519, jwt_signing_key). The node makes its key and keeps it; Slipway writes the token for it.
+# Enrols nodes in a Choria organisation, in which they authenticate with tokens that Slipway signs
+# (features.ed25519, jwt_signing_key). The node generates its own key, which never leaves it.
 #
-# Needs sed. The organisation's public key is read from a file, as "slipway keys new KEY --public FILE" writes it.
-# The brokers have it too, and believe no token that does not come of it.
+# Needs sed. Reads the organisation's public key from a file written by "slipway keys new KEY --public FILE".
+# The brokers accept only tokens that chain to this key.
 
 set -eu
 issuer_file=${ORG_ISSUER_FILE:-/etc/slipway/issuer.public}
@@ -13,10 +13,10 @@ later() {
   exit 0
 }
 
-# Slipway writes its input on one line, in an order that does not change:
+# The input is one line with a fixed key order:
 #   {"identity":"…","csr":null,"ed25519_pubkey":{"public_key":"…","directory":"…","signature":"…"},…
-# and what a node can fill as it likes comes after that. So these few values can be read without a JSON parser. For
-# more of the input, such as facts, use jq or another language.
+# Free-form node data comes later, so sed can safely extract these values. Use a JSON parser, such as jq, for
+# anything else.
 request=$(cat)
 value() { printf '%s\n' "$request" | sed -n "s/^{\"identity\":\"$1.*/\\1/p"; }
 identity=$(value '\([a-z0-9._-]*\)"')
@@ -27,8 +27,8 @@ directory=$(value '[a-z0-9._-]*","csr":null,"ed25519_pubkey":{"public_key":"[0-9
 [ -r "$issuer_file" ] || later "the public key of the organisation cannot be read: $issuer_file"
 issuer=$(tr -d '[:space:]' <"$issuer_file")
 
-# "plugin.choria.server.provision" takes the node out of provisioning mode: without it the node would come back for
-# more. server_claims go into the token; "exp" is in seconds from now, a year here.
+# Without "plugin.choria.server.provision", the node can restart into provisioning mode.
+# server_claims go into the server token; "exp" is in seconds from now (one year).
 cat <<REPLY
 {
   "configuration": {

@@ -1,15 +1,15 @@
 #!/bin/sh
-# A certificate authority small enough to try things with, where your own signing command would be. x509.sh and
-# x509.py call it. Needs openssl, 1.1.1 or newer.
+# A minimal certificate authority for testing x509.sh and x509.py. Replace it with your own signing command.
+# Needs OpenSSL 1.1.1 or newer.
 #
 #   x509-ca.sh sign IDENTITY <request.pem >certificate.pem
 #   x509-ca.sh ca >ca.pem
 #
-# Exit codes: 0 done; 75 not now, so that a helper defers; anything else is a failure, with the reason on standard
-# error.
+# Exit codes: 0 on success; 75 for a temporary failure, which defers the node. Any other code is an error, with the
+# reason on standard error.
 #
-# The CA lives in X509_CA_DIR (by default .slipway-example-ca in your home folder) and is made at first use. Only its
-# owner can read it: whoever has its key can make a certificate in any name. Certificates last X509_DAYS, 365.
+# The CA is created on first use in X509_CA_DIR (default ~/.slipway-example-ca). Only the owner can read it, because
+# its key can sign any name. Certificates are valid for X509_DAYS days (default 365).
 
 set -eu
 umask 077
@@ -19,7 +19,7 @@ days=${X509_DAYS:-365}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-# What certificates are to be like is written here, so that nothing depends on this machine's openssl.cnf.
+# Prints the certificate profiles, so that the result does not depend on the system's openssl.cnf.
 settings() {
   cat <<CONFIG
 [req]
@@ -41,8 +41,8 @@ subjectAltName = DNS:$1
 CONFIG
 }
 
-# Written under another name and then linked: helpers that run at once never see half of it, and where two of them
-# make one, the first is taken.
+# Writes a temporary file and hard-links it into place, so concurrent helpers never see a partial CA. The first link
+# wins.
 make_ca() {
   if [ -e "$file" ]; then return; fi
   mkdir -p "$dir"
@@ -55,8 +55,8 @@ make_ca() {
   rm "$new"
 }
 
-# Slipway has checked the request: its signature, its key, that IDENTITY is its only common name, and the deny list.
-# Of what else it asks for nothing is taken over: other names in it do not get into the certificate.
+# Slipway has already validated the CSR's signature, key and common name, and applied the deny list. Extensions in
+# the CSR, including alternative names, are not copied.
 sign() {
   settings "$1" >"$work/settings"
   cat >"$work/request.pem"
@@ -65,13 +65,13 @@ sign() {
   cat "$work/certificate.pem"
 }
 
-# openssl says much on standard error that is of no interest unless it fails.
+# Hides the command's standard error unless it fails.
 run() { "$@" 2>"$work/log" || { cat "$work/log" >&2; exit 1; }; }
 
 case "${1-} $#" in
 'ca 1') make_ca && openssl x509 -in "$file" ;;
 'sign 2')
-  # The name goes into a file of settings: a line break would be another setting.
+  # The name goes into an OpenSSL configuration file, so a line break would inject a setting.
   case $2 in '' | *[!a-z0-9._-]*) echo "x509-ca.sh: that is no identity: $2" >&2 && exit 2 ;; esac
   make_ca && sign "$2"
   ;;

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Gives each node a certificate: for a site with a certificate authority (features.pki).
+"""Signs each node's CSR with the site's certificate authority (features.pki).
 
-The node makes its key and keeps it; Slipway checks the request that it makes with it, and this helper has it signed.
-Your own signing command goes where x509-ca.sh is: it reads a request in PEM and prints a certificate in PEM.
+The node generates its own key, and Slipway validates the CSR. Set X509_CA to your signing command, which reads a PEM
+CSR and prints a PEM certificate, as x509-ca.sh does.
 """
 
 import json
@@ -15,11 +15,11 @@ NOT_NOW = 75
 
 
 class Later(Exception):
-    """The node can be configured, but not now."""
+    """A temporary problem that defers the node."""
 
 
 def run_ca(*words, request=""):
-    """Runs the signing command. What it writes to standard error gets into the provisioner's log if we fail."""
+    """Runs the signing command. On failure, its standard error appears in the provisioner's log."""
     done = subprocess.run([CA, *words], input=request, stdout=subprocess.PIPE, text=True, timeout=8)
     if done.returncode == NOT_NOW:
         raise Later("the certificate authority cannot sign now")
@@ -39,16 +39,15 @@ def decide(request):
         "ssldir": ssldir,
         "configuration": {
             "identity": identity,
-            # Out of provisioning mode: without this the node would come back for more.
+            # Without this setting, the node can restart into provisioning mode.
             "plugin.choria.server.provision": "false",
             "plugin.security.provider": "file",
             "plugin.security.file.certificate": os.path.join(ssldir, "certificate.pem"),
             "plugin.security.file.key": os.path.join(ssldir, "private.pem"),
             "plugin.security.file.ca": os.path.join(ssldir, "ca.pem"),
-            "plugin.security.file.cache": os.path.join(ssldir, "cache"),
             "plugin.choria.middleware_hosts": "broker.example.net:4222",
             "collectives": "mcollective",
-            # Every value is a string, also where it means a number.
+            # All values must be strings, including numbers.
             "registerinterval": str(300),
         },
     }
@@ -60,6 +59,6 @@ if __name__ == "__main__":
     except Later as reason:
         reply = {"defer": True, "msg": str(reason), "retry_after": "1m"}
     except subprocess.TimeoutExpired:
-        # Sooner than the provisioner's own limit, helper_timeout, would end us.
+        # Defer before the provisioner's helper_timeout kills this process.
         reply = {"defer": True, "msg": "the certificate authority takes too long", "retry_after": "1m"}
     json.dump(reply, sys.stdout)

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Gives each node a certificate: for a site with a certificate authority (features.pki). The node makes its key and
-# keeps it; Slipway checks the request that it makes with it, and this helper has it signed.
+# Signs each node's CSR with the site's certificate authority (features.pki). The node generates its own key, and
+# Slipway validates the CSR.
 #
-# Needs sed and awk, and for the CA of the example openssl. Your own signing command goes where x509-ca.sh is: it
-# reads a request in PEM and prints a certificate in PEM.
+# Needs sed and awk. Set X509_CA to your signing command, which reads a PEM CSR and prints a PEM certificate, as
+# x509-ca.sh does.
 
 set -eu
 ca=${X509_CA:-$(dirname "$0")/x509-ca.sh}
@@ -13,13 +13,13 @@ later() {
   exit 0
 }
 
-# Text of several lines as the inside of a JSON string. PEM has nothing else that would need care there.
+# Escapes line breaks for a JSON string. PEM needs no other escaping.
 lines_to_json() { awk '{ printf "%s\\n", $0 }'; }
 
-# Slipway writes its input on one line, in an order that does not change:
+# The input is one line with a fixed key order:
 #   {"identity":"…","csr":{"csr":"…","public_key":"…","ssldir":"…"},…
-# and what a node can fill as it likes comes after that. So these few values can be read without a JSON parser. For
-# more of the input, such as facts, use jq or another language.
+# Free-form node data comes later, so sed can safely extract these values. Use a JSON parser, such as jq, for
+# anything else.
 request=$(cat)
 value() { printf '%s\n' "$request" | sed -n "s/^{\"identity\":\"$1.*/\\1/p"; }
 identity=$(value '\([a-z0-9._-]*\)"')
@@ -29,8 +29,8 @@ ssldir=$(value '[a-z0-9._-]*","csr":{"csr":"[^"]*","public_key":"[^"]*","ssldir"
 [ -n "$identity" ] || { echo 'x509.sh: the input is not what Slipway writes' >&2; exit 1; }
 [ -n "$csr" ] && [ -n "$ssldir" ] || later 'there is no certificate signing request: is features.pki set?'
 
-# Where the signing command cannot now, the node waits. Where it fails, so does this helper: what it said on standard
-# error is then in the provisioner's log.
+# Defers the node if the signing command exited with 75. Any other error fails the helper, and the command's standard
+# error appears in the provisioner's log.
 unsigned() {
   [ "$1" != 75 ] || later 'the certificate authority cannot sign now'
   exit 1
@@ -39,8 +39,8 @@ certificate=$(printf '%s\n' "$csr" | sed 's/\\r//g; s/\\n/\
 /g' | "$ca" sign "$identity") || unsigned $?
 authority=$("$ca" ca) || unsigned $?
 
-# "plugin.choria.server.provision" takes the node out of provisioning mode: without it the node would come back for
-# more. Every value is a string, also where it means a number.
+# Without "plugin.choria.server.provision", the node can restart into provisioning mode.
+# All values must be strings, including numbers.
 cat <<REPLY
 {
   "certificate": "$(printf '%s\n' "$certificate" | lines_to_json)",
@@ -53,7 +53,6 @@ cat <<REPLY
     "plugin.security.file.certificate": "$ssldir/certificate.pem",
     "plugin.security.file.key": "$ssldir/private.pem",
     "plugin.security.file.ca": "$ssldir/ca.pem",
-    "plugin.security.file.cache": "$ssldir/cache",
     "plugin.choria.middleware_hosts": "broker.example.net:4222",
     "collectives": "mcollective",
     "registerinterval": "300"

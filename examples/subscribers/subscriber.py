@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Follows the provisioner's events, and goes on where it was after any interruption, its own end included:
+"""Follows the provisioner's events, and resumes from a saved position after any interruption:
   subscriber.py [HOST:PORT [POSITION_FILE]]
-Its certificates are named by SLIPWAY_TLS_CA, SLIPWAY_TLS_CERT and SLIPWAY_TLS_KEY; with SLIPWAY_TLS_MODE=insecure
-it has none. How to generate what it imports is in README.md."""
+Set SLIPWAY_TLS_CA, SLIPWAY_TLS_CERT and SLIPWAY_TLS_KEY, or SLIPWAY_TLS_MODE=insecure.
+README.md explains how to generate the imported modules."""
 import json
 import os
 import sys
@@ -16,7 +16,7 @@ address, position_file = (sys.argv[1:] + ["127.0.0.1:7420", "position.json"][len
 
 
 def handle(event):
-    """Does what there is to do about an event. After a crash one may come twice; its id and sequence tell."""
+    """Processes one event. An event can be redelivered after a crash; deduplicate by its id."""
     words = [str(event.sequence), pb.EventType.Name(event.type), event.identity]
     if event.HasField("run_finished"):
         words += [host_pb2.Outcome.Name(event.run_finished.outcome), event.run_finished.reason]
@@ -24,13 +24,13 @@ def handle(event):
 
 
 def missed(gap):
-    """Nobody will hear of these events. Who counts on all of them looks elsewhere: ListHosts, GetHost."""
+    """Reports lost events. Use ListHosts and GetHost to recover the current state."""
     reason = pb.GapReason.Name(gap.reason)
     print(f"missed {gap.first} to {gap.last or 'its end'} of log {gap.log_id}: {reason}", flush=True)
 
 
-def keep(log_id, sequence):
-    """Keeps a position, also over a power cut: the old one is there until the new one is on disk."""
+def save(log_id, sequence):
+    """Saves the position atomically, so that a crash leaves either the old or the new one."""
     with open(position_file + ".new", "w") as file:
         json.dump({"log_id": log_id, "sequence": sequence}, file)
         file.flush()
@@ -49,18 +49,18 @@ def follow(service):
         if kind == "events":
             for event in message.events.events:
                 handle(event)
-            keep(message.events.log_id, message.events.events[-1].sequence)
+            save(message.events.log_id, message.events.events[-1].sequence)
         elif kind == "gap":
             missed(message.gap)
-            # The log that was replaced is left behind with the bookmark that comes next.
+            # After LOG_REPLACED, the next bookmark gives the position in the new log.
             if message.gap.reason != pb.GAP_REASON_LOG_REPLACED:
-                keep(message.gap.log_id, message.gap.last)
+                save(message.gap.log_id, message.gap.last)
         elif kind == "bookmark":
-            keep(message.bookmark.position.log_id, message.bookmark.position.sequence)
+            save(message.bookmark.position.log_id, message.bookmark.position.sequence)
 
 
 def connect():
-    # Without keepalive it would wait for ever for a machine that is gone.
+    # Keepalive detects a dead provisioner; without it, the stream would hang.
     options = [("grpc.keepalive_time_ms", 20_000), ("grpc.keepalive_timeout_ms", 10_000)]
     if os.environ.get("SLIPWAY_TLS_MODE") == "insecure":
         return grpc.insecure_channel(address, options)
@@ -74,15 +74,15 @@ def read(path):
             return file.read()
 
 
-IN_VAIN = {grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.OUT_OF_RANGE,
-           grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.PERMISSION_DENIED}
+FATAL_CODES = {grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.OUT_OF_RANGE,
+               grpc.StatusCode.UNAUTHENTICATED, grpc.StatusCode.PERMISSION_DENIED}
 
 stub = ProvisioningEventServiceStub(connect())
 while True:
     try:
         follow(stub)
     except grpc.RpcError as error:
-        if error.code() in IN_VAIN:
+        if error.code() in FATAL_CODES:
             sys.exit(f"{error.code().name}: {error.details()}")
         print(f"{error.details()}; trying again", file=sys.stderr, flush=True)
     time.sleep(1)

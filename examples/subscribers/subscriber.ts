@@ -1,8 +1,7 @@
 #!/usr/bin/env node
-// Follows the provisioner's events, and goes on where it was after any interruption, its own end included:
+// Follows the provisioner's events, and resumes from a saved position after any interruption:
 //   subscriber.ts [HOST:PORT [POSITION_FILE]]
-// Its certificates are named by SLIPWAY_TLS_CA, SLIPWAY_TLS_CERT and SLIPWAY_TLS_KEY; with SLIPWAY_TLS_MODE=insecure
-// it has none.
+// Set SLIPWAY_TLS_CA, SLIPWAY_TLS_CERT and SLIPWAY_TLS_KEY, or SLIPWAY_TLS_MODE=insecure.
 
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -11,18 +10,18 @@ import { loadSync } from '@grpc/proto-loader';
 
 const [address = '127.0.0.1:7420', positionFile = 'position.json'] = process.argv.slice(2);
 
-/** Does what there is to do about an event. After a crash one may come twice; its id and sequence tell. */
+/** Processes one event. An event can be redelivered after a crash; deduplicate by its id. */
 function handle({ sequence, type, identity, run_finished: run }: Event): void {
-  say([sequence, type, identity, run ? `${run.outcome} ${run.reason}` : ''].join(' ').trim());
+  printLine([sequence, type, identity, run ? `${run.outcome} ${run.reason}` : ''].join(' ').trim());
 }
 
-/** Nobody will hear of these events. Who counts on all of them looks elsewhere: ListHosts, GetHost. */
+/** Reports lost events. Use ListHosts and GetHost to recover the current state. */
 function missed({ first, last, log_id, reason }: Gap): void {
-  say(`missed ${first} to ${last || 'its end'} of log ${log_id}: ${reason}`);
+  printLine(`missed ${first} to ${last || 'its end'} of log ${log_id}: ${reason}`);
 }
 
-/** Keeps a position, also over a power cut: the old one is there until the new one is on disk. */
-function keep(position: Position): void {
+/** Saves the position atomically, so that a crash leaves either the old or the new one. */
+function save(position: Position): void {
   const file = openSync(`${positionFile}.new`, 'w');
   writeSync(file, JSON.stringify(position));
   fsyncSync(file);
@@ -37,17 +36,17 @@ async function follow(client: Client): Promise<void> {
   for await (const { events: batch, gap, bookmark } of client.WatchEvents(start)) {
     if (batch) {
       for (const event of batch.events) handle(event);
-      keep({ log_id: batch.log_id, sequence: batch.events.at(-1)?.sequence ?? 0 });
+      save({ log_id: batch.log_id, sequence: batch.events.at(-1)?.sequence ?? 0 });
     } else if (gap) {
       missed(gap);
-      // The log that was replaced is left behind with the bookmark that comes next.
-      if (gap.reason !== 'GAP_REASON_LOG_REPLACED') keep({ log_id: gap.log_id, sequence: gap.last });
-    } else if (bookmark) keep(bookmark.position);
+      // After LOG_REPLACED, the next bookmark gives the position in the new log.
+      if (gap.reason !== 'GAP_REASON_LOG_REPLACED') save({ log_id: gap.log_id, sequence: gap.last });
+    } else if (bookmark) save(bookmark.position);
   }
 }
 
-/** What would be answered the same way again. */
-const inVain = new Set([
+/** Status codes that a retry cannot fix. */
+const fatalCodes = new Set([
   status.INVALID_ARGUMENT,
   status.OUT_OF_RANGE,
   status.UNAUTHENTICATED,
@@ -61,8 +60,8 @@ for (;;) {
   } catch (error) {
     const { code, details } = error as { readonly code: status; readonly details?: string };
     if (details === undefined) throw error;
-    process.stderr.write(`${details}${inVain.has(code) ? '' : '; trying again'}\n`);
-    if (inVain.has(code)) process.exit(1);
+    process.stderr.write(`${details}${fatalCodes.has(code) ? '' : '; trying again'}\n`);
+    if (fatalCodes.has(code)) process.exit(1);
   }
   await new Promise((resolve) => setTimeout(resolve, 1000));
 }
@@ -85,17 +84,17 @@ function connect(): Client {
     env.SLIPWAY_TLS_MODE === 'insecure'
       ? credentials.createInsecure()
       : credentials.createSsl(ca || null, key || null, cert || null);
-  // Without keepalive it would wait for ever for a machine that is gone.
+  // Keepalive detects a dead provisioner; without it, the stream would hang.
   const options = { 'grpc.keepalive_time_ms': 20_000, 'grpc.keepalive_timeout_ms': 10_000 };
-  const made: unknown = new slipway.provisioner.v1.ProvisioningEventService(address, channel, options);
-  return made as Client;
+  const service: unknown = new slipway.provisioner.v1.ProvisioningEventService(address, channel, options);
+  return service as Client;
 }
 
-function say(line: string): void {
+function printLine(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-// What of the contract is used here: proto/slipway/provisioner/v1/events.proto.
+// The subset of proto/slipway/provisioner/v1/events.proto that this example uses.
 
 interface Position {
   readonly log_id: string;
