@@ -87,7 +87,8 @@ runcmd:
 /** The starter helper. */
 export const helperScript = String.raw`#!/bin/sh
 # The provisioner runs this helper for each node. It reads one line of JSON (identity, inventory and token claims)
-# from standard input and prints a JSON reply. Any language works; see docs/helper.md in the Slipway package.
+# from standard input and prints a JSON reply. Any language works.
+# See docs/guides/write-a-helper.md in the Slipway package.
 set -eu
 
 # The identity is the first field and never contains a quote. Use a JSON parser to read other fields.

@@ -163,7 +163,7 @@ groups:
             "slipway events --type step-failed" has what it wrote to its standard error. Try it with "slipway helper
             test", which touches no node. If it fails for every node no runs start until it works again: "slipway status"
             says so.
-          manual: docs/helper.md#when-it-goes-wrong
+          manual: docs/guides/write-a-helper.md#failures
 
       - alert: SlipwayCredentialExpires
         expr: >-
@@ -200,7 +200,7 @@ groups:
           description: >-
             Provisioning goes on, and subscribers are told which events they miss. "slipway status" has the
             error; mostly the disk of "data_dir" is full.
-          manual: docs/events.md#gaps
+          manual: docs/guides/subscribe-to-events.md#gaps
 
       - alert: SlipwayReportsRefused
         expr: >-

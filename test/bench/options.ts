@@ -94,7 +94,7 @@ export const usage = `usage: npm run bench -- MEASURE [options]
   --help               prints this
 `;
 
-/** Where nothing else is said: as docs/scale.md advises for a fleet of that size. */
+/** Where nothing else is said: as docs/performance.md advises for a fleet of that size. */
 const smallFleet = { within: '1s', helper: 'exec-sh' } as const;
 const largeFleet = { within: '1m', helper: 'persistent-python' } as const;
 

@@ -1,5 +1,5 @@
 // Whatever happens to a site, in whatever order: what must hold holds at any time, and in the end every node is
-// configured. docs/decisions/checks.md says how to have this go on for longer, and how to see a failure again.
+// configured. CONTRIBUTING.md explains how to run it for longer and how to replay a failure.
 
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
