@@ -7,7 +7,7 @@ import { type Host, parseHost } from '../certs/hosts.js';
 import { UsageError } from '../command-error.js';
 import { quoteWord } from '../launch/quote.js';
 import type { Terminal } from '../terminal.js';
-import { createSite, validityDays } from './create-site.js';
+import { createSite, tokenValidityDays, validityDays } from './create-site.js';
 import { ports, type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
 
 const forceHelp = `
@@ -51,7 +51,7 @@ function nextSteps(directory: string, network: SiteNetwork): string {
   const otherMachines = network.isLoopback
     ? 'This site listens on loopback only. To provision other machines, create a site with a --host that they can reach.'
     : `To provision another machine, boot an image that contains the agent package with ${path(sitePaths.userData)} as its user data.`;
-  return `Created a site in ${directory}. Its certificates and token are valid for ${validityDays} days.
+  return `Created a site in ${directory}. Its certificates are valid for ${validityDays} days, and its token for ${tokenValidityDays} days.
 
 Start the services, and an agent for this machine, each in its own terminal:
 

@@ -28,6 +28,9 @@ export interface SiteOptions {
 /** Lifetime of the certificates and the provisioning token. */
 export const validityDays = 365;
 
+/** A node needs the token to renew an expired server token, so it must last much longer than one. */
+export const tokenValidityDays = 3_650;
+
 /**
  * Writes a site. An existing CA, signing key and secret are reused, because deployed nodes depend on them.
  *
@@ -53,7 +56,7 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
     {
       secret,
       caSha256: certificateSha256(new X509Certificate(authority.certificatePem).raw),
-      expiresAt: nowSeconds + validityDays * 86_400,
+      expiresAt: nowSeconds + tokenValidityDays * 86_400,
     },
     signingKey,
     nowSeconds,

@@ -28,6 +28,8 @@ listen: ${address(network.listenHost, ports.provisioner)}
 ${commonSettings('provisioner', network)}
 discovery: ${address(network.localHost, ports.discovery)}
 data_dir: data
+# Long enough for slow activation hooks and for a reboot.
+confirm_timeout: 10m
 
 # This is a command line, so the path is absolute. Update it if you move the directory.
 helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}

@@ -143,9 +143,11 @@ async function start(
         lastReport,
         error: running.startError,
       }),
-    reset: () => {
+    reset: async () => {
+      // Without a configuration there is nothing to reset, and ending the boot could orphan an upgrade hook.
+      if (statusOf(await readState(stateDir), undefined).mode === 'provisioning') return;
       log.info('returning to provisioning mode on local request');
-      return running.betweenBoots(() => resetState(stateDir));
+      await running.betweenBoots(() => resetState(stateDir));
     },
   });
 

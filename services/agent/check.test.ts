@@ -56,6 +56,7 @@ test.each([
   ['a CA file without a certificate', { ca: 'text' }, { SLIPWAY_CA: 'ca' }, 'ca'],
   ['config_dir inside state_dir', {}, { SLIPWAY_CONFIG_DIR: 'state/node' }, 'config_dir'],
   ['a state_dir that cannot be created', {}, { SLIPWAY_STATE_DIR: 'token/state' }, 'state_dir'],
+  ['a state_dir that all users can write to', {}, { SLIPWAY_STATE_DIR: '/dev/shm' }, 'state_dir'],
   ['an invalid identity', {}, { SLIPWAY_IDENTITY: 'a b' }, 'identity'],
   ['a label that YAML reads as a number', { 'agent.yaml': `${settings}labels: {v: 1.10}` }, {}, 'labels.v'],
   ['labels that are not pairs', {}, { SLIPWAY_LABELS: 'a,b' }, 'labels'],

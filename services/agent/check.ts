@@ -1,6 +1,6 @@
 // Checks a configuration the way the agent does at start, without changing anything.
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import type { ConfigSource } from '../../shared/config/load.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { type AgentConfig, loadAgentConfig } from './config.js';
@@ -27,6 +27,12 @@ export async function checkFiles(config: AgentConfig, warn: (warning: string) =>
     const message = findDirectoryProblem(config[path]);
     return message === undefined ? [] : [{ path, message }];
   });
+  if (
+    problems.length === 0 &&
+    ((statSync(config.state_dir, { throwIfNoEntry: false })?.mode ?? 0) & 0o002) !== 0
+  ) {
+    problems.push({ path: 'state_dir', message: `${config.state_dir} must not be writable by all users` });
+  }
   if (problems.length > 0) throw new ConfigError("the agent's directories", problems);
   for (const directory of config.allowed_paths) {
     if (existsSync(directory)) continue;

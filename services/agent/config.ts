@@ -82,7 +82,7 @@ export const agentSchema = z
         activate: hook,
         /** Retried after activate until it exits with 0. */
         check: hook,
-        /** Runs once after a failed activation, when the previous files are back. */
+        /** Runs once after a failed activation, when the previous files are back. Default: activate, if it has succeeded before. */
         rollback: hook,
         /** Installs a release. */
         upgrade: hook,

@@ -42,13 +42,12 @@ export class ControlSocket {
     }
     try {
       mkdirSync(stateDir, { recursive: true, mode: 0o700 });
-      // The directory may have existed with wider permissions. It holds keys and staged secrets.
-      chmodSync(stateDir, 0o700);
       const control = new ControlSocket(openSync(stateDir, 'r'));
       const path = socketPath(control.#directory);
       // An agent that was killed leaves its socket behind.
       rmSync(path, { force: true });
       await once(control.#server.listen(path), 'listening');
+      chmodSync(path, 0o600);
       return control;
     } catch (cause) {
       throw new StartError(`cannot use the state directory ${stateDir}: ${messageOf(cause)}`, { cause });

@@ -76,7 +76,7 @@ export function formatStatus(status: AgentStatus): string {
     value === undefined ? [] : [`${`${name}:`.padEnd(13)}${value}`],
   );
   if (failure !== undefined) {
-    lines.push('', `Activation of run ${failure.runId} failed and was rolled back:`);
+    lines.push('', `Activation of run ${failure.runId} failed:`);
     lines.push(...failure.message.split(/\r?\n/).map((line) => `  ${line.replaceAll('\t', '  ')}`));
   }
   return lines.map((line) => `${printable(line)}\n`).join('');

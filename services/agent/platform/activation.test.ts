@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { LinuxAgentBench } from '../../../test/support/harnesses/linux-agent-harness.js';
@@ -9,9 +9,9 @@ const wait = { timeout: 30_000 };
 const trace = (bench: LinuxAgentBench) => readFileSync(join(bench.root, 'trace'), 'utf8').trim().split('\n');
 
 /** Commits a file, starts to activate it, and stops the agent while hooks.activate is running. */
-async function interruptActivation(bench: LinuxAgentBench): Promise<void> {
+async function interruptActivation(bench: LinuxAgentBench, ending = 'exit 0'): Promise<void> {
   bench.write('a', 'old');
-  bench.hooks = { activate: 'echo activate >> "$ROOT/trace"; sleep 2' };
+  bench.hooks = { activate: `echo activate >> "$ROOT/trace"; sleep 2; ${ending}` };
   await bench.configure({ files: [bench.file('a')] });
   const booting = bench.boot();
   await expect.poll(() => existsSync(join(bench.root, 'trace')), { interval: 5, ...wait }).toBe(true);
@@ -126,6 +126,26 @@ describe('a rollback', wait, () => {
     expect(trace(bench)).toEqual(['old']);
   });
 
+  test('activates the restored files again if there is no rollback hook and they worked before', async () => {
+    const bench = new LinuxAgentBench();
+    bench.hooks = { activate: 'cat "$APP/a" >> "$ROOT/trace"; grep -q good "$APP/a"' };
+    for (const content of ['bad', 'good', 'worse'])
+      await bench.provision({ files: [bench.file('a', `${content}\n`)] });
+    expect(trace(bench)).toEqual(['bad', 'good', 'worse', 'good']);
+  });
+
+  test.runIf(mayMount)('runs even if the hook has filled the disk of the state', async () => {
+    const bench = new LinuxAgentBench();
+    SmallDisk.mount(bench.stateDir, '256k');
+    const { before, next } = await configured(bench);
+    bench.hooks = { activate: 'cat /dev/zero > "$ROOT/state/filler"', rollback: 'true' };
+    await bench.provision(next).catch(() => {});
+    expect(bench.snapshot()).toEqual(before);
+    rmSync(join(bench.stateDir, 'filler'));
+    expect(await bench.boot()).toBe(true);
+    expect(await bench.failure()).toBeDefined();
+  });
+
   test('is reported until the next configuration is committed', async () => {
     const bench = new LinuxAgentBench();
     bench.hooks = { activate: 'grep -q good "$APP/a"' };
@@ -153,8 +173,9 @@ describe('a rollback', wait, () => {
     expect(await bench.provision({ files: [bench.file('dir/a')] })).toBe(false);
     expect(bench.read('../outside/a')).toBe('precious');
     expect(await bench.failure()).toMatch(/^rollback incomplete/);
-    const backup = readdirSync(bench.stateDir).find((name) => name.startsWith('backup-')) ?? '';
-    expect(readFileSync(join(bench.stateDir, backup, '0'), 'utf8')).toBe('old');
+    const backup =
+      readdirSync(join(bench.stateDir, 'state')).find((name) => name.startsWith('backup-')) ?? '';
+    expect(readFileSync(join(bench.stateDir, 'state', backup, '0'), 'utf8')).toBe('old');
   });
 });
 
@@ -176,17 +197,25 @@ test('a hook may leave a daemon running', async () => {
   expect(process.kill(Number(trace(bench)[0]))).toBe(true);
 });
 
-describe('after a reboot during activate', wait, () => {
+describe('after a reboot or a restart during activate', wait, () => {
   test.each([
     ['true', false, 'new'],
     ['false', true, 'old'],
   ])('activate is not repeated, and a check of %s decides', async (check, provisioning, content) => {
     const bench = new LinuxAgentBench();
-    await interruptActivation(bench);
+    await interruptActivation(bench, 'kill $$');
     bench.hooks = { ...bench.hooks, check: `echo check >> "$ROOT/trace"; ${check}`, timeout: 1_000 };
     expect(await bench.boot()).toBe(provisioning);
     expect(trace(bench)).toEqual(['activate', 'check']);
     expect(bench.read('a')).toBe(content);
+  });
+
+  test('a hook that fails while the agent is down still causes a rollback', async () => {
+    const bench = new LinuxAgentBench();
+    await interruptActivation(bench, 'echo cause; exit 3');
+    expect(await bench.boot()).toBe(true);
+    expect(await bench.failure()).toBe('hooks.activate exited with code 3\ncause');
+    expect([bench.read('a'), trace(bench)]).toEqual(['old', ['activate']]);
   });
 
   test('a reset restores the files', async () => {

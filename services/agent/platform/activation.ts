@@ -2,6 +2,7 @@
 // The journal records each step, so the next start continues wherever a crash or a reboot interrupted it.
 
 import { existsSync, renameSync, rmSync } from 'node:fs';
+import { stagingDirectory } from '../../../shared/agent/state/layout.js';
 import {
   type CommittedConfiguration,
   type NodeState,
@@ -20,8 +21,11 @@ import {
   prepareFiles,
   restoreFiles,
 } from './file-transaction.js';
-import { type HookResult, type Hooks, lastBytes } from './hooks.js';
-import { readJournal, type Transaction, writeJournal } from './journal.js';
+import { lastBytes } from './hook-output.js';
+import type { HookResult, Hooks } from './hooks.js';
+import { type Journal, readJournal, type Transaction, writeJournal } from './journal.js';
+import { killGroup } from './process-group.js';
+import { ProgressFile, recordProgress } from './progress-file.js';
 import { type Directories, WritePolicy } from './write-policy.js';
 
 export interface ActivationOptions {
@@ -44,19 +48,24 @@ const maxSummaryBytes = 512;
 /** A reboot may kill the hook just before it signals the agent. That must not count as a failure. */
 const rebootSignalWaitMs = 500;
 
+/** How long an agent that was restarted waits for the activate hook of its predecessor, before the check decides. */
+const orphanWaitMs = 10_000;
+const orphanPollMs = 100;
+
 export class Activation {
   readonly #options: ActivationOptions;
   readonly #store: NodeStore;
   readonly #stateDir: string;
-  #created: string[];
-  #transaction: Transaction | undefined;
+  readonly #progress: ProgressFile;
+  #journal: Journal;
 
   /** @throws StartError if the journal is damaged */
   constructor(store: NodeStore, options: ActivationOptions) {
     this.#options = options;
     this.#store = store;
     this.#stateDir = options.directories.state_dir;
-    ({ created: this.#created, transaction: this.#transaction } = readJournal(this.#stateDir));
+    this.#progress = new ProgressFile(this.#stateDir);
+    this.#journal = readJournal(this.#stateDir);
   }
 
   /**
@@ -67,76 +76,93 @@ export class Activation {
    */
   async run(): Promise<void> {
     const { configuration } = this.#store.state;
-    const transaction = this.#transaction;
+    const { transaction } = this.#journal;
     if (transaction !== undefined) {
       const status = configuration?.runId === transaction.run_id ? configuration.status : undefined;
       if (status === 'INSTALLED') this.#commit(transaction);
-      else if (status !== 'COMMITTED' || transaction.failure !== undefined) await this.#rollBack(transaction);
+      else if (status !== 'COMMITTED' || !this.#progress.exists) await this.#rollBack(transaction);
     }
     const next = this.#store.state.configuration;
     if (next?.status === 'COMMITTED') await this.#activate(next);
+    rmSync(this.#progress.path, { force: true });
     rmSync(backupDirectory(this.#stateDir), { recursive: true, force: true });
   }
 
   async #activate(configuration: CommittedConfiguration): Promise<void> {
     const { clock, log } = this.#options;
-    const resumed = this.#transaction?.phase === 'ACTIVATED';
-    log.info(
-      { run_id: configuration.runId },
-      resumed ? 'resuming activation' : 'activating the configuration',
-    );
-    const failure =
-      (resumed ? undefined : this.#install(configuration)) ?? (await this.#runHooks(configuration, resumed));
-    const transaction = this.#transaction;
+    const { runId } = configuration;
+    const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';
+    log.info({ run_id: runId }, isInstalled ? 'resuming activation' : 'activating the configuration');
+    const failure = (isInstalled ? undefined : this.#install(configuration)) ?? (await this.#runHooks(runId));
+    const { transaction } = this.#journal;
     if (transaction === undefined) {
       await this.#recordFailure(configuration, failure ?? '');
     } else if (failure === undefined) {
       await this.#store.save((state) => completeStart(state, false, clock.now()));
       this.#commit(transaction);
-      log.info({ run_id: configuration.runId }, 'activation succeeded');
+      log.info({ run_id: runId }, 'activation succeeded');
     } else {
-      await this.#rollBack(this.#save({ ...transaction, failure }));
+      this.#progress.remove();
+      try {
+        this.#save({ ...transaction, failure });
+      } catch {
+        // The rollback must also run on a full disk. The journal only preserves the message across a crash.
+      }
+      await this.#rollBack({ ...transaction, failure });
     }
   }
 
   /** @returns a description of the failure, or undefined if the files are in place */
   #install(configuration: CommittedConfiguration): string | undefined {
     try {
+      const { created, transaction: resumed } = this.#journal;
       const policy = new WritePolicy(this.#options.directories);
-      let transaction =
-        this.#transaction ?? this.#save(planTransaction(configuration, this.#created, policy));
+      this.#progress.begin();
+      let transaction = resumed ?? this.#save(planTransaction(configuration, created, policy));
       if (transaction.phase === 'PREPARING') {
         prepareFiles(transaction, configuration, this.#stateDir);
         transaction = this.#save({ ...transaction, phase: 'INSTALLING' });
       }
       installFiles(transaction);
-      // Recorded before the hook starts, so that a hook that reboots the machine cannot cause a reboot loop.
       this.#save({ ...transaction, phase: 'ACTIVATED' });
       return undefined;
     } catch (error) {
-      // Free the space that the attempt took: on a full disk, the failure could not be recorded otherwise.
-      if (this.#transaction?.phase === 'PREPARING') restoreFiles(this.#transaction, this.#stateDir);
       return clip(`cannot install the files: ${messageOf(error)}`, maxSummaryBytes);
     }
   }
 
   /** @returns a description of the failure, or undefined if the workload is healthy */
-  async #runHooks({ runId }: CommittedConfiguration, resumed: boolean): Promise<string | undefined> {
+  async #runHooks(runId: string): Promise<string | undefined> {
+    const { hooks, signal } = this.#options;
+    const activated = await this.#runActivateOnce(runId);
+    if (activated.failure !== undefined) return describeFailure('activate', activated);
+    const checked = await hooks.check({ SLIPWAY_RUN_ID: runId }, signal);
+    if (checked.failure === undefined) return undefined;
+    await this.#waitIfShuttingDown();
+    const progress = this.#progress.read(runId);
+    if (progress.state === 'RUNNING') killGroup(progress.pid, 'SIGKILL');
+    // Many reload commands print an error and still exit with 0, so their output often holds the cause.
+    return describeFailure('check', checked, activated.output);
+  }
+
+  /** Never repeats the hook: if it reboots the machine, that would be a reboot loop. */
+  async #runActivateOnce(runId: string): Promise<HookResult> {
     const { hooks, signal, clock } = this.#options;
-    const variables = { SLIPWAY_RUN_ID: runId };
-    let activateOutput = '';
-    if (!resumed && hooks.has('activate')) {
-      const result = await hooks.run('activate', variables, signal);
+    if (!hooks.has('activate')) return { failure: undefined, timedOut: false, output: '' };
+    if (this.#progress.read(runId).state === 'NOT_STARTED') {
+      const variables = { SLIPWAY_RUN_ID: runId, SLIPWAY_PROGRESS_FILE: this.#progress.path };
+      const result = await hooks.run('activate', variables, signal, recordProgress);
       if (result.failure !== undefined) await sleep(clock, rebootSignalWaitMs, signal);
       await this.#waitIfShuttingDown();
-      if (result.failure !== undefined) return describeFailure('activate', result);
-      activateOutput = result.output;
+      return result;
     }
-    const result = await hooks.check(variables, signal);
-    if (result.failure === undefined) return undefined;
-    await this.#waitIfShuttingDown();
-    // Many reload commands print an error and still exit with 0, so their output often holds the cause.
-    return describeFailure('check', result, activateOutput);
+    const deadline = clock.monotonic() + orphanWaitMs;
+    while (this.#progress.read(runId).state === 'RUNNING' && clock.monotonic() < deadline) {
+      await sleep(clock, orphanPollMs, signal);
+    }
+    const progress = this.#progress.read(runId);
+    const failure = progress.state === 'FAILED' ? `exited with code ${progress.exitCode}` : undefined;
+    return { failure, timedOut: false, output: hooks.lastOutput('activate') };
   }
 
   /** `systemctl reboot` returns before the reboot. The check belongs after it. */
@@ -150,19 +176,26 @@ export class Activation {
   }
 
   #commit({ changes }: Transaction): void {
-    const before = new Set(this.#created);
-    this.#created = changes
+    const before = new Set(this.#journal.created);
+    const created = changes
       .filter(({ path, action }) => action === 'CREATE' || (action === 'REPLACE' && before.has(path)))
       .map(({ path }) => path);
+    this.#journal = { created, has_activated: true };
     this.#save(undefined);
   }
 
   async #rollBack(transaction: Transaction): Promise<void> {
-    const { hooks, signal, log } = this.#options;
-    const { run_id: runId, phase, failure = '' } = transaction;
+    const { log } = this.#options;
+    const {
+      run_id: runId,
+      phase,
+      failure = 'activation failed, and the cause could not be recorded',
+    } = transaction;
     const problems = restoreFiles(transaction, this.#stateDir);
     const { configuration } = this.#store.state;
     if (configuration?.runId === runId && configuration.status === 'COMMITTED') {
+      // On a full disk, this frees the space that recording the failure needs.
+      rmSync(stagingDirectory(this.#stateDir, configuration.staging), { recursive: true, force: true });
       const note =
         problems.length === 0 ? '' : `rollback incomplete: ${clip(problems.join('; '), maxSummaryBytes)}\n`;
       await this.#recordFailure(configuration, note + failure);
@@ -177,10 +210,17 @@ export class Activation {
         'some files could not be restored',
       );
     }
-    if (phase !== 'ACTIVATED') return;
-    // The journal is already cleared, so this hook runs at most once, even if it reboots the machine.
-    const result = await hooks.run('rollback', { SLIPWAY_RUN_ID: runId }, signal);
-    if (result.failure !== undefined) log.error({ run_id: runId }, describeFailure('rollback', result));
+    // The journal is already cleared, so the hook runs at most once, even if it reboots the machine.
+    if (phase === 'ACTIVATED') await this.#restoreWorkload(runId);
+  }
+
+  /** Runs hooks.rollback. Without one, a configuration that worked before is activated again. */
+  async #restoreWorkload(runId: string): Promise<void> {
+    const { hooks, signal, log } = this.#options;
+    const hook = hooks.has('rollback') || !this.#journal.has_activated ? 'rollback' : 'activate';
+    const result = await hooks.run(hook, { SLIPWAY_RUN_ID: runId }, signal);
+    if (result.failure !== undefined)
+      log.error({ run_id: runId }, `after the rollback, ${describeFailure(hook, result)}`);
   }
 
   async #recordFailure({ runId }: CommittedConfiguration, failure: string): Promise<void> {
@@ -197,8 +237,9 @@ export class Activation {
   }
 
   #save<T extends Transaction | undefined>(transaction: T): T {
-    writeJournal(this.#stateDir, { created: this.#created, transaction });
-    this.#transaction = transaction;
+    const journal = { ...this.#journal, transaction };
+    writeJournal(this.#stateDir, journal);
+    this.#journal = journal;
     return transaction;
   }
 }

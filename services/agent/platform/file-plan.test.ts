@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
+import { lchownSync, mkdirSync, readdirSync, rmdirSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
@@ -76,6 +76,18 @@ test('a link that stays inside allowed_paths is written through', async () => {
   symlinkSync('../available/site', join(bench.allowed, 'enabled/site'));
   await bench.provision({ files: [bench.file('enabled/site')] });
   expect([bench.read('available/site'), bench.read('enabled/site')]).toEqual(['new', 'new']);
+});
+
+test.runIf(isRoot)('another user cannot redirect an allowed directory with a link', async () => {
+  const bench = new LinuxAgentBench();
+  rmdirSync(bench.allowed);
+  symlinkSync(bench.etc, bench.allowed);
+  lchownSync(bench.allowed, 12345, 12345);
+  for (const path of ['passwd', '../passwd']) {
+    await expect(bench.configure({ files: [bench.file(path)] })).rejects.toMatchObject({
+      reason: 'ARGUMENT_INVALID',
+    });
+  }
 });
 
 test('the mode is the given one, or that of the replaced file, or 0644', async () => {

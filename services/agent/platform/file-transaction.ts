@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, readFileSync, renameSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { stagedPath } from '../../../shared/agent/state/layout.js';
+import { stagedPath, stateDirectory } from '../../../shared/agent/state/layout.js';
 import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.js';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { defaultFileMode } from '../../../shared/model/node-files.js';
@@ -65,6 +65,7 @@ export function prepareFiles(
       withPinnedParent(path, (pinned) => duplicateFile(pinned, backupPath(stateDir, index)));
   }
   syncDirectory(backupDirectory(stateDir));
+  syncDirectory(stateDirectory(stateDir));
   for (const [index, { path, sha256, mode = defaultFileMode, uid, gid }] of configuration.files.entries()) {
     const content = readFileSync(stagedPath(stateDir, configuration.staging, index));
     if (createHash('sha256').update(content).digest('hex') !== sha256) {
@@ -126,13 +127,17 @@ export function restoreFiles(transaction: Transaction, stateDir: string): string
   // A directory that a hook has put other files into stays.
   for (const directory of transaction.directories.toReversed())
     attempt(directory, rmdirSync, ['ENOENT', 'ENOTEMPTY']);
-  syncParents(transaction);
+  try {
+    syncParents(transaction);
+  } catch (error) {
+    problems.push(messageOf(error));
+  }
   return problems;
 }
 
 /** Returns the directory with the previous versions of the files. It is only needed during a transaction. */
 export function backupDirectory(stateDir: string): string {
-  return join(stateDir, 'backup');
+  return join(stateDirectory(stateDir), 'backup');
 }
 
 function restoreFile(backup: string, target: string, temporary: string): void {

@@ -2,12 +2,13 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, fstatSync, ftruncateSync, openSync, readSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { messageOf } from '../../../shared/errors.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { OutputFile } from './hook-output.js';
 import { killGroup } from './process-group.js';
 
 export type HookName = 'activate' | 'check' | 'rollback' | 'upgrade';
@@ -30,10 +31,6 @@ export interface HookResult {
   readonly output: string;
 }
 
-/** Leaves room for a description within the 2,048 bytes of an activation failure. */
-const maxOutputBytes = 1_500;
-const maxLogBytes = 2 ** 20;
-const logCheckIntervalMs = 100;
 const checkIntervalMs = 1_000;
 const killGraceMs = 2_000;
 
@@ -52,12 +49,18 @@ export class Hooks {
    * Runs a hook once.
    *
    * @param variables added to the hook's environment
+   * @param prologue shell code to run before the command, in the same shell
    * @throws the signal's reason if it is aborted. The hook then keeps running, because it may be rebooting the
    *   machine or installing a package. Only a check is killed.
    */
-  async run(name: HookName, variables: NodeJS.ProcessEnv, signal: AbortSignal): Promise<HookResult> {
+  async run(
+    name: HookName,
+    variables: NodeJS.ProcessEnv,
+    signal: AbortSignal,
+    prologue?: string,
+  ): Promise<HookResult> {
     if (this.has(name)) this.#options.log.info(`running hooks.${name}`);
-    return await this.#execute(name, variables, this.#options.timeoutMs, signal);
+    return await this.#execute(name, variables, this.#options.timeoutMs, signal, prologue);
   }
 
   /** Retries the check hook until it passes or the timeout ends. Otherwise like {@link run}. */
@@ -77,21 +80,37 @@ export class Hooks {
     return { ...result, failure };
   }
 
+  /** Returns the end of the output of the hook's last run, which an earlier agent process may have started. */
+  lastOutput(name: HookName): string {
+    const output = new OutputFile(this.#logPath(name));
+    try {
+      return output.tail();
+    } finally {
+      output.close();
+    }
+  }
+
+  #logPath(name: HookName): string {
+    return join(this.#options.logDirectory, `${name}.log`);
+  }
+
   async #execute(
     name: HookName,
     variables: NodeJS.ProcessEnv,
     timeoutMs: number,
     signal: AbortSignal,
+    prologue?: string,
   ): Promise<HookResult> {
-    const { commands, env, logDirectory, clock } = this.#options;
+    const { commands, env, clock } = this.#options;
     const command = commands[name];
     if (command === undefined) return { failure: undefined, timedOut: false, output: '' };
-    signal.throwIfAborted();
     let output: OutputFile | undefined;
     let timedOut = false;
     try {
-      output = new OutputFile(join(logDirectory, `${name}.log`));
-      const child = spawn('/bin/sh', ['-c', command], {
+      // A new file, because a daemon from an earlier run may still be writing to the old one.
+      rmSync(this.#logPath(name), { force: true });
+      output = new OutputFile(this.#logPath(name));
+      const child = spawn('/bin/sh', ['-c', prologue === undefined ? command : `${prologue}\n${command}`], {
         env: { ...env, ...variables },
         stdio: ['ignore', output.descriptor, output.descriptor],
         // A process group of its own, so that a timeout also ends the hook's children.
@@ -118,50 +137,5 @@ export class Hooks {
     } finally {
       output?.close();
     }
-  }
-}
-
-/** Returns the last `maxBytes` bytes of a text, without a partial character at the start. */
-export function lastBytes(text: string, maxBytes: number): string {
-  const bytes = Buffer.from(text);
-  let start = Math.max(0, bytes.length - maxBytes);
-  while (((bytes[start] ?? 0) & 0xc0) === 0x80) start += 1;
-  return bytes.toString('utf8', start);
-}
-
-/**
- * Collects a hook's output in a file. Unlike a pipe, a file stays writable for a daemon that the hook started,
- * and for a hook that outlives the agent.
- */
-class OutputFile {
-  readonly descriptor: number;
-  readonly #watcher: NodeJS.Timeout;
-  #beforeTruncation = '';
-
-  constructor(path: string) {
-    rmSync(path, { force: true });
-    this.descriptor = openSync(path, 'a+', 0o600);
-    this.#watcher = setInterval(() => this.#truncateIfLarge(), logCheckIntervalMs).unref();
-  }
-
-  tail(): string {
-    return lastBytes((this.#beforeTruncation + this.#readEnd()).trim(), maxOutputBytes);
-  }
-
-  close(): void {
-    clearInterval(this.#watcher);
-    closeSync(this.descriptor);
-  }
-
-  #readEnd(): string {
-    const buffer = Buffer.alloc(2 * maxOutputBytes);
-    const position = Math.max(0, fstatSync(this.descriptor).size - buffer.length);
-    return buffer.toString('utf8', 0, readSync(this.descriptor, buffer, 0, buffer.length, position));
-  }
-
-  #truncateIfLarge(): void {
-    if (fstatSync(this.descriptor).size <= maxLogBytes) return;
-    this.#beforeTruncation = this.#readEnd();
-    ftruncateSync(this.descriptor);
   }
 }

@@ -1,21 +1,21 @@
 // Reads and writes the activation journal, from which an interrupted activation or rollback is resumed.
 
-import { readFileSync, renameSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 import { StartError } from '../../../shared/process/start-error.js';
-import { createFile, syncDirectory } from './safe-fs.js';
+import { replaceFile } from './safe-fs.js';
 
 const transactionSchema = z.object({
   run_id: z.string(),
   /**
    * PREPARING: backups and temporary files are being written, and no target has changed.
    * INSTALLING: the temporary files are being renamed over their targets.
-   * ACTIVATED: the files are in place and hooks.activate has been started.
+   * ACTIVATED: the files are in place and hooks.activate may have been started.
    */
   phase: z.enum(['PREPARING', 'INSTALLING', 'ACTIVATED']),
-  /** Set when the activation has failed. From then on the only way forward is a rollback. */
+  /** Why the activation failed. It may be missing after a failure if the disk was full. */
   failure: z.string().optional(),
   /** The configuration's files in order, then the files to remove. The index names the backup. */
   changes: z.array(z.object({ path: z.string(), action: z.enum(['CREATE', 'REPLACE', 'REMOVE']) })),
@@ -27,6 +27,8 @@ const journalSchema = z.object({
   format: z.literal(1),
   /** Installed files that did not exist before Slipway wrote them. Only these are ever removed. */
   created: z.array(z.string()),
+  /** True once an activation has succeeded on this machine. */
+  has_activated: z.boolean().default(false),
   transaction: transactionSchema.optional(),
 });
 
@@ -43,7 +45,7 @@ export function readJournal(stateDir: string): Journal {
   try {
     return journalSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch (cause) {
-    if (errorCode(cause) === 'ENOENT') return { created: [] };
+    if (errorCode(cause) === 'ENOENT') return { created: [], has_activated: false };
     const reason = cause instanceof z.ZodError ? z.prettifyError(cause) : messageOf(cause);
     const advice = 'restore it, or delete it to keep the installed files as they are';
     throw new StartError(`${path} is damaged or from a newer version; ${advice}: ${reason}`, { cause });
@@ -51,12 +53,6 @@ export function readJournal(stateDir: string): Journal {
 }
 
 /** Replaces the journal atomically and durably. */
-export function writeJournal(stateDir: string, { created, transaction }: Journal): void {
-  const path = journalPath(stateDir);
-  rmSync(`${path}.new`, { force: true });
-  createFile(`${path}.new`, `${JSON.stringify({ format: 1, created, transaction }, null, 1)}\n`, {
-    mode: 0o600,
-  });
-  renameSync(`${path}.new`, path);
-  syncDirectory(stateDir);
+export function writeJournal(stateDir: string, journal: Journal): void {
+  replaceFile(journalPath(stateDir), `${JSON.stringify({ format: 1, ...journal }, null, 1)}\n`);
 }

@@ -13,6 +13,7 @@ import type { NodeStore } from '../../../shared/agent/state/node-store.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import { productVersion } from '../../../shared/telemetry/version.js';
 import { Activation } from './activation.js';
 import { type FactsSettings, readFactsJson } from './facts.js';
 import { planFiles } from './file-plan.js';
@@ -96,6 +97,10 @@ export class LinuxPlatform implements Platform {
   async activate(store: NodeStore): Promise<boolean> {
     const { config, signal, clock, log } = this.#options;
     await this.#discardOtherIdentity(store);
+    // If an upgrade replaced the agent itself, its own version is the one to report from now on.
+    await store.save((state) =>
+      state.release === productVersion() ? { ...state, release: undefined } : state,
+    );
     const reason = this.#findReasonToReprovision(store);
     if (reason !== undefined) {
       log.warn({ why: reason }, `returning to provisioning mode: ${reason}`);
@@ -142,6 +147,8 @@ export class LinuxPlatform implements Platform {
 
 function isShuttingDown(): Promise<boolean> {
   if (!existsSync('/run/systemd/system')) return Promise.resolve(false);
+  // `shutdown -r +1` creates this file.
+  if (existsSync('/run/systemd/shutdown/scheduled')) return Promise.resolve(true);
   return new Promise((resolve) => {
     // The command exits with an error in every state but "running", so only its output counts.
     execFile('systemctl', ['is-system-running'], { timeout: systemctlTimeoutMs }, (_error, state) =>

@@ -1,7 +1,7 @@
 // Resolves and compares paths on the real file system, including paths that do not exist yet.
 
-import { accessSync, constants, lstatSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { accessSync, constants, lstatSync, readlinkSync, type Stats, statSync } from 'node:fs';
+import { dirname, isAbsolute, join } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
 
 /** Returns true if `path` is `directory` or is below it. Both must be absolute and normalised. */
@@ -9,22 +9,46 @@ export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 
+/** The kernel's limit. */
+const maxLinks = 40;
+
 /**
  * Resolves the symbolic links in an absolute path. Components that do not exist are kept as they are.
  *
- * @throws Error if the path leads through a dangling link, a link loop or a regular file
+ * @throws Error if the path leads through a regular file, a dangling link, a link loop, or a link that belongs to
+ *   neither root nor the agent's user. Another user could redirect a write with such a link.
  */
 export function canonicalPath(path: string): string {
+  let links = 0;
+  const resolveIn = (start: string, text: string): string =>
+    text.split('/').reduce(
+      (parent, name) => {
+        const next = join(parent, name);
+        const stats = lstatIfExists(next);
+        if (!stats?.isSymbolicLink()) return next;
+        if (stats.uid !== 0 && stats.uid !== process.geteuid?.()) {
+          throw new Error(
+            `${next} is a symbolic link that belongs to user ${stats.uid}, not to root or the agent`,
+          );
+        }
+        if (++links > maxLinks) throw new Error(`${path} leads through too many symbolic links`);
+        const target = resolveIn(parent, readlinkSync(next));
+        if (lstatIfExists(target) === undefined)
+          throw new Error(`${next} is a symbolic link whose target does not exist`);
+        return target;
+      },
+      isAbsolute(text) ? '/' : start,
+    );
+  return resolveIn('/', path);
+}
+
+function lstatIfExists(path: string): Stats | undefined {
   try {
-    return realpathSync.native(path);
+    return lstatSync(path);
   } catch (error) {
-    if (errorCode(error) === 'ENOTDIR') throw new Error(`a parent of ${path} is not a directory`);
-    if (errorCode(error) !== 'ENOENT') throw error;
+    if (errorCode(error) === 'ENOENT') return undefined;
+    throw errorCode(error) === 'ENOTDIR' ? new Error(`${dirname(path)} is not a directory`) : error;
   }
-  if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) {
-    throw new Error(`${path} is a symbolic link whose target does not exist`);
-  }
-  return join(canonicalPath(dirname(path)), basename(path));
 }
 
 /** Returns the directories on the way to `directory`, including itself, that do not exist. Parents come first. */

@@ -13,11 +13,12 @@ import {
   openSync,
   readFileSync,
   readlinkSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { messageOf } from '../../../shared/errors.js';
+import { errorCode, messageOf } from '../../../shared/errors.js';
 
 export interface Attributes {
   readonly mode: number;
@@ -65,6 +66,14 @@ export function createFile(
   });
 }
 
+/** Replaces a private file of the agent atomically and durably. */
+export function replaceFile(path: string, content: string): void {
+  rmSync(`${path}.new`, { force: true });
+  createFile(`${path}.new`, content, { mode: 0o600 });
+  renameSync(`${path}.new`, path);
+  syncDirectory(dirname(path));
+}
+
 /**
  * Makes `copy` a duplicate of the regular file `original`. A hard link is preferred, because it needs no space
  * and keeps ACLs and extended attributes.
@@ -94,7 +103,12 @@ export function setDirectoryMode(path: string, mode: number): void {
 
 /** Makes the names in a directory durable. */
 export function syncDirectory(path: string): void {
-  withOpenFile(path, constants.O_RDONLY | constants.O_DIRECTORY, fsyncSync);
+  try {
+    withOpenFile(path, constants.O_RDONLY | constants.O_DIRECTORY, fsyncSync);
+  } catch (error) {
+    // Some network and FUSE file systems cannot sync a directory.
+    if (errorCode(error) !== 'EINVAL' && errorCode(error) !== 'ENOTSUP') throw error;
+  }
 }
 
 function withOpenFile<T>(path: string, flags: number, action: (descriptor: number) => T): T {

@@ -68,6 +68,10 @@ test('accepts a certificate for another name if the helper delivered it', async 
   expect(await bench.boot()).toBe(false);
 });
 
+test('accepts a delivered file that only has the name of a certificate', async () => {
+  expect(await (await configuredWith('app/certificate.pem', 'not PEM')).boot()).toBe(false);
+});
+
 test('a cloned disk returns to provisioning mode and discards the keys of the original', async () => {
   const bench = new LinuxAgentBench();
   await bench.boot();

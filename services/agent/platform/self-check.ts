@@ -40,16 +40,17 @@ export function findReasonToReprovision(
   for (const { path, sha256 } of files) {
     const check = checkFor(path, configDir);
     if (check === undefined) continue;
+    let isReplaced = true;
     try {
       const content = readFileSync(path);
       // The helper may deliver a credential with any name, such as a wildcard certificate, and a file outside
       // config_dir may be renewed by other tools. Only a replaced credential of the node must match its identity.
-      const isReplaced = createHash('sha256').update(content).digest('hex') !== sha256;
+      isReplaced = createHash('sha256').update(content).digest('hex') !== sha256;
       const identity = isReplaced && isWithin(path, configDir) ? options.identity : undefined;
       const problem = check(decodeText(content), identity, options.now);
       if (problem !== undefined) return `${path} ${problem}`;
     } catch (error) {
-      if (!isWithin(path, configDir)) continue;
+      if (!isReplaced || !isWithin(path, configDir)) continue;
       return errorCode(error) === 'ENOENT'
         ? `${path} is missing`
         : `${path} cannot be read: ${messageOf(error)}`;
