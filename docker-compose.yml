@@ -3,7 +3,7 @@
 #   docker compose up --build        (or docker-compose up --build)
 #
 # Everything is encrypted. Certificates, keys and the nodes' token are made at the first start, for this machine alone.
-# What you need to look at the services from outside (docs/operations.md):
+# To extract the operator's certificate for the slipway command (docs/reference/cli.md):
 #
 #   docker compose run -T --rm --no-deps --entrypoint sh certs -c 'cd certs && tar c ca.pem operator*' | tar x
 #

@@ -1,5 +1,4 @@
-// Reasons of failed runs in words: what each means. What can be done about them is told by the provisioner, and by
-// docs/operations.md.
+// Describes each failure reason in a few words. Run "npm run docs" after a change, to update the manual.
 
 import type { FailureReason, UpgradeFailureReason } from '../../services/provisioner/model/outcome.js';
 

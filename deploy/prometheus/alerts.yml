@@ -17,7 +17,7 @@ groups:
           description: >-
             See whether the process runs and what its log says last. If it runs, see that its monitor port can be
             reached from Prometheus.
-          manual: docs/operations.md#ready-and-healthy
+          manual: docs/guides/operate.md#health-checks
 
       - alert: SlipwayAbsent
         expr: absent(slipway_provisioner_paused) or absent(slipway_discovery_watchers)
@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: No provisioner, or no discovery service, is known to Prometheus
           description: See that both are among the targets of Prometheus, and that they run.
-          manual: docs/operations.md#ready-and-healthy
+          manual: docs/guides/operate.md#health-checks
 
       - alert: SlipwayNobodyWatchesDiscovery
         expr: slipway_discovery_watchers == 0
@@ -39,7 +39,7 @@ groups:
           description: >-
             Its nodes are not provisioned. See that the provisioner runs and names this service in its setting
             "discovery"; "slipway status" says why it does not watch.
-          manual: docs/operations.md#several-discovery-services
+          manual: docs/guides/deploy.md#several-discovery-services
 
       - alert: SlipwayNoDiscovery
         expr: slipway_provisioner_discovery_connected == 0
@@ -51,7 +51,7 @@ groups:
           description: >-
             It hears of no node. "slipway status" says why; mostly discovery is down, cannot be reached, or refuses the
             provisioner's certificate.
-          manual: docs/operations.md#ready-and-healthy
+          manual: docs/guides/operate.md#health-checks
 
       - alert: SlipwayPausedLong
         expr: slipway_provisioner_paused == 1
@@ -62,7 +62,7 @@ groups:
           summary: "The provisioner of site {{ $labels.site }} has been paused for four hours"
           description: >-
             "slipway status" says who paused it, when and why. If that is over, "slipway resume".
-          manual: docs/operations.md#pausing
+          manual: docs/guides/operate.md#pause-provisioning
 
       - alert: SlipwayQueueOld
         expr: >-
@@ -77,7 +77,7 @@ groups:
             More nodes come than can be run. See on the dashboard what runs take their time with; raise
             "workers" or "helper_concurrency", or make the helper faster. If runs wait for what signs tokens,
             renew it.
-          manual: docs/operations.md#sizing
+          manual: docs/guides/deploy.md#sizing
 
       - alert: SlipwayQueueFull
         expr: increase(slipway_provisioner_dropped_total[10m]) > 0
@@ -88,7 +88,7 @@ groups:
           description: >-
             They come again with the next cycle. If it goes on, raise "queue_limit", and see why the queue does not get
             shorter.
-          manual: docs/operations.md#sizing
+          manual: docs/guides/deploy.md#sizing
 
       - alert: SlipwayRunsFail
         expr: >-
@@ -103,7 +103,7 @@ groups:
           description: >-
             The dashboard shows the reasons, the manual says for each what to do; "slipway events --follow"
             says which nodes.
-          manual: docs/operations.md#reasons
+          manual: docs/reference/outcomes-and-errors.md#failure-reasons
 
       - alert: SlipwayHostsBackOff
         expr: slipway_provisioner_hosts{state="BACKING_OFF"} > 0
@@ -115,7 +115,7 @@ groups:
           description: >-
             They fail again and again, or come back unprovisioned. "slipway hosts --state backing-off" lists them,
             "slipway why ID" says of each what to do.
-          manual: docs/operations.md#why-a-node-is-stuck
+          manual: docs/guides/troubleshoot.md#a-node-is-stuck
 
       - alert: SlipwayNodesLoop
         expr: >-
@@ -129,7 +129,7 @@ groups:
             an upgrade has no effect. The manual says what to do, under the reason; "slipway hosts --state backing-off"
             says which nodes. Those that are provisioned again and again without a failure are told by "slipway events
             --type provision-loop".
-          manual: docs/operations.md#reasons
+          manual: docs/reference/outcomes-and-errors.md#failure-reasons
 
       - alert: SlipwayConfirmationsMissed
         expr: increase(slipway_provisioner_confirmations_missed_total[30m]) > 0
@@ -140,7 +140,7 @@ groups:
           description: >-
             "slipway events --type confirmation-missed" says which. Where a node is up, see that it reaches
             discovery; else look at its console.
-          manual: docs/operations.md#why-a-node-is-stuck
+          manual: docs/guides/troubleshoot.md#a-node-is-stuck
 
       - alert: SlipwayActivationFails
         expr: increase(slipway_provisioner_activation_failures_total[30m]) > 0
@@ -151,7 +151,7 @@ groups:
           description: >-
             "slipway events --type activation-failed" lists the nodes, and "slipway why ID" shows the output of the
             hook that failed.
-          manual: docs/operations.md#activation-failures
+          manual: docs/guides/troubleshoot.md#activation-fails
 
       - alert: SlipwayHelperFails
         expr: sum by (site, reason) (increase(slipway_provisioner_helper_errors_total[10m])) >= 3
@@ -175,7 +175,7 @@ groups:
         annotations:
           summary: "{{ $labels.name }} of {{ $labels.job }} at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: Put a new one in the place of the old file; it is taken up without a restart.
-          manual: docs/operations.md#changing-keys-and-certificates
+          manual: docs/guides/rotate-credentials.md#rotate-credentials
 
       - alert: SlipwayCredentialExpiresSoon
         expr: >-
@@ -189,7 +189,7 @@ groups:
           description: >-
             Put a new one in the place of the old file now. Once it has expired connections are refused, or tokens are
             not signed, and no node is provisioned.
-          manual: docs/operations.md#changing-keys-and-certificates
+          manual: docs/guides/rotate-credentials.md#rotate-credentials
 
       - alert: SlipwayEventsLost
         expr: increase(slipway_provisioner_events_lost_total[15m]) > 0
@@ -213,7 +213,7 @@ groups:
           description: >-
             Its log names an example once a minute. The manual says for each reason what to do; where nobody knows the
             node, find out who it is.
-          manual: docs/operations.md#refused-reports
+          manual: docs/reference/outcomes-and-errors.md#refused-reports
 
       - alert: SlipwayDiscoveryOverloaded
         expr: >-
@@ -226,7 +226,7 @@ groups:
           description: >-
             Nodes come again later, so that new ones are noticed late. Raise "max_reports_per_second", or, if the
             reason is OVERLOADED, give discovery a faster machine or a second service.
-          manual: docs/operations.md#refused-reports
+          manual: docs/reference/outcomes-and-errors.md#refused-reports
 
       - alert: SlipwayNodeConflict
         expr: increase(slipway_provisioner_sightings_total{type="CONFLICT"}[15m]) > 0
@@ -237,7 +237,7 @@ groups:
           description: >-
             "slipway events --type node-conflict" has the name and both addresses. The first keeps the name while it
             answers; give the other one a name of its own, or find out who it is.
-          manual: docs/operations.md#logs
+          manual: docs/guides/troubleshoot.md#log-lines
 
       - alert: SlipwaySightingsInvalid
         expr: increase(slipway_provisioner_sightings_total{type="INVALID"}[15m]) > 0
@@ -246,7 +246,7 @@ groups:
         annotations:
           summary: "The provisioner of site {{ $labels.site }} does not understand what discovery says"
           description: Its log says of each what is wrong with it. Bring both services to one version.
-          manual: docs/operations.md#metrics
+          manual: docs/reference/metrics-and-alerts.md#metrics
 
       - alert: SlipwayVersionsDiffer
         expr: count by (site) (count by (site, version) (slipway_build_info{job=~"slipway-.*"})) > 1
@@ -256,4 +256,4 @@ groups:
         annotations:
           summary: "Services of site {{ $labels.site }} are of different versions"
           description: An upgrade was perhaps not finished; the label "version" of slipway_build_info tells which is which.
-          manual: docs/operations.md#metrics
+          manual: docs/reference/metrics-and-alerts.md#metrics

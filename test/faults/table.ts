@@ -1,5 +1,5 @@
-// THE table of faults: which step of a run meets which fault, and what becomes of the node. Data; the page docs/faults.md
-// says the same to people who run fleets, and a test compares the two. matrix/ runs every cell.
+// The failure matrix: the expected result of each fault at each step of a run. matrix/ tests every cell, and
+// "npm run docs" copies the table to docs/reference/failure-matrix.md.
 
 import type { OutcomeKind } from '../../services/provisioner/model/outcome.js';
 

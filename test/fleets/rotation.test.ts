@@ -1,5 +1,5 @@
 // Everything that a site trusts is changed while its nodes are provisioned, each thing several times or in several
-// steps, as docs/operations.md tells operators to do it ("Changing keys and certificates").
+// steps. See docs/guides/rotate-credentials.md.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,18 +1,20 @@
-// The manual of the slipway command keeps up with the command: every command, flag and exit code stands in it, and it
-// has none that is not there.
+// Checks that the CLI reference lists exactly the commands, flags and exit codes of the slipway command.
 
 import type { Command } from 'commander';
 import { describe, expect, test } from 'vitest';
 import { exitCodes } from '../../cli/command-error.js';
 import { commandTable } from '../../cli/command-table.js';
+import { usage as demoUsage } from '../../cli/demo/options.js';
 import { slipwayCommand } from '../../cli/slipway.js';
 import { type ServiceName, serviceNames, type Terminal } from '../../cli/terminal.js';
 import { Page, quoted } from './manual-support.js';
 
-const page = new Page('docs/cli.md');
-const sections = ['See what happens', 'Steer', 'Prepare', 'Run services'];
+const page = new Page('docs/reference/cli.md');
+const sections = ['Status commands', 'Control commands', 'Setup commands', 'Service commands'];
 
-const nowhere: Terminal = {
+const flagPattern = /--[a-z][a-z0-9-]*/g;
+
+const silentTerminal: Terminal = {
   out: () => {},
   room: () => undefined,
   err: () => {},
@@ -25,14 +27,16 @@ const nowhere: Terminal = {
   runService: async () => {},
 };
 
-/** What can be called: `token view`, with all of its flags. */
-async function callable(): Promise<{ readonly name: string; readonly flags: readonly string[] }[]> {
+/** Returns every leaf command, such as `token view`, with its flags. */
+async function allCommands(): Promise<{ readonly name: string; readonly flags: readonly string[] }[]> {
   const names = commandTable.flatMap(({ commands }) =>
     commands.map(({ signature }) => signature.split(' ')[0] ?? ''),
   );
   const found = await Promise.all(
     names.map(async (name) => {
-      const command = (await slipwayCommand([name], nowhere)).commands.find((each) => each.name() === name);
+      const command = (await slipwayCommand([name], silentTerminal)).commands.find(
+        (each) => each.name() === name,
+      );
       return command === undefined ? [] : leavesOf(command, name);
     }),
   );
@@ -49,31 +53,37 @@ function leavesOf(
   return [{ name, flags: command.options.flatMap(({ long }) => (long ? [long] : [])) }];
 }
 
-/** The flags in backticks in a text. */
+/** Returns the flags that appear in backticks. */
 function flagsIn(text: string): string[] {
-  return quoted(text).flatMap((code) => code.match(/--[a-z][a-z0-9-]*/g) ?? []);
+  return quoted(text).flatMap((code) => code.match(flagPattern) ?? []);
 }
 
-describe('the manual of the slipway command', () => {
-  test('has every command, and no other', async () => {
+describe('the CLI reference', () => {
+  test('lists exactly the existing commands', async () => {
     const documented = sections
       .flatMap((section) => page.namesUnder(section))
+      .filter((name) => name.startsWith('slipway '))
       .map((call) => call.replace(/^slipway /, '').replace(/ (\[?[A-Z]|--).*$/, ''));
-    expect(documented).toEqual((await callable()).map(({ name }) => name));
+    expect(documented.toSorted()).toEqual((await allCommands()).map(({ name }) => name).toSorted());
   });
 
-  test('has every flag, and no other', async () => {
-    const known = new Set((await callable()).flatMap(({ flags }) => flags));
+  test('lists exactly the existing flags', async () => {
+    const known = new Set([
+      ...(await allCommands()).flatMap(({ flags }) => flags),
+      // The demo and the services parse their own flags.
+      ...(demoUsage.match(flagPattern) ?? []),
+      '--config',
+      '--version',
+    ]);
     const documented = new Set(flagsIn(page.text));
-    for (const flag of ['--help', '--version', '--config']) documented.delete(flag);
     expect([...documented].toSorted()).toEqual([...known].toSorted());
   });
 
-  test('has every exit code', () => {
+  test('lists every exit code', () => {
     expect(page.rowsUnder('Exit codes').map(([code]) => Number(code))).toEqual(Object.values(exitCodes));
   });
 
-  test('services come last, each with its name', () => {
+  test('the command table ends with the services', () => {
     const last = commandTable.at(-1)?.commands.map(({ signature }) => signature as ServiceName);
     expect(last).toEqual([...serviceNames]);
   });

@@ -1,4 +1,4 @@
-// Reads the manual as what its tests compare with the code: tables under headings, and links.
+// Parses the tables and links of Markdown pages, so that tests can compare them with the code.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -6,12 +6,11 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
-/** One line of a table, cell by cell. */
+/** The cells of a table row. */
 export type Row = readonly string[];
 
-/** One page of the manual. */
 export class Page {
-  /** Relative to the project. */
+  /** Relative to the project root. */
   readonly path: string;
   readonly #lines: readonly string[];
 
@@ -20,17 +19,17 @@ export class Page {
     this.#lines = withoutCode(readFileSync(join(root, path), 'utf8'));
   }
 
-  /** All of it but blocks of code. */
+  /** The page without its code blocks. */
   get text(): string {
     return this.#lines.join('\n');
   }
 
-  /** The rows of all tables under a heading, without those that head them. */
+  /** Returns the body rows of all tables under a second-level heading. */
   rowsUnder(heading: string): Row[] {
     return this.tablesUnder(heading).flatMap(([, ...rows]) => rows);
   }
 
-  /** The tables under a heading, each with the row that heads it first. */
+  /** Returns the tables under a second-level heading, including their header rows. */
   tablesUnder(heading: string): Row[][] {
     const tables: Row[][] = [];
     const lines = this.#linesUnder(heading);
@@ -43,17 +42,17 @@ export class Page {
     return tables;
   }
 
-  /** What stands in backticks in the first cells under a heading. */
+  /** Returns the code spans in the first column of the tables under a heading. */
   namesUnder(heading: string): string[] {
     return this.rowsUnder(heading).flatMap(([first = '']) => quoted(first));
   }
 
-  /** Where links lead that lead nowhere. Links to the world outside are not followed. */
+  /** Returns the link targets whose file or anchor does not exist. External links are not checked. */
   brokenLinks(): string[] {
     const targets = this.#lines.flatMap((line) =>
       [...line.matchAll(/\]\(([^)\s]+)\)/g)].map(([, target = '']) => target),
     );
-    return targets.filter((target) => !/^https?:/.test(target) && !this.#leadsSomewhere(target));
+    return targets.filter((target) => !/^https?:/.test(target) && !this.#targetExists(target));
   }
 
   hasAnchor(anchor: string): boolean {
@@ -68,7 +67,7 @@ export class Page {
     return rest.slice(0, end < 0 ? rest.length : end);
   }
 
-  #leadsSomewhere(target: string): boolean {
+  #targetExists(target: string): boolean {
     const [path = '', anchor] = target.split('#');
     const file = path === '' ? this.path : relative(root, resolve(root, dirname(this.path), path));
     if (!existsSync(join(root, file))) return false;
@@ -76,16 +75,17 @@ export class Page {
   }
 }
 
-/** Every page there is. */
-export function allPages(): Page[] {
-  const under = ['docs', 'examples'].flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name)),
-  );
-  const files = ['README.md', 'CHANGELOG.md', ...under.filter((name) => name.endsWith('.md'))];
-  return files.map((file) => new Page(file));
+/** Returns every Markdown page of the project. */
+export function allPages(folder = ''): Page[] {
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory())
+      return /^(\..*|node_modules|dist|release)$/.test(entry.name) ? [] : allPages(path);
+    return entry.name.endsWith('.md') ? [new Page(path)] : [];
+  });
 }
 
-/** What stands in backticks in a text. */
+/** Returns the code spans in a text. */
 export function quoted(text: string): string[] {
   return [...text.matchAll(/`([^`]+)`/g)].map(([, inner = '']) => inner);
 }
@@ -102,7 +102,7 @@ function isRule(line: string): boolean {
   return /^\|[-| ]+\|$/.test(line);
 }
 
-/** As web sites make anchors of headings. */
+/** Converts a heading to its anchor, as GitHub does. */
 function anchorOf(heading: string): string {
   return heading
     .replace(/^#+ /, '')

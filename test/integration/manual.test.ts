@@ -1,137 +1,130 @@
-// The manual keeps up with the code: what there is stands in it, with the default that it has, and what stands
-// in it is there.
+// Checks the manual against the code: settings, defaults, flags, metrics, codes, generated tables and links.
 
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
+import { agentSchema } from '../../services/agent/config.js';
 import { discoverySchema } from '../../services/discovery/config.js';
 import { discoveryMetrics, showCredentialExpiry } from '../../services/discovery/metrics.js';
 import { usage } from '../../services/mock-node/flags.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
-import { adviceOn } from '../../services/provisioner/status/waits/remediation.js';
 import { durationMs } from '../../shared/config/durations.js';
-import { variableOf } from '../../shared/config/environment.js';
 import { settingsOf } from '../../shared/config/schema.js';
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
+import { generatedPages } from '../docs/generated.js';
 import { allPages, Page, quoted } from './manual-support.js';
 import { Site } from './provisioner-support.js';
 
-const configuration = new Page('docs/configuration.md');
-const operations = new Page('docs/operations.md');
+const configuration = new Page('docs/reference/configuration.md');
+const outcomes = new Page('docs/reference/outcomes-and-errors.md');
 
 const tls = { mode: 'insecure' };
 const services = [
-  { name: 'Discovery', schema: discoverySchema, given: { tls } },
-  { name: 'Provisioner', schema: provisionerSchema, given: { tls, discovery: 'd:1', helper: 'true' } },
+  {
+    name: 'discovery',
+    schema: discoverySchema,
+    given: { tls },
+    rows: ['Both services', 'Discovery'].flatMap((heading) => configuration.rowsUnder(heading)),
+  },
+  {
+    name: 'the provisioner',
+    schema: provisionerSchema,
+    given: { tls, discovery: 'd:1', helper: 'true' },
+    rows: ['Both services', 'Provisioner'].flatMap((heading) => configuration.rowsUnder(heading)),
+  },
+  {
+    name: 'the agent',
+    schema: agentSchema,
+    given: { discovery: 'd:1' },
+    rows: new Page('docs/reference/agent.md').rowsUnder('Settings'),
+  },
 ] as const;
 
-/** Settings whose default depends on the machine, and those that have none and must be written. */
-const undocumentedDefaults = ['helper_concurrency', 'tls.mode', 'discovery', 'helper'];
+/** Settings that the test has to set, or whose default depends on the machine. */
+const uncheckedDefaults = ['helper_concurrency', 'tls.mode', 'discovery', 'helper'];
 
-describe.each(services)('configuration of $name', ({ name, schema, given }) => {
-  const settings = settingsOf(schema);
-  const sections = ['Both services', name, 'Not in this version'];
-  const rows = new Map(
-    sections
-      .flatMap((section) => configuration.rowsUnder(section))
-      .map(([key = '', variable = '', , initial = '']) => [quoted(key).join(), { variable, initial }]),
-  );
+describe.each(services)('the settings table of $name', ({ schema, given, rows }) => {
+  const paths = settingsOf(schema).map(({ path }) => path);
+  const documented = rows.map(([setting = '', cell = '']) => [quoted(setting).join(), cell] as const);
 
-  test('every setting is there, with its variable', () => {
-    const documented = settings.map(({ path }) => [path, rows.get(path)?.variable]);
-    expect(documented).toEqual(settings.map(({ path }) => [path, `\`${variableOf(path)}\``]));
+  test('lists exactly the existing settings', () => {
+    expect(documented.map(([path]) => path).toSorted()).toEqual(paths.toSorted());
   });
 
-  test('every default is the one that the service takes', () => {
+  test('shows the actual defaults', () => {
     const defaults = schema.parse(given);
-    const compared = settings.filter(({ path }) => !undocumentedDefaults.includes(path));
-    const shown = compared.map(({ path }) => {
-      const actual = valueAt(defaults, path);
-      return [path, readDefault(rows.get(path)?.initial ?? '', actual)];
-    });
-    expect(shown).toEqual(compared.map(({ path }) => [path, valueAt(defaults, path)]));
-  });
-});
-
-test('the manual has no setting that is not there', () => {
-  const paths = services.map(({ schema }) => settingsOf(schema).map(({ path }) => path));
-  const [discovery = [], provisioner = []] = paths;
-  const both = discovery.filter((path) => provisioner.includes(path));
-  const unknown = (section: string, known: readonly string[]) =>
-    configuration.namesUnder(section).filter((name) => !known.includes(name) && !name.startsWith('SLIPWAY_'));
-  expect(unknown('Both services', both)).toEqual([]);
-  expect(unknown('Discovery', discovery)).toEqual([]);
-  expect(unknown('Provisioner', provisioner)).toEqual([]);
-  expect(unknown('Not in this version', paths.flat())).toEqual([]);
-});
-
-test('the manual has the flags of the mock node', () => {
-  const names = (text: string) => new Set(text.match(/--[a-z-]+/g));
-  expect(names(configuration.namesUnder('Flags of the mock node').join('\n'))).toEqual(names(usage));
-});
-
-describe('operations', () => {
-  test('every metric is there, with its labels', async () => {
-    const all = [...(await provisionerMetrics()), ...(await discoveryOnly())];
-    expect(new Set(operations.namesUnder('Metrics'))).toEqual(new Set(all.map(nameWithLabels)));
-  });
-
-  test('every outcome and reason is there', async () => {
-    const runs = (await provisionerMetrics()).find(({ name }) => name === 'slipway_provisioner_runs_total');
-    expect(new Set(operations.namesUnder('Outcomes').filter(isUpperCase))).toEqual(
-      new Set([...labelValues(runs, 'outcome'), ...hostStates]),
+    const checked = documented.filter(([path]) => !uncheckedDefaults.includes(path));
+    expect(checked.map(([path, cell]) => [path, parseDefault(cell, valueAt(defaults, path))])).toEqual(
+      checked.map(([path]) => [path, valueAt(defaults, path)]),
     );
-    expect(new Set(operations.namesUnder('Reasons'))).toEqual(labelValues(runs, 'reason'));
+  });
+});
+
+test('the mock node reference lists exactly the existing flags', () => {
+  const names = (text: string) => new Set(text.match(/--[a-z-]+/g));
+  const documented = new Page('docs/reference/mock-node.md').namesUnder('Flags');
+  expect(names(documented.join('\n'))).toEqual(names(usage));
+});
+
+test('the metrics reference lists every metric with its labels', async () => {
+  const all = [...(await provisionerMetrics()), ...(await discoveryServiceMetrics())];
+  const documented = new Page('docs/reference/metrics-and-alerts.md').namesUnder('Metrics');
+  expect(new Set(documented)).toEqual(new Set(all.map(nameWithLabels)));
+});
+
+describe('the outcomes and errors reference', () => {
+  test('lists every outcome, failure reason and host state', async () => {
+    const metrics = await provisionerMetrics();
+    const runs = metrics.find(({ name }) => name === 'slipway_provisioner_runs_total');
+    const hosts = metrics.find(({ name }) => name === 'slipway_provisioner_hosts');
+    expect(new Set(outcomes.namesUnder('Outcomes'))).toEqual(labelValues(runs, 'outcome'));
+    expect(new Set(outcomes.namesUnder('Failure reasons'))).toEqual(labelValues(runs, 'reason'));
+    expect(new Set(outcomes.namesUnder('Host states'))).toEqual(labelValues(hosts, 'state'));
   });
 
-  test('what is to be done about a reason is what the provisioner says', () => {
-    const documented = operations
-      .rowsUnder('Reasons')
-      .map(([reason = '', , help = '']) => [quoted(reason).join(), plain(help)]);
-    const said = Object.entries(adviceOn).map(([reason, advice]) => [reason, plain(advice)]);
-    expect(Object.fromEntries(documented)).toEqual(Object.fromEntries(said));
-  });
-
-  test('everything that a node can wait for is there', () => {
+  test('lists every wait cause', () => {
     const causes = Object.keys(WaitCause).filter((name) => !/^UN(SPECIFIED|RECOGNIZED)$/.test(name));
-    const documented = operations.rowsUnder('Why a node is stuck').flatMap(([cause = '']) => quoted(cause));
-    expect(new Set(documented)).toEqual(new Set(causes));
+    expect(new Set(outcomes.namesUnder('Wait causes'))).toEqual(new Set(causes));
   });
 
-  test('every reason for which a report is refused is there', async () => {
-    const refused = (await discoveryOnly()).find(({ name }) => name.endsWith('reports_refused_total'));
-    const documented = operations.namesUnder('Refused reports');
+  test('lists every reason for refusing a report', async () => {
+    const refused = (await discoveryServiceMetrics()).find(({ name }) =>
+      name.endsWith('reports_refused_total'),
+    );
+    const documented = outcomes.namesUnder('Refused reports');
     expect([...labelValues(refused, 'reason')].filter((reason) => !documented.includes(reason))).toEqual([]);
   });
 });
 
-test.each(allPages())('links of $path lead somewhere', (page) => {
-  expect(page.brokenLinks()).toEqual([]);
+test.each(generatedPages())('the generated tables in $path are up to date', ({ current, expected }) => {
+  expect(current, 'run "npm run docs"').toBe(expected);
 });
 
-const hostStates = ['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'];
+test.each(allPages())('$path has no broken links', (page) => {
+  expect(page.brokenLinks()).toEqual([]);
+});
 
 type Metric = MetricObjectWithValues<MetricValue<string>>;
 
 async function provisionerMetrics(): Promise<Metric[]> {
   const app = await new Site().start(['127.0.0.1:1']);
-  return ours(app.metrics);
+  return slipwayMetrics(app.metrics);
 }
 
-function discoveryOnly(): Promise<Metric[]> {
+function discoveryServiceMetrics(): Promise<Metric[]> {
   const metrics = new Metrics({ site: 'manual', service: 'discovery' });
   discoveryMetrics(metrics, { liveCount: 0, configuredCount: 0 });
   showCredentialExpiry(metrics, () => undefined);
-  return ours(metrics);
+  return slipwayMetrics(metrics);
 }
 
-async function ours({ registry }: Metrics): Promise<Metric[]> {
+async function slipwayMetrics({ registry }: Metrics): Promise<Metric[]> {
   const all = await registry.getMetricsAsJSON();
   return all.filter(({ name }) => name.startsWith('slipway_'));
 }
 
-/** As the manual writes them: `name{label,label}`. */
+/** Formats a metric as in the manual: `name{label,label}`. */
 function nameWithLabels({ name, values }: Metric): string {
   const labels = Object.keys(values[0]?.labels ?? {}).filter((label) => !['site', 'le'].includes(label));
   return labels.length === 0 ? name : `${name}{${labels.join(',')}}`;
@@ -142,25 +135,17 @@ function labelValues(metric: Metric | undefined, label: string): Set<string> {
   return new Set(values.filter((value) => value !== ''));
 }
 
-/** A sentence without what only one of page and terminal can show. */
-function plain(text: string): string {
-  return text.replaceAll('`', '').replaceAll('’', "'");
-}
-
-function isUpperCase(text: string): boolean {
-  return /^[A-Z_]+$/.test(text);
-}
-
 function valueAt(settings: z.output<z.ZodObject>, path: string): unknown {
   return path
     .split('.')
     .reduce<unknown>((value, key) => (value as Record<string, unknown> | undefined)?.[key], settings);
 }
 
-/** The default that a cell shows, as the kind of value that it is compared with. */
-function readDefault(cell: string, like: unknown): unknown {
+/** Parses the default in a table cell as the same type as `like`. */
+function parseDefault(cell: string, like: unknown): unknown {
   const [text] = quoted(cell);
-  if (text === undefined) return undefined;
+  // "none" describes an empty map, or a setting without a default.
+  if (text === undefined) return like?.constructor === Object ? {} : undefined;
   if (Array.isArray(like)) return text === '[]' ? [] : [text];
   if (typeof like === 'boolean') return text === 'true';
   if (typeof like === 'number') return /^\d+$/.test(text) ? Number(text) : durationMs(text);

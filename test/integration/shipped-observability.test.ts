@@ -39,7 +39,7 @@ describe('alerts', () => {
   test('the manual has each, once', () => {
     const names = rules.map(({ alert }) => alert);
     expect(new Set(names).size).toBe(names.length);
-    const documented = new Page('docs/operations.md')
+    const documented = new Page('docs/reference/metrics-and-alerts.md')
       .rowsUnder('Alerts')
       .map(([first = '']) => quoted(first));
     expect(documented.flat().sort()).toEqual(names.sort());

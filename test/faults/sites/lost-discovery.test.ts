@@ -16,7 +16,7 @@ import { startProxy } from './proxy.js';
 /** So many are there before the lines fail, and as many come while they do. */
 const nodes = 25;
 
-/** Ten seconds without a word, and five more for an answer (docs/operations.md). */
+/** The keepalive interval (10 s) plus the ping timeout (5 s). */
 const clientNoticesMs = 15_000;
 /** Twenty, and ten more. */
 const serverNoticesMs = 30_000;

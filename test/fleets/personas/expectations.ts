@@ -5,7 +5,7 @@ import type { MisbehaviourKind } from '../../../services/mock-node/personas/misb
 import type { History, Told } from './history.js';
 import { isClone, isToSettle, type Machine } from './machine.js';
 
-/** What gives a liar away (docs/configuration.md, "Personas"), where tokens and keys are asked for, and no CSR. */
+/** What gives a liar away (docs/reference/mock-node.md), where tokens and keys are asked for, and no CSR. */
 const reasonOfLie: Readonly<Record<MisbehaviourKind, string>> = {
   'wrong-signature': 'KEY_PROOF_INVALID',
   'short-key': 'REPLY_INVALID',

@@ -1,5 +1,4 @@
-// What people can do about a failure: one sentence or two for each reason. The manual's table of reasons
-// (docs/operations.md) has the same texts, and a test that they agree.
+// Defines the advice for each failure reason. Run "npm run docs" after a change, to update the manual.
 
 import type { FailureReason, UpgradeFailureReason } from '../../model/outcome.js';
 

@@ -1,0 +1,80 @@
+// Renders the tables in the manual whose text is defined in the code. A page marks each one with
+// <!-- generated: NAME --> and <!-- end generated -->.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectRoot } from '../../cli/launch/project.js';
+import { reasonMeanings } from '../../cli/words/reasons.js';
+import { adviceOn, type Reason } from '../../services/provisioner/status/waits/remediation.js';
+import { forms, realCellText } from '../faults/processes/forms.js';
+import { cellText, faults, meanings, otherMeanings, steps, table } from '../faults/table.js';
+
+/** A header row followed by the body rows. */
+type Table = readonly (readonly string[])[];
+
+/** The generated tables by page and region name. */
+const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
+  'docs/reference/outcomes-and-errors.md': {
+    reasons: [
+      ['Reason', 'Meaning', 'Action'],
+      ...(Object.keys(adviceOn) as Reason[]).map((reason) => [
+        `\`${reason}\``,
+        capitalise(reasonMeanings[reason]),
+        adviceOn[reason],
+      ]),
+    ],
+  },
+  'docs/reference/failure-matrix.md': {
+    matrix: [
+      ['Step', ...faults.map(capitalise)],
+      ...steps.map((step) => [step, ...faults.map((fault) => cellText(table[step][fault]))]),
+    ],
+    faults: [['Fault', 'Meaning'], ...faults.map((fault) => [fault, meanings[fault]].map(capitalise))],
+    'local-faults': [
+      ['Step', 'Fault', 'Meaning'],
+      ...Object.entries(otherMeanings).flatMap(([step, byFault]) =>
+        Object.entries(byFault).map((cells) => [step, ...cells].map(capitalise)),
+      ),
+    ],
+    variants: [
+      ['Fault', 'Variant', 'Cells'],
+      ...forms.flatMap(({ fault, name, differs = {} }) => {
+        const cells = Object.entries(differs).map(([step, cell]) => `\`${step}\` ${realCellText(cell)}`);
+        return cells.length === 0 ? [] : [[fault, name || 'default', cells.join('; ')].map(capitalise)];
+      }),
+    ],
+  },
+};
+
+export interface GeneratedPage {
+  /** Relative to the project root. */
+  readonly path: string;
+  readonly current: string;
+  /** The page with every region regenerated. */
+  readonly expected: string;
+}
+
+/** @throws Error if a page lacks the markers for one of its tables */
+export function generatedPages(): GeneratedPage[] {
+  return Object.entries(pages).map(([path, regions]) => {
+    const current = readFileSync(join(projectRoot(), path), 'utf8');
+    let expected = current;
+    for (const [name, rows] of Object.entries(regions)) {
+      const region = new RegExp(`(?<=<!-- generated: ${name} -->\n).*?(?=<!-- end generated -->)`, 's');
+      if (!region.test(expected)) throw new Error(`${path} has no generated region "${name}"`);
+      expected = expected.replace(region, () => `\n${markdown(rows)}\n\n`);
+    }
+    return { path, current, expected };
+  });
+}
+
+function markdown([header = [], ...body]: Table): string {
+  const line = (cells: readonly string[]) =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+  return [line(header), `|${'---|'.repeat(header.length)}`, ...body.map(line)].join('\n');
+}
+
+/** Leaves a leading setting name, such as helper_timeout, unchanged. */
+function capitalise(text: string): string {
+  return text.replace(/^[a-z](?=[a-z-]*( |$))/, (letter) => letter.toUpperCase());
+}

@@ -1,0 +1,12 @@
+// npm run docs: regenerates the tables in the manual whose text is defined in the code.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectRoot } from '../../cli/launch/project.js';
+import { generatedPages } from './generated.js';
+
+for (const { path, current, expected } of generatedPages()) {
+  if (current === expected) continue;
+  writeFileSync(join(projectRoot(), path), expected);
+  process.stdout.write(`Updated ${path}\n`);
+}
