@@ -1,7 +1,7 @@
 // slipway config check: whether a service would start with a configuration.
 
 import { Argument, type Command } from 'commander';
-import { tellingVariables } from '../../shared/config/origin.js';
+import { withVariableOrigins } from '../../shared/config/origin.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { exitCodes, SaidError } from '../command-error.js';
 import { jsonDocument } from '../json/print.js';
@@ -53,7 +53,7 @@ async function attempt(
   const warnings: string[] = [];
   try {
     const source = { file, env: terminal.env };
-    await tellingVariables(terminal.env, () =>
+    await withVariableOrigins(terminal.env, () =>
       checkService(service, source, (warning) => warnings.push(warning)),
     );
     return { problems: [], warnings, message: '' };

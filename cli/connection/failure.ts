@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { formatDuration } from '../../shared/config/durations.js';
-import { plainFailure } from '../../shared/grpc/client/describe-failure.js';
+import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { type RpcError, statusName } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
@@ -14,7 +14,7 @@ export function failureOf(error: RpcError, target: Target): CommandError {
 }
 
 function sentence(error: RpcError, { peer, address, timeoutMs }: Target): string {
-  const said = printable(plainFailure(error.message));
+  const said = printable(describeCallFailure(error.message));
   const service = `${peer === 'provisioner' ? 'the provisioner' : 'discovery'} at ${address}`;
   switch (error.code) {
     case status.UNAVAILABLE:

@@ -1,9 +1,9 @@
 // Lists that come in pages.
 
-import { largestPage } from '../../shared/grpc/pages.js';
+import { maxPageSize } from '../../shared/grpc/pages.js';
 
 /** The most that a service gives at once. */
-export const pageSize = largestPage;
+export const pageSize = maxPageSize;
 
 /** Gives the pages of a list one after the other. @param fetch gets the page of a token; empty for the first */
 export async function* pagesOf<P extends { readonly nextPageToken: string }>(

@@ -2,8 +2,8 @@
 
 import { formatDuration } from '../../shared/config/durations.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { timeClaim, timeText } from '../../shared/trust/claims.js';
-import type { OpenedToken } from '../../shared/trust/compact-token.js';
+import { formatUnixTime, timeClaim } from '../../shared/trust/claims.js';
+import type { DecodedToken } from '../../shared/trust/compact-token.js';
 
 /** What the claims mean whose names do not say it. */
 const meanings: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ const kinds: Readonly<Record<string, string>> = {
 };
 
 /** @returns a line for each claim, with what it means */
-export function describeToken({ algorithm, claims }: OpenedToken, now: Date): string {
+export function describeToken({ algorithm, claims }: DecodedToken, now: Date): string {
   const purpose = String(claims.get('purpose') || claims.get('sub') || '');
   const kind = kinds[purpose] ?? `token of another purpose: ${printable(purpose)}`;
   const lines = [...claims].map(([name, value]) => {
@@ -59,7 +59,7 @@ function describeValue(name: string, value: unknown, now: Date): string {
   if (seconds === undefined) return printable(typeof value === 'string' ? value : JSON.stringify(value));
   const fromNow = seconds * 1000 - now.getTime();
   const distance = formatDuration(roundTo(Math.abs(fromNow)));
-  return `${timeText(seconds)} (${fromNow < 0 ? `${distance} ago` : `in ${distance}`})`;
+  return `${formatUnixTime(seconds)} (${fromNow < 0 ? `${distance} ago` : `in ${distance}`})`;
 }
 
 function secondsOf(name: string, value: unknown): number | undefined {

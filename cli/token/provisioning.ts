@@ -3,7 +3,7 @@
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
-import { timeText } from '../../shared/trust/claims.js';
+import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { Secret } from '../../shared/trust/secret.js';
@@ -126,7 +126,7 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
   }
   await writeWhole({ path: file, text: token, isPrivate: true }, force);
   const lines = [
-    `${file}  the token, ${expiresAt === undefined ? 'without end' : `valid until ${timeText(expiresAt)}`}`,
+    `${file}  the token, ${expiresAt === undefined ? 'without end' : `valid until ${formatUnixTime(expiresAt)}`}`,
     ...(newSecretFile === undefined
       ? []
       : [`${newSecretFile}  the new secret in it; for the provisioner: token_file`]),

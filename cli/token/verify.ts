@@ -3,8 +3,8 @@
 import { type Command, Option } from 'commander';
 import { systemClock } from '../../shared/async/clock.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { textClaim, timeText } from '../../shared/trust/claims.js';
-import { openToken } from '../../shared/trust/compact-token.js';
+import { formatUnixTime, textClaim } from '../../shared/trust/claims.js';
+import { decodeToken } from '../../shared/trust/compact-token.js';
 import { provisioningPurpose, verifyProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { verifyServerToken } from '../../shared/trust/server-token.js';
 import { isSignedBySeed } from '../../shared/trust/signed-by-seed.js';
@@ -77,12 +77,12 @@ async function verify(
 }
 
 function endOf(expiresAt: number | undefined): string {
-  return expiresAt === undefined ? 'without end' : `until ${timeText(expiresAt)}`;
+  return expiresAt === undefined ? 'without end' : `until ${formatUnixTime(expiresAt)}`;
 }
 
 /** What it says it is for; what is said so is verified afterwards. */
 function statedPurpose(text: string): Purpose {
-  const { claims } = openToken(text);
+  const { claims } = decodeToken(text);
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
   if (purpose === provisioningPurpose) return 'provisioning';
   if (purpose === 'choria_server') return 'server';

@@ -1,7 +1,7 @@
 // slipway token view: what a token says, without believing it.
 
 import type { Command } from 'commander';
-import { type OpenedToken, openToken } from '../../shared/trust/compact-token.js';
+import { type DecodedToken, decodeToken } from '../../shared/trust/compact-token.js';
 import { readText } from '../files/read.js';
 import { jsonDocument } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
@@ -15,7 +15,7 @@ export function addViewCommand(token: Command, terminal: Terminal): void {
     .option('--json', 'prints the claims as JSON')
     .option('--show-secrets', 'prints secrets and passwords, too')
     .action(async (file: string, options: Options) => {
-      const opened = openToken(await readText(file, 'the token', terminal));
+      const opened = decodeToken(await readText(file, 'the token', terminal));
       const shown = options.showSecrets === true ? opened : masked(opened);
       terminal.out(
         options.json === true
@@ -33,7 +33,7 @@ interface Options {
 /** The provisioning secret, and the password for brokers. */
 const secrets: readonly string[] = ['cht', 'chpwd'];
 
-function masked(token: OpenedToken): OpenedToken {
+function masked(token: DecodedToken): DecodedToken {
   const claims = [...token.claims].map(([name, value]) =>
     secrets.includes(name) && value !== '' ? ([name, '[secret]'] as const) : ([name, value] as const),
   );

@@ -3,7 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import type { Registry, Report } from '../../shared/agent/reports/report.js';
 import { messageOf } from '../../shared/errors.js';
-import { plainFailure } from '../../shared/grpc/client/describe-failure.js';
+import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import type { LastReport } from './control/status.js';
 
@@ -37,7 +37,7 @@ export class FailoverRegistry implements Registry {
         return intervalMs;
       } catch (error) {
         signal.throwIfAborted();
-        this.#onAttempt({ ...attempt, error: plainFailure(messageOf(error)) });
+        this.#onAttempt({ ...attempt, error: describeCallFailure(messageOf(error)) });
         if (isFlowControl(error)) {
           this.#preferred = index;
           throw error;

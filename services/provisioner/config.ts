@@ -9,13 +9,13 @@ import {
   enumOf,
   flag,
   hostPort,
-  later,
   listOf,
   network,
   oneOrList,
   path,
   secret,
   text,
+  unsupportedSetting,
   verificationKey,
   wholeNumber,
 } from '../../shared/config/fields.js';
@@ -107,7 +107,7 @@ const fields = {
   upgrades_repository: text('a URL, on one line', /^[^\r\n]+$/).optional(),
   /** A node whose release is not replaced is configured all the same. */
   upgrades_optional: flag().default(false),
-  leader_election: later(false, 'leader election'),
+  leader_election: unsupportedSetting(false, 'leader election'),
   /** Where the provisioner keeps its state. */
   data_dir: path().default('/var/lib/slipway'),
   events: z
@@ -175,7 +175,7 @@ function checkDenyList(patterns: readonly string[], context: z.RefinementCtx): v
 }
 
 /** Settings of Choria Provisioner that have no meaning here. */
-const originalKeys = [
+const ignoredChoriaKeys = [
   'broker_port',
   'broker_provisioning_password',
   'choria_insecure',
@@ -193,7 +193,7 @@ export type ProvisionerConfig = Settings & {
 };
 
 function loadSettings(source: ConfigSource) {
-  return loadConfig({ schema: provisionerSchema, service: 'provisioner', source, originalKeys });
+  return loadConfig({ schema: provisionerSchema, service: 'provisioner', source, ignoredChoriaKeys });
 }
 
 /**

@@ -6,12 +6,12 @@ import { ConfigFiles, problemsOf } from '../../test/support/sample-config.js';
 import {
   duration,
   hostPortOrFile,
-  later,
   listenAddress,
   listOf,
   network,
   path,
   text,
+  unsupportedSetting,
   verificationKey,
 } from './fields.js';
 import { loadConfig } from './load.js';
@@ -27,9 +27,9 @@ const schema = z.object({
   hold: duration({ max: '1d' }).prefault('60s'),
   name: text('a name').optional(),
   key: verificationKey().optional(),
-  validity: later('1y', 'signing'),
-  features: z.object({ jwt: later(false, 'checking tokens') }).prefault({}),
-  cert: later(undefined, 'a certificate'),
+  validity: unsupportedSetting('1y', 'signing'),
+  features: z.object({ jwt: unsupportedSetting(false, 'checking tokens') }).prefault({}),
+  cert: unsupportedSetting(undefined, 'a certificate'),
 });
 
 function load(yaml: string) {

@@ -173,12 +173,12 @@ type Widened<T> = T extends boolean ? boolean : T extends number ? number : stri
  *
  * @param what is not available, as in "`what` is not available in this version"
  */
-export function later(initial: undefined, what: string): z.ZodOptional<z.ZodType<undefined>>;
-export function later<const T extends string | number | boolean>(
+export function unsupportedSetting(initial: undefined, what: string): z.ZodOptional<z.ZodType<undefined>>;
+export function unsupportedSetting<const T extends string | number | boolean>(
   initial: T,
   what: string,
 ): z.ZodDefault<z.ZodType<Widened<T>>>;
-export function later(initial: string | number | boolean | undefined, what: string): z.ZodType {
+export function unsupportedSetting(initial: string | number | boolean | undefined, what: string): z.ZodType {
   const expected = initial === undefined ? 'leave it out' : `leave it out, or ${JSON.stringify(initial)}`;
   const error = `${what} is not available in this version; ${expected}`;
   if (initial === undefined) return z.undefined({ error }).optional();

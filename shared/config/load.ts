@@ -24,7 +24,7 @@ export interface LoadOptions<S extends z.ZodObject> {
   readonly service: string;
   readonly source: ConfigSource;
   /** Dotted keys of Choria Provisioner that have no meaning here: they warn. */
-  readonly originalKeys?: readonly string[];
+  readonly ignoredChoriaKeys?: readonly string[];
   /** Says what a configuration that is valid should be warned about. */
   readonly warn?: (config: DeepReadonly<z.output<S>>) => readonly string[];
 }
@@ -47,7 +47,7 @@ export function loadConfig<S extends z.ZodObject>(
   const file = readConfigFile(chooseFile(source, service));
   const settings = settingsOf(schema);
   const overlaid = overlayEnvironment(file.settings, settings, source.env, service);
-  const keys = judgeKeys(file, schema, options.originalKeys ?? []);
+  const keys = judgeKeys(file, schema, options.ignoredChoriaKeys ?? []);
   const resolved = resolvePaths(overlaid.settings, schema, file.folder);
   const parsed = schema.safeParse(resolved, { error: sentenceOf });
   const problems = [
@@ -76,12 +76,12 @@ function chooseFile(source: ConfigSource, service: string): FileChoice {
   return { path: `/etc/slipway/${service}.yaml`, namedBy: undefined };
 }
 
-function judgeKeys(file: ConfigFile, schema: z.ZodObject, originalKeys: readonly string[]) {
+function judgeKeys(file: ConfigFile, schema: z.ZodObject, ignoredChoriaKeys: readonly string[]) {
   const known = knownPaths(schema);
   const problems: Problem[] = [];
   const warnings: string[] = [];
   for (const path of unknownKeys(file.settings, schema)) {
-    if (originalKeys.includes(path)) {
+    if (ignoredChoriaKeys.includes(path)) {
       warnings.push(`${path} is a setting of Choria Provisioner that has no meaning here; it is ignored`);
     } else {
       problems.push(unknownKeyProblem(path, known));

@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { ConfigError } from '../config-error.js';
-import { tellingVariables } from './origin.js';
+import { withVariableOrigins } from './origin.js';
 
 async function told(env: NodeJS.ProcessEnv, ...problems: { path: string; message: string }[]) {
   const found = new ConfigError('the configuration of test', problems);
-  const error = await tellingVariables(env, () => Promise.reject(found)).catch((thrown: unknown) => thrown);
+  const error = await withVariableOrigins(env, () => Promise.reject(found)).catch(
+    (thrown: unknown) => thrown,
+  );
   return { error: error as ConfigError, isFound: error === found };
 }
 
@@ -34,7 +36,7 @@ describe('a problem that comes up after loading', () => {
 
   test('anything else is thrown as it is, and what is done is given back', async () => {
     const other = new Error('gone');
-    await expect(tellingVariables({}, () => Promise.reject(other))).rejects.toBe(other);
-    expect(await tellingVariables({}, async () => 7)).toBe(7);
+    await expect(withVariableOrigins({}, () => Promise.reject(other))).rejects.toBe(other);
+    expect(await withVariableOrigins({}, async () => 7)).toBe(7);
   });
 });

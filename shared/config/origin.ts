@@ -9,7 +9,7 @@ import { variableOf } from './environment.js';
  *
  * @throws what it throws; a ConfigError with the variables that the settings came from
  */
-export async function tellingVariables<T>(env: NodeJS.ProcessEnv, act: () => Promise<T>): Promise<T> {
+export async function withVariableOrigins<T>(env: NodeJS.ProcessEnv, act: () => Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {

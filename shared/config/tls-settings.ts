@@ -1,7 +1,7 @@
 // The tls settings of a service (design, sections 8 and 11).
 
 import { z } from 'zod';
-import { areGroups, groupNames } from '../tls/groups.js';
+import { areValidGroups, groupNames } from '../tls/groups.js';
 import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.js';
 import { enumOf, listOf, path, text } from './fields.js';
 import { rule } from './rule.js';
@@ -51,7 +51,7 @@ export function rolePatterns(role: Role) {
 
 function groups() {
   return listOf(text('a group such as X25519'))
-    .refine(areGroups, {
+    .refine(areValidGroups, {
       error: ({ input }) =>
         `expected some of ${groupNames.join(', ')}, each once, got ${JSON.stringify(input)}`,
     })

@@ -2,7 +2,7 @@
 // token names the place where the next one begins. What is listed, and in which order, is the caller's matter.
 
 /** The most items of a page. */
-export const largestPage = 1000;
+export const maxPageSize = 1000;
 
 const usualPage = 100;
 
@@ -18,19 +18,19 @@ const tokenStart = 'after:';
  */
 export function pageSizeOf(asked: number): number | undefined {
   if (asked < 0) return undefined;
-  return asked === 0 ? usualPage : Math.min(asked, largestPage);
+  return asked === 0 ? usualPage : Math.min(asked, maxPageSize);
 }
 
 /** What to tell who asks for a page of less than nothing. */
-export const pageSizeProblem = `expected a number from 0 to ${largestPage}`;
+export const pageSizeProblem = `expected a number from 0 to ${maxPageSize}`;
 
 /** @returns the token of the page that begins behind the item of that name */
-export function tokenAfter(name: string): string {
+export function encodePageToken(name: string): string {
   return Buffer.from(`${tokenStart}${name}`).toString('base64url');
 }
 
 /** @returns the name behind which the page begins, empty for the first page; undefined where it is no token */
-export function nameBefore(token: string): string | undefined {
+export function decodePageToken(token: string): string | undefined {
   if (token === '') return '';
   const text = Buffer.from(token, 'base64url').toString();
   return text.startsWith(tokenStart) ? text.slice(tokenStart.length) : undefined;
@@ -42,7 +42,7 @@ export function nameBefore(token: string): string | undefined {
  * @param bytesOf how many bytes an item has there
  * @returns at least 1 where there is one
  */
-export function fitting<T>(items: readonly T[], bytesOf: (item: T) => number): number {
+export function countFitting<T>(items: readonly T[], bytesOf: (item: T) => number): number {
   let bytes = 0;
   for (const [index, item] of items.entries()) {
     bytes += bytesOf(item);

@@ -2,7 +2,7 @@
 // lives. A service is a value of type Service; nothing here knows any of them.
 
 import type { ConfigSource, Loaded } from '../config/load.js';
-import { tellingVariables } from '../config/origin.js';
+import { withVariableOrigins } from '../config/origin.js';
 import { ConfigError } from '../config-error.js';
 import { createLogger, type Logger, type LoggerOptions } from '../telemetry/logger.js';
 import { productVersion } from '../telemetry/version.js';
@@ -58,7 +58,7 @@ export async function runService<Config extends ProcessConfig>(
       for (const warning of warnings) log.warn(warning);
       useGroups(config.tls?.groups ?? []);
       if (service.nofile !== undefined) warnOfFewFiles(service.nofile(config), log);
-      const start = () => tellingVariables(process.env, () => service.start(config, log));
+      const start = () => withVariableOrigins(process.env, () => service.start(config, log));
       await runProcess({ log, start }, process);
     }
   }

@@ -17,7 +17,7 @@ export const groupNames: readonly string[] = [
 ];
 
 /** @returns whether each is one of {@link groupNames}, and none is there twice */
-export function areGroups(names: readonly string[]): boolean {
+export function areValidGroups(names: readonly string[]): boolean {
   return names.every((name) => groupNames.includes(name)) && new Set(names).size === names.length;
 }
 

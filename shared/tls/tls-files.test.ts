@@ -338,18 +338,18 @@ describe('the end of a certificate', () => {
     const folder = folderWith(await issued({ notAfter: new Date(Date.now() + dayMs) }), ca);
     const { files, clock } = await open(folder);
     const told: (string | undefined)[] = [];
-    files.onExpiryChange(() => told.push(files.whyExpired));
+    files.onExpiryChange(() => told.push(files.expiryMessage));
     const looked = async () => {
       await clock.advance(1000);
       await files.refresh();
       await clock.advance(0);
     };
     await looked();
-    expect(files.whyExpired).toBeUndefined();
+    expect(files.expiryMessage).toBeUndefined();
     clock.jumpWall(2 * dayMs);
     await looked();
     await looked();
-    expect(files.whyExpired).toMatch(
+    expect(files.expiryMessage).toMatch(
       /^the TLS certificate \S+cert\.pem expired at \d{4}-.*: peers refuse it/,
     );
     folder.put(service, [ca]);

@@ -82,14 +82,14 @@ export class TlsFiles {
   }
 
   /** Why nobody will talk to a service that shows this certificate, for people; undefined while it is valid. */
-  get whyExpired(): string | undefined {
+  get expiryMessage(): string | undefined {
     const { expiresAt } = this.#material;
     if (this.#options.clock.now() <= expiresAt) return undefined;
     const when = new Date(expiresAt).toISOString();
     return `the TLS certificate ${this.#paths.cert} expired at ${when}: peers refuse it until it is replaced`;
   }
 
-  /** Calls back within about a second after {@link whyExpired} begins or ends. */
+  /** Calls back within about a second after {@link expiryMessage} begins or ends. */
   onExpiryChange(listener: () => void): void {
     this.#expiryListeners.add(listener);
   }
@@ -153,7 +153,7 @@ export class TlsFiles {
   }
 
   #watchExpiry(): void {
-    const expired = this.whyExpired !== undefined;
+    const expired = this.expiryMessage !== undefined;
     if (expired === this.#expired) return;
     this.#expired = expired;
     for (const listener of this.#expiryListeners) listener();

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { BootKeys } from './boot-keys.js';
+import { BootKeyCache } from './boot-keys.js';
 
 const { publicKey: key } = generateKeyPairSync('ed25519');
 
@@ -9,7 +9,7 @@ test.each([
   ['ed25519', generateKeyPairSync('ed25519')],
   ['P-384', generateKeyPairSync('ec', { namedCurve: 'P-384' })],
 ])('a key of %s is given back as it was, among few and among many', (_kind, { publicKey }) => {
-  const keys = new BootKeys(new FakeClock(), 10_000);
+  const keys = new BootKeyCache(new FakeClock(), 10_000);
   for (let index = 0; index <= 2_000; index++) keys.use(String(index), publicKey);
   expect(keys.get('0')).toBe(publicKey);
   expect(keys.get('2000')).not.toBe(publicKey);
@@ -18,13 +18,13 @@ test.each([
 });
 
 test('RSA keys, which are large, are not kept', () => {
-  const keys = new BootKeys(new FakeClock(), 10);
+  const keys = new BootKeyCache(new FakeClock(), 10);
   keys.use('a', generateKeyPairSync('rsa', { modulusLength: 2048 }).publicKey);
   expect(keys.size).toBe(0);
 });
 
 test('where there are too many, the one that was not used for longest is forgotten', () => {
-  const keys = new BootKeys(new FakeClock(), 2);
+  const keys = new BootKeyCache(new FakeClock(), 2);
   for (const certificate of ['a', 'b', 'a', 'c']) keys.use(certificate, key);
   expect(['a', 'b', 'c'].map((certificate) => keys.get(certificate) !== undefined)).toEqual([
     true,
@@ -36,7 +36,7 @@ test('where there are too many, the one that was not used for longest is forgott
 
 test('keys that are not used are forgotten in time', async () => {
   const clock = new FakeClock();
-  const keys = new BootKeys(clock, 10);
+  const keys = new BootKeyCache(clock, 10);
   keys.use('a', key);
   keys.use('b', key);
   await clock.advance(1_799_999);

@@ -15,7 +15,7 @@ const keptMs = 1_800_000;
 const mostReady = 2_000;
 
 /** Bounded in number and in time. */
-export class BootKeys {
+export class BootKeyCache {
   readonly #kept: TtlCache<string, KeyObject | JsonWebKey>;
 
   /** @param capacity how many are kept: fewer than there are boots are of little use, for each comes round in its turn */

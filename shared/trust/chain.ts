@@ -2,7 +2,7 @@
 // (design, section 8). Each token is signed by its issuer's key, and says in `iss` and `tcs` why that is trusted.
 
 import { type KeyObject, sign, verify } from 'node:crypto';
-import { type Claims, textClaim, timeClaim, timeText } from './claims.js';
+import { type Claims, formatUnixTime, textClaim, timeClaim } from './claims.js';
 import { decodeHex } from './hex.js';
 import { ksuidTime } from './ksuid.js';
 import { publicKeyFromRaw } from './raw-keys.js';
@@ -64,7 +64,7 @@ export function verifyChain(claims: Claims, organization: VerificationKey): Veri
   if (idTime !== issuedAt) {
     throw new TrustError(
       'CLAIM',
-      `the token's id is of ${timeText(idTime)}, its iat of ${timeText(issuedAt)}`,
+      `the token's id is of ${formatUnixTime(idTime)}, its iat of ${formatUnixTime(issuedAt)}`,
     );
   }
   const [issuerId, publicKey] = twoParts(textClaim(claims, 'iss').slice(chainPrefix.length), 'iss');

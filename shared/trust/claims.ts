@@ -76,15 +76,15 @@ export function checkTimes(
   now: number,
 ): void {
   if (expiresAt !== undefined && now >= expiresAt) {
-    throw new TrustError('EXPIRED', `the token expired at ${timeText(expiresAt)}`);
+    throw new TrustError('EXPIRED', `the token expired at ${formatUnixTime(expiresAt)}`);
   }
   if (notBefore !== undefined && now < notBefore) {
-    throw new TrustError('NOT_YET_VALID', `the token is not valid before ${timeText(notBefore)}`);
+    throw new TrustError('NOT_YET_VALID', `the token is not valid before ${formatUnixTime(notBefore)}`);
   }
 }
 
 /** @param seconds Unix seconds, within what {@link timeClaim} lets pass */
-export function timeText(seconds: number): string {
+export function formatUnixTime(seconds: number): string {
   return new Date(seconds * 1000).toISOString();
 }
 

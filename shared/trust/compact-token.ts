@@ -6,7 +6,7 @@ import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
 
 /** A token taken apart; nothing of it is to be believed until its signature was verified. */
-export interface OpenedToken {
+export interface DecodedToken {
   /** The token itself, without white space around it. */
   readonly text: string;
   readonly algorithm: string;
@@ -19,7 +19,7 @@ export interface OpenedToken {
 const longestToken = 64 * 1024;
 
 /** @throws TrustError MALFORMED */
-export function openToken(token: string): OpenedToken {
+export function decodeToken(token: string): DecodedToken {
   if (token.length > longestToken) {
     throw new TrustError('MALFORMED', `a token of ${token.length} characters is too long`);
   }
@@ -43,7 +43,7 @@ export function openToken(token: string): OpenedToken {
  *
  * @throws TrustError ALGORITHM, SIGNATURE; MALFORMED where the header demands what is not known
  */
-export async function verifySignature(token: OpenedToken, key: VerificationKey): Promise<void> {
+export async function verifySignature(token: DecodedToken, key: VerificationKey): Promise<void> {
   if (!key.algorithms.some((allowed) => allowed === token.algorithm)) {
     const named = token.algorithm.slice(0, 20);
     throw new TrustError(
@@ -67,7 +67,7 @@ export async function verifySignature(token: OpenedToken, key: VerificationKey):
 }
 
 /** @returns what the signature is over, and the signature */
-export function signedPart({ text }: OpenedToken): { data: Buffer; signature: Buffer } {
+export function signedPart({ text }: DecodedToken): { data: Buffer; signature: Buffer } {
   const end = text.lastIndexOf('.');
   return { data: Buffer.from(text.slice(0, end)), signature: Buffer.from(text.slice(end + 1), 'base64url') };
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { newX25519Pair, sharedSecret } from './key-transfer.js';
-import { isOfLowOrder } from './low-order.js';
+import { isLowOrder } from './low-order.js';
 
 const p = (1n << 255n) - 19n;
 
@@ -36,5 +36,5 @@ test.each([
   ...candidates.map(withHighBit),
   ...Array.from({ length: 20 }, () => randomBytes(32)),
 ])('what is said of %# is what an exchange does', (key) =>
-  expect(isOfLowOrder(key)).toBe(exchangeRefuses(key)),
+  expect(isLowOrder(key)).toBe(exchangeRefuses(key)),
 );

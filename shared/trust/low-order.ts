@@ -16,7 +16,7 @@ const points: ReadonlySet<string> = new Set([
  *
  * @param publicKey 32 bytes
  */
-export function isOfLowOrder(publicKey: Uint8Array): boolean {
+export function isLowOrder(publicKey: Uint8Array): boolean {
   const bytes = Buffer.from(publicKey);
   bytes[31] = (bytes[31] ?? 0) & 0x7f;
   return points.has(bytes.toString('hex'));

@@ -9,7 +9,7 @@ import {
   textClaim,
   timeClaim,
 } from './claims.js';
-import { openToken, verifySignature } from './compact-token.js';
+import { decodeToken, verifySignature } from './compact-token.js';
 import { Secret } from './secret.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
@@ -44,7 +44,7 @@ export async function verifyProvisioningToken(
   key: VerificationKey,
   now: number,
 ): Promise<ProvisioningClaims> {
-  const opened = openToken(token);
+  const opened = decodeToken(token);
   await verifySignature(opened, key);
   const claims = readClaims(opened.claims);
   // Its chain would have to be verified against an organisation's key, which is not this one.
@@ -61,7 +61,7 @@ export async function verifyProvisioningToken(
  * @throws TrustError MALFORMED, PURPOSE, CLAIM
  */
 export function readProvisioningToken(token: string): ProvisioningClaims {
-  return readClaims(openToken(token).claims);
+  return readClaims(decodeToken(token).claims);
 }
 
 /** @throws TrustError PURPOSE, CLAIM */

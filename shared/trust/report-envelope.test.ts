@@ -8,7 +8,7 @@ import {
 import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { BootKeys } from './boot-keys.js';
+import { BootKeyCache } from './boot-keys.js';
 import { issueCertificate } from './issue-certificate.js';
 import { certificateSha256, signReport, verifyReport } from './report-envelope.js';
 import { TrustError } from './trust-error.js';
@@ -151,7 +151,7 @@ test('no signature with another byte is good, and nothing but a TrustError is ev
 });
 
 test('whoever remembers keys answers as without, and believes no signature for having seen the certificate', () => {
-  const keys = new BootKeys(new FakeClock(), 10);
+  const keys = new BootKeyCache(new FakeClock(), 10);
   for (const { certificate, key } of [one, one, other, one]) {
     const sender = verifyReport({ report, certificate, signature: signReport(report, key) }, keys);
     expect(sender.certificateSha256).toBe(certificateSha256(certificate));

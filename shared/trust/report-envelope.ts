@@ -2,7 +2,7 @@
 // (design, section 4).
 
 import { createHash, type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
-import type { BootKeys } from './boot-keys.js';
+import type { BootKeyCache } from './boot-keys.js';
 import { TrustError } from './trust-error.js';
 
 const context = Buffer.from('slipway/v1/report\n');
@@ -45,7 +45,7 @@ export interface Sender {
  */
 export function verifyReport(
   { report, certificate, signature }: SignedReport,
-  keys?: Pick<BootKeys, 'get'>,
+  keys?: Pick<BootKeyCache, 'get'>,
 ): Sender {
   const hash = certificateSha256(certificate);
   const key = keys?.get(hash) ?? bootKeyOf(certificate);

@@ -11,7 +11,7 @@ import {
   textsClaim,
   timeClaim,
 } from './claims.js';
-import { openToken, verifySignature } from './compact-token.js';
+import { decodeToken, verifySignature } from './compact-token.js';
 import { newKsuid } from './ksuid.js';
 import { parseSigningKey, type SigningKey, signToken } from './signing-key.js';
 import { readSigningToken, type SigningToken } from './signing-token.js';
@@ -159,7 +159,7 @@ export async function verifyServerToken(
   key: VerificationKey,
   now: number,
 ): Promise<VerifiedServerToken> {
-  const opened = openToken(token);
+  const opened = decodeToken(token);
   const chained = isChained(opened.claims);
   await verifySignature(opened, chained ? verifyChain(opened.claims, key) : key);
   const found = textClaim(opened.claims, 'purpose');

@@ -2,7 +2,7 @@
 // key belongs.
 
 import { createPublicKey } from 'node:crypto';
-import { openToken, verifySignature } from './compact-token.js';
+import { decodeToken, verifySignature } from './compact-token.js';
 import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.js';
 import type { VerificationKey } from './verification-key.js';
 
@@ -11,7 +11,7 @@ export async function isSignedBySeed(token: string, { key }: VerificationKey): P
   if (key.asymmetricKeyType !== 'ed25519') return false;
   try {
     const signer = createPublicKey(ed25519KeyFromSeed(rawPublicKey(key)));
-    await verifySignature(openToken(token), { key: signer, algorithms: ['EdDSA'] });
+    await verifySignature(decodeToken(token), { key: signer, algorithms: ['EdDSA'] });
     return true;
   } catch {
     return false;

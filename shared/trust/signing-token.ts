@@ -4,7 +4,7 @@
 import { verify } from 'node:crypto';
 import { type ChainIssuer, checkIssuer, organizationPrefix } from './chain.js';
 import { type Claims, checkTimes, textClaim, timeClaim } from './claims.js';
-import { type OpenedToken, openToken, signedPart } from './compact-token.js';
+import { type DecodedToken, decodeToken, signedPart } from './compact-token.js';
 import { decodeHex } from './hex.js';
 import { publicKeyFromRaw, rawPublicKey } from './raw-keys.js';
 import type { SigningKey } from './signing-key.js';
@@ -48,9 +48,9 @@ export function readSigningToken(text: string, key: SigningKey, now: number): Si
   return { id, publicKey, chainSignature, expiresAt: Math.floor(expiresAt) };
 }
 
-function open(text: string): OpenedToken {
+function open(text: string): DecodedToken {
   try {
-    return openToken(text);
+    return decodeToken(text);
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     throw new TrustError(error.fault, `the signing token cannot be read: ${error.message}`);
@@ -86,7 +86,7 @@ function checkKey(publicKey: string, { key, algorithm }: SigningKey): void {
 }
 
 /** Its own word for who made it is enough here: whoever verifies what is issued has the organisation's key. */
-function checkOrganization(token: OpenedToken, issuer: ChainIssuer): void {
+function checkOrganization(token: DecodedToken, issuer: ChainIssuer): void {
   const iss = textClaim(token.claims, 'iss');
   if (!iss.startsWith(organizationPrefix)) {
     throw new TrustError(

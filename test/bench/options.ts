@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util';
 import { parseWeights } from '../../services/mock-node/personas/weights.js';
 import { durationMs } from '../../shared/config/durations.js';
-import { areGroups } from '../../shared/tls/groups.js';
+import { areValidGroups } from '../../shared/tls/groups.js';
 import { UsageError, usageErrorOf } from './command-line.js';
 import { type HelperKind, helperKinds } from './fleet/helper.js';
 
@@ -132,7 +132,8 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     problems.push(`--tls ${values.tls}: expected required or insecure`);
   }
   const groups = values.groups?.split(',') ?? [];
-  if (!areGroups(groups)) problems.push(`--groups ${values.groups}: expected groups such as X25519,P-256`);
+  if (!areValidGroups(groups))
+    problems.push(`--groups ${values.groups}: expected groups such as X25519,P-256`);
   const sizes =
     values.sizes === undefined ? [] : values.sizes.split(',').map((text) => countOf(text, 200_000));
   if (sizes.includes(undefined))

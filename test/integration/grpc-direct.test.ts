@@ -9,7 +9,7 @@ import { Client, Metadata, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
 import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
-import { plainFailure } from '../../shared/grpc/client/describe-failure.js';
+import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { DirectConnection } from '../../shared/grpc/client/direct/connection.js';
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { RpcError, toStatus } from '../../shared/grpc/errors.js';
@@ -90,7 +90,7 @@ function endOf(call: Promise<Buffer>): Promise<object> {
     (reply) => ({ code: status.OK, reply: reply.toString() }),
     ({ code, message, reason, retryAfterMs, neverConnected }: RpcError) => ({
       code,
-      message: plainFailure(message),
+      message: describeCallFailure(message),
       reason,
       retryAfterMs,
       neverConnected,

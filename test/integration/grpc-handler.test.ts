@@ -266,7 +266,7 @@ test.each([
           async (_request, _context, write) => {
             for (; ; written++) await write(numbered(written, 1 << 18));
           },
-          { ahead },
+          { buffered: ahead },
         ),
       },
     });

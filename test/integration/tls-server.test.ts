@@ -88,7 +88,7 @@ test('a peer that stalls its handshake is closed', async () => {
 
 test('peers that stall their handshakes keep nobody waiting at the gate for long', async () => {
   const server = await serve({
-    gate: { atOnce: { fewest: 2, most: 2 }, sourceOf: () => 'all', turnedAway: () => {} },
+    acceptQueue: { concurrency: { min: 2, max: 2 }, sourceOf: () => 'all', onShed: () => {} },
   });
   await Promise.all([stall(server), stall(server, halfHello)]);
   expect(await identify(server)).toBe('n1');
@@ -126,7 +126,7 @@ test('peers without a certificate hold a few hundred connections, whatever they 
 });
 
 test('where nobody is to show a certificate, those who stay make room as well', async () => {
-  const { address, port } = await serve({ mostStrangers: 3 });
+  const { address, port } = await serve({ maxAnonymousConnections: 3 });
   const watching: TLSSocket[] = [];
   // One after the other: who came first is what decides.
   for (let count = 0; count < 5; count++) {

@@ -9,11 +9,11 @@ import {
   duration,
   enumOf,
   hostPort,
-  later,
   listOf,
   oneOrList,
   path,
   secret,
+  unsupportedSetting,
   wholeNumber,
 } from '../../shared/config/fields.js';
 import { type ConfigSource, loadConfig } from '../../shared/config/load.js';
@@ -34,7 +34,7 @@ export const sampleSchema = z.object({
   numbers: listOf(wholeNumber()).default([]),
   data_dir: path().default('/var/lib/slipway'),
   token: oneOrList(secret()).optional(),
-  leader_election: later(false, 'leader election'),
+  leader_election: unsupportedSetting(false, 'leader election'),
   events: z
     .object({ max_count: wholeNumber(1).default(1000), max_age: duration().prefault('7d') })
     .prefault({}),
@@ -46,7 +46,7 @@ export function loadSample(source: ConfigSource) {
     schema: sampleSchema,
     service: 'provisioner',
     source,
-    originalKeys: ['choria_insecure'],
+    ignoredChoriaKeys: ['choria_insecure'],
   });
 }
 

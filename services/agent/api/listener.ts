@@ -89,7 +89,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
       clock,
     ),
     reflection: false,
-    mostStrangers: maxAnonymousConnections,
+    maxAnonymousConnections,
     options: {
       'grpc.max_receive_message_length': maxRequestBytes,
       'grpc.max_concurrent_streams': maxCallsPerConnection,

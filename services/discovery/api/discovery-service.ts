@@ -12,7 +12,13 @@ import {
   Node as WireNode,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { fitting, nameBefore, pageSizeOf, pageSizeProblem, tokenAfter } from '../../../shared/grpc/pages.js';
+import {
+  countFitting,
+  decodePageToken,
+  encodePageToken,
+  pageSizeOf,
+  pageSizeProblem,
+} from '../../../shared/grpc/pages.js';
 import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Cycles } from '../probes/cycles.js';
@@ -103,10 +109,10 @@ function listNodes(registry: Registry, request: ListNodesRequest): ListNodesResp
   const found = page.items.map((lease) => wireNode(nodeOf(lease)));
   const nodes = found.slice(
     0,
-    fitting(found, (node) => WireNode.encode(node).finish().length),
+    countFitting(found, (node) => WireNode.encode(node).finish().length),
   );
   const isLast = !page.more && nodes.length === found.length;
-  return { nodes, nextPageToken: isLast ? '' : tokenAfter(nodes.at(-1)?.identity ?? '') };
+  return { nodes, nextPageToken: isLast ? '' : encodePageToken(nodes.at(-1)?.identity ?? '') };
 }
 
 function* matching(leases: Iterable<Lease>, filter: NodeFilter): Generator<Lease> {
@@ -120,7 +126,7 @@ function sizeOf({ pageSize }: ListNodesRequest): number {
 }
 
 function afterOf({ pageToken }: ListNodesRequest): string {
-  const after = nameBefore(pageToken);
+  const after = decodePageToken(pageToken);
   if (after === undefined) throw invalid('page_token', 'is none that ListNodes gave');
   return after;
 }

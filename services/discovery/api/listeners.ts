@@ -39,7 +39,7 @@ const longestIdleMs = 60_000;
  * takes three ways there and back; where the processor is what is short, few, for all that come ready in one turn of the
  * loop keep everybody else waiting.
  */
-const connectionsAtOnce = { fewest: 48, most: 256 } as const;
+const connectionsAtOnce = { min: 48, max: 256 } as const;
 
 /** What is kept of the time to stop, to end in good order: milliseconds. */
 const reserveMs = 500;
@@ -113,11 +113,11 @@ export class Doors {
           'grpc.max_concurrent_streams': reportsAtOnce,
           'grpc.max_connection_idle_ms': longestIdleMs,
         },
-        mostStrangers: mostConnections,
-        gate: {
-          atOnce: connectionsAtOnce,
+        maxAnonymousConnections: mostConnections,
+        acceptQueue: {
+          concurrency: connectionsAtOnce,
           sourceOf: ({ remoteAddress = '' }) => originOf(unmapIp(remoteAddress)),
-          turnedAway: () => discovery.turnedAway(),
+          onShed: () => discovery.turnedAway(),
         },
       },
     );
@@ -147,7 +147,7 @@ export class Doors {
   }
 
   #readiness(): Readiness {
-    const why = this.#serving ? this.#tls?.files.whyExpired : 'discovery is starting or stopping';
+    const why = this.#serving ? this.#tls?.files.expiryMessage : 'discovery is starting or stopping';
     return why === undefined ? { ready: true } : { ready: false, why };
   }
 

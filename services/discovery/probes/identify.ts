@@ -5,7 +5,7 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { type IdentifyResponse, NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';
 import { ipTarget, nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { plainFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
@@ -51,7 +51,7 @@ export class GrpcProber implements Prober {
       return resultOf(response, shown);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
-      return { kind: 'SILENT', why: `${statusName(error.code)}: ${plainFailure(error.message)}` };
+      return { kind: 'SILENT', why: `${statusName(error.code)}: ${describeCallFailure(error.message)}` };
     } finally {
       client.close();
     }

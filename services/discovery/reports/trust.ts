@@ -2,7 +2,7 @@
 // provisioning token of the site (design, section 4). What the report says is not looked at here.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import { BootKeys } from '../../../shared/trust/boot-keys.js';
+import { BootKeyCache } from '../../../shared/trust/boot-keys.js';
 import { type Sender, verifyReport } from '../../../shared/trust/report-envelope.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
@@ -37,11 +37,11 @@ export interface ReportTrustOptions {
 
 export class ReportTrust {
   readonly #options: ReportTrustOptions;
-  readonly #keys: BootKeys;
+  readonly #keys: BootKeyCache;
 
   constructor(options: ReportTrustOptions) {
     this.#options = options;
-    this.#keys = new BootKeys(options.clock, options.mostBoots);
+    this.#keys = new BootKeyCache(options.clock, options.mostBoots);
   }
 
   async check(envelope: Envelope): Promise<Trusted> {

@@ -148,7 +148,7 @@ async function serve(
       },
     ],
     ...(tls && { credentialsFor }),
-    takesAway: (socket) =>
+    intercept: (socket) =>
       dead.intercept(socket, forHost(localHostOf(socket), options.connectionHandlingOf) ?? 'SERVED'),
     log,
     options: { 'grpc.max_receive_message_length': maxRequestBytes },

@@ -49,7 +49,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
       watchEvents: serverStream<WatchEventsRequest, Buffer>(
         log,
         (request, { signal }, write) => toldToCaller(() => watches.serve(request, signal, write)),
-        { ahead: false },
+        { buffered: false },
       ),
       listEvents: unary(log, (request: ListEventsRequest, { signal }) =>
         toldToCaller(() => listEvents({ log: events, turns }, request, signal)),

@@ -8,7 +8,7 @@ import {
   type ListHostsResponse,
   Host as WireHost,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { fitting, nameBefore, tokenAfter } from '../../../shared/grpc/pages.js';
+import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
 import type { HostState } from '../fleet/admission.js';
 import type { Accounts } from '../status/host-queries.js';
 import { checked, choices } from './arguments.js';
@@ -19,7 +19,7 @@ import { pageSizeArgument } from './page-size-argument.js';
 const requestSchema = z.object({
   pageSize: pageSizeArgument,
   pageToken: z.string().transform((token, context) => {
-    const after = nameBefore(token);
+    const after = decodePageToken(token);
     if (after !== undefined) return after;
     context.addIssue({ code: 'custom', message: 'is none that ListHosts gave' });
     return z.NEVER;
@@ -60,8 +60,8 @@ export function listHosts(accounts: Accounts, request: ListHostsRequest): ListHo
   const found = hosts.map(toHost);
   const shown = found.slice(
     0,
-    fitting(found, (host) => WireHost.encode(host).finish().length),
+    countFitting(found, (host) => WireHost.encode(host).finish().length),
   );
   const isLast = !more && shown.length === found.length;
-  return { hosts: shown, nextPageToken: isLast ? '' : tokenAfter(shown.at(-1)?.identity ?? '') };
+  return { hosts: shown, nextPageToken: isLast ? '' : encodePageToken(shown.at(-1)?.identity ?? '') };
 }

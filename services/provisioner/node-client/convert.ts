@@ -13,13 +13,13 @@ import {
   type ReprovisionResponse,
   RunStage as WireStage,
 } from '../../../shared/gen/slipway/node/v1/node.js';
-import { plainFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
 import { pinMismatch } from '../../../shared/grpc/client/node-credentials.js';
 import { type RpcError, statusName } from '../../../shared/grpc/errors.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
 import { configurationDigest } from '../../../shared/trust/digest.js';
-import { isOfLowOrder } from '../../../shared/trust/low-order.js';
+import { isLowOrder } from '../../../shared/trust/low-order.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import type { Configuration } from '../model/configuration.js';
 import type { Inventory } from '../model/inventory.js';
@@ -66,7 +66,7 @@ export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
 export function toNodeToken(reply: GetJwtResponse): NodeToken {
   if (reply.jwt === '') throw new ReplyError('it holds no token');
   const ecdhPublic = bytesOf(reply.ecdhPublic, publicKeyBytes, 'ecdh_public');
-  if (isOfLowOrder(ecdhPublic)) throw new ReplyError('its ecdh_public is a point of low order');
+  if (isLowOrder(ecdhPublic)) throw new ReplyError('its ecdh_public is a point of low order');
   return { jwt: new Secret(reply.jwt), ecdhPublic };
 }
 
@@ -166,7 +166,7 @@ export function toCallFailure(error: RpcError): CallFailure {
     return {
       kind: 'NOT_SENT',
       code,
-      message: plainFailure(error.message),
+      message: describeCallFailure(error.message),
       ...(anotherCertificate && { anotherCertificate }),
     };
   }
@@ -179,7 +179,7 @@ export function toCallFailure(error: RpcError): CallFailure {
     reason: error.reason,
     metadata: error.metadata,
     retryAfterMs: error.retryAfterMs === undefined ? undefined : Math.max(0, error.retryAfterMs),
-    message: [plainFailure(error.message), ...violations].join('; ').slice(0, longestMessage),
+    message: [describeCallFailure(error.message), ...violations].join('; ').slice(0, longestMessage),
   };
 }
 

@@ -10,7 +10,7 @@ import type {
   Synced,
   NodeEvent as WireEvent,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { plainFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
@@ -169,7 +169,7 @@ export class Watch {
         (error) => {
           silence.cancel();
           signal.removeEventListener('abort', cancel);
-          resolve(why ?? (error === undefined ? 'it ended the stream' : plainFailure(error.message)));
+          resolve(why ?? (error === undefined ? 'it ended the stream' : describeCallFailure(error.message)));
         },
       );
       const silence = clock.setTimer(firstMessageMs, () => {

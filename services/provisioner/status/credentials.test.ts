@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { credentialStandings } from './credentials.js';
 
-const certificate = { current: { expiresAt: 5_000 }, whyExpired: undefined };
+const certificate = { current: { expiresAt: 5_000 }, expiryMessage: undefined };
 const signer = { expiresAt: 7, lastSeen: undefined };
 
 it('there are none without TLS and signing', () => {
@@ -23,7 +23,7 @@ it('what cannot be used says why, and the others are not blamed', () => {
     setting: 'jwt_signing_token',
     why: '/signer.jwt: it has expired; renew it',
   } as const;
-  const expired = { ...certificate, whyExpired: 'it expired' };
+  const expired = { ...certificate, expiryMessage: 'it expired' };
   const standings = credentialStandings({
     certificate: expired,
     signer: { expiresAt: 7, lastSeen },

@@ -15,7 +15,7 @@ export interface CredentialStanding {
 export interface CertificateSource {
   readonly current: { readonly expiresAt: number };
   /** Undefined while it is valid. */
-  readonly whyExpired: string | undefined;
+  readonly expiryMessage: string | undefined;
 }
 
 /** What signs server tokens. */
@@ -43,7 +43,7 @@ export function credentialStandings({
 }: CredentialSources): readonly CredentialStanding[] {
   const standings: CredentialStanding[] = [];
   if (certificate !== undefined) {
-    const { current, whyExpired: whyNot } = certificate;
+    const { current, expiryMessage: whyNot } = certificate;
     standings.push({ name: 'tls.cert', expiresAt: current.expiresAt, whyNot });
   }
   if (signer === undefined) return standings;

@@ -16,7 +16,7 @@ export interface ReadinessSources extends Pick<CredentialSources, 'certificate' 
 /** A failing event log, helper or signing key leaves the provisioner ready, with a warning in `but`. */
 export function readinessOf(sources: ReadinessSources): Readiness {
   const { stopping, certificate, signer, sightings, eventLog, breaker } = sources;
-  const why = stopping ? 'stopping' : (certificate?.whyExpired ?? sightings.whyNone);
+  const why = stopping ? 'stopping' : (certificate?.expiryMessage ?? sightings.whyNone);
   if (why !== undefined) return { ready: false, why };
   const { failing, error } = eventLog.status;
   const { open, reason } = breaker.standing;

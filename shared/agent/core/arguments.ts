@@ -2,7 +2,7 @@
 // Descriptions may contain setting keys and file names, but never values.
 
 import { checkNodeFiles } from '../../model/node-files.js';
-import { isOfLowOrder } from '../../trust/low-order.js';
+import { isLowOrder } from '../../trust/low-order.js';
 import { publicKeyOfToken, readCertificate } from '../state/keys.js';
 import type { Settings } from '../state/settings.js';
 import type { Configuration } from './configuration.js';
@@ -122,7 +122,7 @@ function checkKey({ keyPem, nodeEcdhPublic, provisionerEcdhPublic }: Configurati
       field: 'provisioner_ecdh_public',
       description: 'must be 32 bytes when key_pem is set',
     });
-  } else if (isOfLowOrder(provisionerEcdhPublic)) {
+  } else if (isLowOrder(provisionerEcdhPublic)) {
     violations.push({ field: 'provisioner_ecdh_public', description: 'is a low-order point' });
   }
   const encrypted = /^Proc-Type: 4,ENCRYPTED\r?$/m.test(keyPem) && /^DEK-Info: \S/m.test(keyPem);

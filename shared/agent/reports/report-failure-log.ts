@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../async/clock.js';
-import { plainFailure } from '../../grpc/client/describe-failure.js';
+import { describeCallFailure } from '../../grpc/client/describe-failure.js';
 import { type RpcError, statusName } from '../../grpc/errors.js';
 import { ThrottledWarning } from '../../telemetry/throttled-warning.js';
 
@@ -17,7 +17,7 @@ export class ReportFailureLog {
     if (isExpected(error)) return;
     this.#warning.record((occurrences) => {
       const suffix = occurrences === 1 ? '' : ` (${occurrences} since the last warning)`;
-      return `a report did not get through: ${statusName(error.code)}: ${plainFailure(error.message)}${suffix}`;
+      return `a report did not get through: ${statusName(error.code)}: ${describeCallFailure(error.message)}${suffix}`;
     });
   }
 }

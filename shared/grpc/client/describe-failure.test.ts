@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { plainFailure } from './describe-failure.js';
+import { describeCallFailure } from './describe-failure.js';
 
 test.each([
   [
@@ -36,5 +36,5 @@ test.each([
   ],
   ['anything else is left as it is', 'the token has expired', 'the token has expired'],
 ])('%s', (_name, message, plain) => {
-  expect(plainFailure(message)).toBe(plain);
+  expect(describeCallFailure(message)).toBe(plain);
 });

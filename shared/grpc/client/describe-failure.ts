@@ -5,7 +5,7 @@
  * @param message of a call that failed, as this side or the other put it
  * @returns what is in it for people: the cause alone, with what to look at where the cause does not tell
  */
-export function plainFailure(message: string): string {
+export function describeCallFailure(message: string): string {
   const cause = /Last error: (?:Error: )?(.+?)\. Resolution note:/s.exec(message)?.[1] ?? message;
   // All that grpc-js tells of a connection in plain text that ended before it was one.
   if (/^Failed to connect \(/.test(cause)) {

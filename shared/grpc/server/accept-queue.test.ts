@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import type { Clock } from '../../async/clock.js';
-import { Gate } from './accept-queue.js';
+import { AcceptQueue } from './accept-queue.js';
 
 class FakeConnection extends EventEmitter {
   readonly source: string;
@@ -23,12 +23,12 @@ function setUp(atOnce = 2, most = atOnce) {
   const clock = new FakeClock();
   const inside: FakeConnection[] = [];
   const counts = { turnedAway: 0 };
-  const gate = new Gate<FakeConnection>(
+  const gate = new AcceptQueue<FakeConnection>(
     {
       clock,
-      atOnce: { fewest: atOnce, most },
+      concurrency: { min: atOnce, max: most },
       sourceOf: ({ source }) => source,
-      turnedAway: () => {
+      onShed: () => {
         counts.turnedAway++;
       },
     },
@@ -75,8 +75,8 @@ test('a connection that this process has not come to serve is not taken for one 
     },
   };
   const inside: FakeConnection[] = [];
-  const options = { clock, atOnce: { fewest: 1, most: 1 }, sourceOf: () => '', turnedAway: () => {} };
-  const gate = new Gate<FakeConnection>(options, (connection) => inside.push(connection));
+  const options = { clock, concurrency: { min: 1, max: 1 }, sourceOf: () => '', onShed: () => {} };
+  const gate = new AcceptQueue<FakeConnection>(options, (connection) => inside.push(connection));
   const [slow, next] = [new FakeConnection('a'), new FakeConnection('a')];
   for (const connection of [slow, next]) gate.enter(connection);
   for (let look = 0; look < 3; look++) {
@@ -142,8 +142,8 @@ test('more are let in at once while some wait, and fewer once this process is be
     },
   };
   const inside = new Set<FakeConnection>();
-  const options = { clock, atOnce: { fewest: 4, most: 16 }, sourceOf: () => '', turnedAway: () => {} };
-  const gate = new Gate<FakeConnection>(options, (connection) => {
+  const options = { clock, concurrency: { min: 4, max: 16 }, sourceOf: () => '', onShed: () => {} };
+  const gate = new AcceptQueue<FakeConnection>(options, (connection) => {
     inside.add(connection);
     connection.once('close', () => inside.delete(connection));
   });

@@ -11,17 +11,17 @@ export interface Connection {
   destroy(): unknown;
 }
 
-export interface GateOptions<T> {
+export interface AcceptQueueOptions<T> {
   readonly clock: Clock;
   /**
    * Connections that are let in and not done: closed, or open for a second. As few as this process is behind with, and as
    * many as it takes for nobody to wait.
    */
-  readonly atOnce: { readonly fewest: number; readonly most: number };
+  readonly concurrency: { readonly min: number; readonly max: number };
   /** Whom a connection is counted to. */
   readonly sourceOf: (connection: T) => string;
   /** Told of each connection that was closed at the gate. */
-  readonly turnedAway: () => void;
+  readonly onShed: () => void;
 }
 
 /**
@@ -52,8 +52,8 @@ interface Place<T> {
   readonly since: number;
 }
 
-export class Gate<T extends Connection> {
-  readonly #options: GateOptions<T>;
+export class AcceptQueue<T extends Connection> {
+  readonly #options: AcceptQueueOptions<T>;
   readonly #letIn: (connection: T) => void;
   /** When each of those that are not done was let in, by `#time`, oldest first. */
   readonly #inside = new Map<T, number>();
@@ -66,10 +66,10 @@ export class Gate<T extends Connection> {
   #time = 0;
   #lookedAt: number;
 
-  constructor(options: GateOptions<T>, letIn: (connection: T) => void) {
+  constructor(options: AcceptQueueOptions<T>, letIn: (connection: T) => void) {
     this.#options = options;
     this.#letIn = letIn;
-    this.#atOnce = options.atOnce.fewest;
+    this.#atOnce = options.concurrency.min;
     this.#lookedAt = options.clock.monotonic();
   }
 
@@ -139,7 +139,7 @@ export class Gate<T extends Connection> {
 
   /** While some wait: lets in fewer at once where looks come late, else more. */
   #adapt(lateMs: number): void {
-    const { fewest, most } = this.#options.atOnce;
+    const { min: fewest, max: most } = this.#options.concurrency;
     const wanted = lateMs > behindMs ? Math.floor(this.#atOnce * fewer) : Math.ceil(this.#atOnce * more);
     this.#atOnce = Math.min(Math.max(wanted, fewest), most);
   }
@@ -158,7 +158,7 @@ export class Gate<T extends Connection> {
 
   #turnAwayFirstOf(source: string): void {
     this.#firstOf(source)?.destroy();
-    this.#options.turnedAway();
+    this.#options.onShed();
   }
 
   /** Takes the oldest of a source out of its line. */

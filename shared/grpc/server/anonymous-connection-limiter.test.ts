@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { Strangers } from './anonymous-connection-limiter.js';
+import { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
 
 class FakeSocket extends EventEmitter {
   readonly remoteAddress: string;
@@ -21,7 +21,7 @@ class FakeSocket extends EventEmitter {
 }
 
 function setUp(atMost: number) {
-  const strangers = new Strangers(atMost);
+  const strangers = new AnonymousConnectionLimiter(atMost);
   let port = 1000;
   const enter = (address = '10.0.0.2') => {
     const socket = new FakeSocket(address, ++port);

@@ -12,7 +12,7 @@ interface Stranger {
 /** Both ends of a connection, which tell it from every other one of a listener. */
 type Ends = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress'>;
 
-export class Strangers {
+export class AnonymousConnectionLimiter {
   readonly #atMost: number;
   /** By their ends, oldest first. */
   readonly #strangers = new Map<string, Stranger>();

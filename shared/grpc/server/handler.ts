@@ -47,7 +47,7 @@ export interface StreamOptions {
    * Whether messages may wait for a slow reader. Default true: 16 of them, so that many small ones go out together.
    * False where each is large: then the next may be written once one has left for the reader.
    */
-  readonly ahead?: boolean;
+  readonly buffered?: boolean;
 }
 
 /**
@@ -59,12 +59,12 @@ export interface StreamOptions {
 export function serverStream<Req, Res>(
   log: Logger,
   handle: (request: Req, context: CallContext, write: (message: Res) => Promise<void>) => Promise<void>,
-  { ahead = true }: StreamOptions = {},
+  { buffered = true }: StreamOptions = {},
 ): handleServerStreamingCall<Req, Res> {
   return (call) => {
     const life = new CallLife(call, log);
     life.stopWithServer();
-    const write = writerOf(call, life.signal, ahead);
+    const write = writerOf(call, life.signal, buffered);
     const run = async () => handle(call.request, life, write);
     run().then(
       () => {
@@ -89,7 +89,7 @@ export function serverStream<Req, Res>(
 function writerOf<Res>(
   call: ServerWritableStream<unknown, Res>,
   signal: AbortSignal,
-  ahead: boolean,
+  buffered: boolean,
 ): (message: Res) => Promise<void> {
   return (message) =>
     new Promise((resolve, reject) => {
@@ -100,7 +100,7 @@ function writerOf<Res>(
         resolve();
       };
       signal.addEventListener('abort', onAbort, { once: true });
-      if (!ahead) call.write(message, onWritable);
+      if (!buffered) call.write(message, onWritable);
       else if (call.write(message)) onWritable();
       else call.once('drain', onWritable);
     });

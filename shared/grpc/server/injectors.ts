@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../async/clock.js';
 import type { Logger } from '../../telemetry/logger.js';
-import type { Strangers } from './anonymous-connection-limiter.js';
+import type { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
 import { terminating } from './tls-termination.js';
 
 type Injector = ReturnType<Server['createConnectionInjector']>;
@@ -21,13 +21,13 @@ export class Injectors {
   readonly #server: Server;
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #strangers: Strangers | undefined;
+  readonly #strangers: AnonymousConnectionLimiter | undefined;
   readonly #entries = new Map<ServerCredentials, Entry>();
   readonly #sockets = new Set<Socket>();
   readonly #ending = new Set<Timer>();
 
   /** @param strangers where peers are to show certificates: bounds those that have not */
-  constructor(server: Server, clock: Clock, log: Logger, strangers?: Strangers) {
+  constructor(server: Server, clock: Clock, log: Logger, strangers?: AnonymousConnectionLimiter) {
     this.#server = server;
     this.#clock = clock;
     this.#log = log;

@@ -13,9 +13,9 @@ import { type Clock, systemClock } from '../../async/clock.js';
 import { formatHostPort, parseHostPort } from '../../net/addresses.js';
 import type { Logger } from '../../telemetry/logger.js';
 import { roles } from '../../tls/roles.js';
-import { Gate, type GateOptions } from './accept-queue.js';
+import { AcceptQueue, type AcceptQueueOptions } from './accept-queue.js';
 import { AccessByPath, type AccessTable, type Authenticator } from './access.js';
-import { Strangers } from './anonymous-connection-limiter.js';
+import { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
 import { Health } from './health.js';
 import { Injectors } from './injectors.js';
 import { openListener } from './listener.js';
@@ -44,7 +44,7 @@ export interface StartServerOptions {
    *
    * @returns whether it was taken away, to do with as the taker likes
    */
-  readonly takesAway?: (socket: Socket) => boolean;
+  readonly intercept?: (socket: Socket) => boolean;
   readonly log: Logger;
   /** Whether the server tells what it serves. Default true. */
   readonly reflection?: boolean;
@@ -57,9 +57,9 @@ export interface StartServerOptions {
    * Connections in a handshake, or of peers that have shown no good certificate: when there are more, the oldest ones
    * of whoever has most are closed. Default 256 with an authenticator, else no limit.
    */
-  readonly mostStrangers?: number;
+  readonly maxAnonymousConnections?: number;
   /** For a listener that thousands may come to at once; without it each connection is let in as it comes. */
-  readonly gate?: Omit<GateOptions<Socket>, 'clock'>;
+  readonly acceptQueue?: Omit<AcceptQueueOptions<Socket>, 'clock'>;
 }
 
 export interface RunningServer {
@@ -129,20 +129,23 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     const served = services.map(({ definition }) => definition);
     for (const definition of addReflection(server, calls, served)) access.addAll(definition, roles);
   }
-  const { mostStrangers = authenticator && defaultStrangers } = options;
-  const strangers = mostStrangers === undefined ? undefined : new Strangers(mostStrangers);
+  const { maxAnonymousConnections = authenticator && defaultStrangers } = options;
+  const strangers =
+    maxAnonymousConnections === undefined
+      ? undefined
+      : new AnonymousConnectionLimiter(maxAnonymousConnections);
   const injectors = new Injectors(server, clock, log, strangers);
   const ofAll = options.credentials ?? ServerCredentials.createInsecure();
   const { credentialsFor = () => ofAll } = options;
   // Those that cannot be used are told here, and not by the first connection.
   if (options.credentialsFor === undefined) injectors.prepare(ofAll);
   const letIn = (socket: Socket) => {
-    if (options.takesAway?.(socket)) return;
+    if (options.intercept?.(socket)) return;
     const credentials = credentialsFor(socket);
     if (credentials === undefined) socket.destroy();
     else injectors.inject(socket, credentials);
   };
-  const gate = options.gate && new Gate<Socket>({ clock, ...options.gate }, letIn);
+  const gate = options.acceptQueue && new AcceptQueue<Socket>({ clock, ...options.acceptQueue }, letIn);
   const connected = gate === undefined ? letIn : (socket: Socket) => gate.enter(socket);
   const listener = await openListener(parseHostPort(options.listen), connected, log).catch((error) => {
     server.forceShutdown();

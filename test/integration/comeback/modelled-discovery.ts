@@ -9,7 +9,7 @@ import { Pace } from '../../../services/discovery/reports/report-rate-limiter.js
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { Gate } from '../../../shared/grpc/server/accept-queue.js';
+import { AcceptQueue } from '../../../shared/grpc/server/accept-queue.js';
 
 /** What a fresh TLS connection and its report cost: milliseconds. */
 const costMs = 3;
@@ -48,7 +48,7 @@ export class ModelledDiscovery {
   #expiry: Expiry<Lease>;
   #load: Load;
   #pace: Pace;
-  #gate: Gate<Connection>;
+  #gate: AcceptQueue<Connection>;
   #busyUntil = 0;
   #busyMs = 0;
   readonly #answers = new WeakMap<Connection, () => void>();
@@ -166,13 +166,13 @@ export class ModelledDiscovery {
     return new Pace(this.#clock, { reportIntervalMs: 10_000, maxReportsPerSecond: 500 }, this.#load);
   }
 
-  #newGate(): Gate<Connection> {
-    return new Gate<Connection>(
+  #newGate(): AcceptQueue<Connection> {
+    return new AcceptQueue<Connection>(
       {
         clock: this.#clock,
-        atOnce: { fewest: 48, most: 256 },
+        concurrency: { min: 48, max: 256 },
         sourceOf: () => '',
-        turnedAway: () => {
+        onShed: () => {
           this.#second.closed++;
           this.#load.turnedAway();
         },

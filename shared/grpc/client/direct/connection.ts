@@ -7,7 +7,7 @@ import { type ChannelCredentials, type ChannelOptions, status } from '@grpc/grpc
 import { systemClock } from '../../../async/clock.js';
 import { RpcError } from '../../errors.js';
 import type { CallUnaryOptions } from '../call.js';
-import { notInTime, plainFailure } from '../describe-failure.js';
+import { describeCallFailure, notInTime } from '../describe-failure.js';
 import { type Exchange, exchange, type Request } from './exchange.js';
 import { Transports } from './transports.js';
 
@@ -73,7 +73,8 @@ export class DirectConnection {
   #late(timeoutMs: number, wasSent: boolean): RpcError {
     const { failure } = this.#transports;
     const what = notInTime(wasSent ? 'no answer' : 'no connection', timeoutMs / 1000);
-    const message = wasSent || failure === '' ? what : `${what}; before that: ${plainFailure(failure)}`;
+    const message =
+      wasSent || failure === '' ? what : `${what}; before that: ${describeCallFailure(failure)}`;
     return new RpcError(status.DEADLINE_EXCEEDED, message, { neverConnected: !wasSent });
   }
 }
