@@ -33,7 +33,7 @@ export class UsageError extends CommandError {
 }
 
 /** All that there is to say has been said; what is left is the exit code. */
-export class SaidError extends CommandError {
+export class SilentExitError extends CommandError {
   override readonly name = 'SaidError';
 
   constructor(exitCode: ExitCode) {

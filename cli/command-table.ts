@@ -6,13 +6,13 @@ import { serviceCommand } from './services/commands.js';
 import type { Terminal } from './terminal.js';
 
 /** Gives a command its options and what it does. The words are those of the whole command line. */
-type Fill = (command: Command, terminal: Terminal, words: readonly string[]) => void;
+type DefineCommand = (command: Command, terminal: Terminal, words: readonly string[]) => void;
 
 export interface CommandEntry {
   /** Name and arguments, as commander reads them. */
   readonly signature: string;
   readonly summary: string;
-  readonly load: () => Promise<Fill>;
+  readonly load: () => Promise<DefineCommand>;
 }
 
 export interface CommandGroup {
@@ -27,28 +27,28 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'status',
         'how the provisioner does',
-        async () => (await import('./status/command.js')).fillStatus,
+        async () => (await import('./status/command.js')).defineStatus,
       ),
       entry(
         'hosts',
         'the hosts that the provisioner knows',
-        async () => (await import('./hosts/list.js')).fillHosts,
+        async () => (await import('./hosts/list.js')).defineHosts,
       ),
-      entry('host <ID>', 'all about one host', async () => (await import('./hosts/one.js')).fillHost),
+      entry('host <ID>', 'all about one host', async () => (await import('./hosts/show.js')).defineHost),
       entry(
         'why <ID>',
         'what a host waits for, until when, and what to do',
-        async () => (await import('./hosts/one.js')).fillWhy,
+        async () => (await import('./hosts/show.js')).defineWhy,
       ),
       entry(
         'events',
         'what happened, and what happens',
-        async () => (await import('./events/command.js')).fillEvents,
+        async () => (await import('./events/command.js')).defineEvents,
       ),
       entry(
         'nodes',
         'the nodes in provisioning mode that discovery knows',
-        async () => (await import('./nodes/commands.js')).fillNodes,
+        async () => (await import('./nodes/commands.js')).defineNodes,
       ),
     ],
   },
@@ -58,28 +58,32 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'pause [MESSAGE]',
         'starts no more runs',
-        async () => (await import('./control/pause.js')).fillPause,
+        async () => (await import('./control/pause.js')).definePause,
       ),
-      entry('resume [MESSAGE]', 'ends a pause', async () => (await import('./control/pause.js')).fillResume),
+      entry(
+        'resume [MESSAGE]',
+        'ends a pause',
+        async () => (await import('./control/pause.js')).defineResume,
+      ),
       entry(
         'provision <ID>',
         'provisions a host now',
-        async () => (await import('./control/hosts.js')).fillProvision,
+        async () => (await import('./control/hosts.js')).defineProvision,
       ),
       entry(
         'reprovision <ID>',
         'puts a configured node back into provisioning mode',
-        async () => (await import('./control/hosts.js')).fillReprovision,
+        async () => (await import('./control/hosts.js')).defineReprovision,
       ),
       entry(
         'release <ID>',
         'forgets a host, so that its next sighting admits it',
-        async () => (await import('./control/hosts.js')).fillRelease,
+        async () => (await import('./control/hosts.js')).defineRelease,
       ),
       entry(
         'discover',
         'has discovery look for nodes now',
-        async () => (await import('./nodes/commands.js')).fillDiscover,
+        async () => (await import('./nodes/commands.js')).defineDiscover,
       ),
     ],
   },
@@ -89,33 +93,33 @@ export const commandTable: readonly CommandGroup[] = [
       entry(
         'demo',
         'provisions simulated nodes on this machine',
-        async () => (await import('./demo/command.js')).fillDemo,
+        async () => (await import('./demo/command.js')).defineDemo,
       ),
       entry(
         'init <DIR>',
         'creates the credentials and configuration of a new site',
-        async () => (await import('./init/command.js')).fillInit,
+        async () => (await import('./init/command.js')).defineInit,
       ),
-      entry('helper', 'tries the helper', async () => (await import('./helper/commands.js')).fillHelper),
+      entry('helper', 'tries the helper', async () => (await import('./helper/commands.js')).defineHelper),
       entry(
         'config',
         'checks configuration files',
-        async () => (await import('./config/commands.js')).fillConfig,
+        async () => (await import('./config/commands.js')).defineConfig,
       ),
       entry(
         'certs',
         'certificates for services, operators and viewers',
-        async () => (await import('./certs/commands.js')).fillCerts,
+        async () => (await import('./certs/commands.js')).defineCerts,
       ),
       entry(
         'keys',
         'ed25519 keys, which sign tokens',
-        async () => (await import('./keys/commands.js')).fillKeys,
+        async () => (await import('./keys/commands.js')).defineKeys,
       ),
       entry(
         'token',
         'tokens that nodes boot with, and tokens that they are given',
-        async () => (await import('./token/commands.js')).fillToken,
+        async () => (await import('./token/commands.js')).defineToken,
       ),
     ],
   },

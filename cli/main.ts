@@ -20,7 +20,7 @@ process.stdout.on('error', () => process.exit());
 const { runSlipway } = await import('./slipway.js');
 process.exitCode = await runSlipway(words, {
   out: (text) => void process.stdout.write(text),
-  room: () => {
+  drained: () => {
     if (!process.stdout.writableNeedDrain) return undefined;
     return new Promise((resolve) => process.stdout.once('drain', resolve));
   },

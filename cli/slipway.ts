@@ -4,7 +4,7 @@ import { Command, CommanderError } from 'commander';
 import { printable } from '../shared/telemetry/printable.js';
 import { productVersion } from '../shared/telemetry/version.js';
 import { TrustError } from '../shared/trust/trust-error.js';
-import { CommandError, exitCodes, SaidError } from './command-error.js';
+import { CommandError, exitCodes, SilentExitError } from './command-error.js';
 import { commandTable } from './command-table.js';
 import type { Terminal } from './terminal.js';
 
@@ -22,7 +22,7 @@ export async function runSlipway(words: readonly string[], terminal: Terminal): 
   } catch (error) {
     // Commander has said already what is wrong, or printed the help that was asked for.
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage;
-    if (error instanceof SaidError) return error.exitCode;
+    if (error instanceof SilentExitError) return error.exitCode;
     const message = sentence(error);
     if (message === undefined) throw error;
     // Some of it may be another's word: of a service, a node, a file.

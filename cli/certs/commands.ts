@@ -10,7 +10,7 @@ const defaultDays = 365;
 /** Longer than any certificate should live, and short of the end of time in X.509. */
 const mostDays = 3650;
 
-export function fillCerts(certs: Command, terminal: Terminal): void {
+export function defineCerts(certs: Command, terminal: Terminal): void {
   certs
     .command('dev')
     .description(

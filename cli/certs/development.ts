@@ -9,9 +9,9 @@ import {
   type NewCertificate,
 } from '../../shared/trust/issue-certificate.js';
 import { CommandError } from '../command-error.js';
-import { writeWhole } from '../files/write.js';
-import { findAuthority, findCertificate, pathsOf } from './found.js';
+import { writeAtomically } from '../files/write.js';
 import { parseHost } from './hosts.js';
+import { inspectAuthority, inspectCertificate, pathsOf } from './inspect.js';
 
 export interface DevelopmentOptions {
   readonly directory: string;
@@ -63,11 +63,11 @@ export async function makeDevelopmentCertificates(
   options: DevelopmentOptions,
 ): Promise<DevelopmentCertificates> {
   const { directory, force } = options;
-  const authority = await findAuthority(directory, options.now);
+  const authority = await inspectAuthority(directory, options.now);
   const found = await Promise.all(
     members.map(async (member) => ({
       member,
-      kept: await findCertificate(directory, member.name, {
+      kept: await inspectCertificate(directory, member.name, {
         authority: authority.certificatePem,
         hosts: member.isService ? options.hosts : [],
         now: options.now,
@@ -147,6 +147,6 @@ async function writePair(
   force: boolean,
 ): Promise<void> {
   const { certificate, key } = pathsOf(directory, name);
-  await writeWhole({ path: key, text: keyPem, isPrivate: true }, force);
-  await writeWhole({ path: certificate, text: certificatePem, isPrivate: false }, force);
+  await writeAtomically({ path: key, text: keyPem, isPrivate: true }, force);
+  await writeAtomically({ path: certificate, text: certificatePem, isPrivate: false }, force);
 }

@@ -12,7 +12,7 @@ export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
 
 export type CheckedService = (typeof checkedServices)[number];
 
-export interface Checked {
+export interface CheckResult {
   readonly problems: readonly Problem[];
   readonly warnings: readonly string[];
   /** As the service prints it; empty where there is no problem. */

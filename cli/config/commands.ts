@@ -3,14 +3,14 @@
 import { Argument, type Command } from 'commander';
 import { withVariableOrigins } from '../../shared/config/origin.js';
 import { ConfigError } from '../../shared/config-error.js';
-import { exitCodes, SaidError } from '../command-error.js';
+import { exitCodes, SilentExitError } from '../command-error.js';
 import { jsonDocument } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
 import { viewOf } from '../text/view.js';
-import { type Checked, type CheckedService, checkedServices, checkService } from './check.js';
-import { checkedLines } from './lines.js';
+import { type CheckedService, type CheckResult, checkedServices, checkService } from './check.js';
+import { formatCheckResult } from './lines.js';
 
-export function fillConfig(config: Command, terminal: Terminal): void {
+export function defineConfig(config: Command, terminal: Terminal): void {
   config
     .command('check')
     .description('Loads the configuration of a service as the service does, with the files that it names.')
@@ -38,18 +38,18 @@ async function check(
     const { problems, warnings } = checked;
     terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings }));
   } else {
-    const { results, errors } = checkedLines(service, checked, viewOf(terminal));
+    const { results, errors } = formatCheckResult(service, checked, viewOf(terminal));
     terminal.out(results.map((line) => `${line}\n`).join(''));
     terminal.err(errors.map((line) => `${line}\n`).join(''));
   }
-  if (checked.problems.length > 0) throw new SaidError(exitCodes.usage);
+  if (checked.problems.length > 0) throw new SilentExitError(exitCodes.usage);
 }
 
 async function attempt(
   service: CheckedService,
   file: string | undefined,
   terminal: Terminal,
-): Promise<Checked> {
+): Promise<CheckResult> {
   const warnings: string[] = [];
   try {
     const source = { file, env: terminal.env };

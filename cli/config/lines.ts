@@ -1,27 +1,29 @@
 // The result of a check of a configuration: every problem as the service would print it, and every warning.
 
 import { printable } from '../../shared/telemetry/printable.js';
-import { paint } from '../text/paint.js';
+import { colourise } from '../text/style.js';
 import type { View } from '../text/view.js';
-import type { Checked } from './check.js';
+import type { CheckResult } from './check.js';
 
-export interface CheckedLines {
+export interface CheckOutput {
   readonly results: readonly string[];
   readonly errors: readonly string[];
 }
 
 /** @returns what goes to standard output, and what to standard error */
-export function checkedLines(
+export function formatCheckResult(
   service: string,
-  { problems, warnings, message }: Checked,
+  { problems, warnings, message }: CheckResult,
   view: View,
-): CheckedLines {
-  const warned = warnings.map((text) => paint({ text: `warning: ${printable(text)}`, tone: 'busy' }, view));
+): CheckOutput {
+  const warned = warnings.map((text) =>
+    colourise({ text: `warning: ${printable(text)}`, style: 'busy' }, view),
+  );
   if (problems.length > 0) {
     return { results: [], errors: [...warned, ...message.split('\n').map(printable)] };
   }
   return {
-    results: [paint({ text: `ok: ${service} can start with it`, tone: 'good' }, view)],
+    results: [colourise({ text: `ok: ${service} can start with it`, style: 'good' }, view)],
     errors: warned,
   };
 }

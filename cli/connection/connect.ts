@@ -8,9 +8,9 @@ import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
 import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import type { Terminal } from '../terminal.js';
-import { failureOf } from './failure.js';
+import { toCommandError } from './failure.js';
 import type { Identity } from './identity.js';
-import { type ConnectionOptions, type Peer, type Target, targetOf } from './options.js';
+import { type ConnectionOptions, type Peer, resolveTarget, type Target } from './options.js';
 
 /** One connection. */
 export interface Connection<Client> {
@@ -68,13 +68,13 @@ async function withClient<Client extends { close(): void }, T>(
   terminal: Terminal,
   use: Use<Client, T>,
 ): Promise<T> {
-  const target = targetOf(peer, options, terminal);
+  const target = resolveTarget(peer, options, terminal);
   const identity = await identityFor(target, terminal);
   const client = new Class(target.address, identity.credentials, channelOptions);
   const call: Connection<Client>['call'] = (method, request) =>
     callUnary(method.bind(client) as typeof method, request, { timeoutMs: target.timeoutMs }).catch(
       (error: unknown) => {
-        throw error instanceof RpcError ? failureOf(error, target) : error;
+        throw error instanceof RpcError ? toCommandError(error, target) : error;
       },
     );
   try {

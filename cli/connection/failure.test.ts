@@ -1,12 +1,12 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { RpcError } from '../../shared/grpc/errors.js';
-import { failureOf } from './failure.js';
+import { toCommandError } from './failure.js';
 import type { Target } from './options.js';
 
 function said(target: Partial<Target>, error = new RpcError(status.UNAVAILABLE, 'nobody there')): string {
   const usual = { peer: 'provisioner', address: '127.0.0.1:7420', tls: undefined, timeoutMs: 5 } as const;
-  return failureOf(error, { ...usual, ...target }).message;
+  return toCommandError(error, { ...usual, ...target }).message;
 }
 
 test('who has not said where the service is hears how to', () => {

@@ -6,10 +6,10 @@ import { describeCallFailure } from '../../shared/grpc/client/describe-failure.j
 import { type RpcError, statusName } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
-import { type Peer, type Target, usualAddress, variable } from './options.js';
+import { addressVariable, defaultAddress, type Peer, type Target } from './options.js';
 
 /** The error of a call, for whoever called the command. */
-export function failureOf(error: RpcError, target: Target): CommandError {
+export function toCommandError(error: RpcError, target: Target): CommandError {
   return new CommandError(sentence(error, target), { exitCode: exitCodeOf(error.code), cause: error });
 }
 
@@ -37,8 +37,8 @@ function sentence(error: RpcError, { peer, address, timeoutMs }: Target): string
 
 /** Perhaps nobody has said where the service is. */
 function whereElse(peer: Peer, address: string): string {
-  if (address !== usualAddress[peer]) return '';
-  return `; if it is elsewhere, say where with --${peer} or ${variable[peer]}`;
+  if (address !== defaultAddress[peer]) return '';
+  return `; if it is elsewhere, say where with --${peer} or ${addressVariable[peer]}`;
 }
 
 function exitCodeOf(code: status): ExitCode {

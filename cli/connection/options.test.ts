@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { targetOf } from './options.js';
+import { resolveTarget } from './options.js';
 
 const tls = { tlsCert: 'c.pem', tlsKey: 'k.pem', tlsCa: 'ca.pem' };
 const variables = { SLIPWAY_TLS_CERT: 'C.pem', SLIPWAY_TLS_KEY: 'K.pem', SLIPWAY_TLS_CA: 'CA.pem' };
@@ -9,7 +9,7 @@ function target(
   env: Record<string, string> = {},
   peer: 'provisioner' | 'discovery' = 'provisioner',
 ) {
-  return targetOf(peer, { timeout: 5, ...options }, { env });
+  return resolveTarget(peer, { timeout: 5, ...options }, { env });
 }
 
 describe('where a service is', () => {

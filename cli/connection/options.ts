@@ -32,13 +32,13 @@ export interface Target {
 }
 
 /** Where a service is sought of which nobody has said where it is. */
-export const usualAddress: Readonly<Record<Peer, string>> = {
+export const defaultAddress: Readonly<Record<Peer, string>> = {
   provisioner: '127.0.0.1:7420',
   discovery: '127.0.0.1:7412',
 };
 
 /** The variable that says where a service is. */
-export const variable: Readonly<Record<Peer, string>> = {
+export const addressVariable: Readonly<Record<Peer, string>> = {
   provisioner: 'SLIPWAY_PROVISIONER',
   discovery: 'SLIPWAY_DISCOVERY',
 };
@@ -47,7 +47,7 @@ export const variable: Readonly<Record<Peer, string>> = {
 export function addConnectionOptions(command: Command, peer: Peer, timeout = '10s'): Command {
   return command
     .optionsGroup('Connection:')
-    .option(`--${peer} <HOST:PORT>`, `where it is (${variable[peer]}, or ${usualAddress[peer]})`)
+    .option(`--${peer} <HOST:PORT>`, `where it is (${addressVariable[peer]}, or ${defaultAddress[peer]})`)
     .option('--tls-cert <FILE>', 'your certificate, PEM (SLIPWAY_TLS_CERT)')
     .option('--tls-key <FILE>', 'its key, PEM (SLIPWAY_TLS_KEY)')
     .option('--tls-ca <FILE>', 'the CA of the site, PEM (SLIPWAY_TLS_CA)')
@@ -72,18 +72,22 @@ function parseTimeout(text: string): number {
 }
 
 /** @throws UsageError naming the option, or the variable, that is wrong or missing */
-export function targetOf(peer: Peer, options: ConnectionOptions, { env }: Pick<Terminal, 'env'>): Target {
+export function resolveTarget(
+  peer: Peer,
+  options: ConnectionOptions,
+  { env }: Pick<Terminal, 'env'>,
+): Target {
   return {
     peer,
-    address: addressOf(peer, options[peer], env[variable[peer]]),
+    address: addressOf(peer, options[peer], env[addressVariable[peer]]),
     tls: tlsOf(options, env),
     timeoutMs: options.timeout,
   };
 }
 
 function addressOf(peer: Peer, option: string | undefined, set: string | undefined): string {
-  const address = option ?? (set?.trim() || usualAddress[peer]);
-  const source = option === undefined ? variable[peer] : `--${peer}`;
+  const address = option ?? (set?.trim() || defaultAddress[peer]);
+  const source = option === undefined ? addressVariable[peer] : `--${peer}`;
   if (address.includes(',')) {
     throw new UsageError(`${source} names several services: choose one with --${peer} HOST:PORT`);
   }

@@ -23,7 +23,7 @@ const timeout = '1m';
 
 const addressHelp = 'where it serves the node contract; needed where the provisioner does not know it';
 
-export function fillProvision(command: Command, terminal: Terminal): void {
+export function defineProvision(command: Command, terminal: Terminal): void {
   command
     .option('--address <HOST:PORT>', addressHelp)
     .option(
@@ -54,7 +54,7 @@ export function fillProvision(command: Command, terminal: Terminal): void {
   });
 }
 
-export function fillReprovision(command: Command, terminal: Terminal): void {
+export function defineReprovision(command: Command, terminal: Terminal): void {
   command.option('--address <HOST:PORT>', addressHelp).option('--json', 'prints JSON, for programs');
   addConnectionOptions(command, 'provisioner', timeout).action(async (identity: string, options: Options) => {
     const response = await withProvisioner(options, terminal, ({ client, call }) =>
@@ -73,7 +73,7 @@ export function fillReprovision(command: Command, terminal: Terminal): void {
   });
 }
 
-export function fillRelease(command: Command, terminal: Terminal): void {
+export function defineRelease(command: Command, terminal: Terminal): void {
   command
     .option('--json', 'prints JSON, for programs')
     .addHelpText(

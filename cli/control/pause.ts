@@ -11,14 +11,14 @@ import { addConnectionOptions, type ConnectionOptions } from '../connection/opti
 import { printJson } from '../json/print.js';
 import { pauseLine } from '../status/lines.js';
 import type { Terminal } from '../terminal.js';
-import { textOf } from '../text/paint.js';
+import { plainText } from '../text/style.js';
 import { viewOf } from '../text/view.js';
 
 interface Options extends ConnectionOptions {
   readonly json?: true;
 }
 
-export function fillPause(command: Command, terminal: Terminal): void {
+export function definePause(command: Command, terminal: Terminal): void {
   command
     .option('--json', 'prints JSON, for programs')
     .addHelpText(
@@ -42,7 +42,7 @@ export function fillPause(command: Command, terminal: Terminal): void {
   );
 }
 
-export function fillResume(command: Command, terminal: Terminal): void {
+export function defineResume(command: Command, terminal: Terminal): void {
   command.option('--json', 'prints JSON, for programs');
   addConnectionOptions(command, 'provisioner').action(
     async (message: string | undefined, options: Options) => {
@@ -61,5 +61,5 @@ export function fillResume(command: Command, terminal: Terminal): void {
 }
 
 function pauseText(pause: PauseStatus | undefined, terminal: Terminal): string {
-  return textOf(pauseLine(pause, viewOf(terminal)));
+  return plainText(pauseLine(pause, viewOf(terminal)));
 }

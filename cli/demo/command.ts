@@ -1,18 +1,18 @@
 // The `slipway demo` command.
 
 import type { Command } from 'commander';
-import { exitCodes, SaidError } from '../command-error.js';
+import { exitCodes, SilentExitError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 import { runDemo } from './run.js';
 
 /** Passes all arguments to the demo, which parses them and prints its own help. */
-export function fillDemo(demo: Command, _terminal: Terminal, words: readonly string[]): void {
+export function defineDemo(demo: Command, _terminal: Terminal, words: readonly string[]): void {
   demo
     .helpOption(false)
     .allowUnknownOption()
     .allowExcessArguments()
     .action(async () => {
       const exitCode = await runDemo(words.slice(words.indexOf('demo') + 1));
-      if (exitCode !== exitCodes.done) throw new SaidError(exitCode);
+      if (exitCode !== exitCodes.done) throw new SilentExitError(exitCode);
     });
 }

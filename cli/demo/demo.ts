@@ -7,7 +7,7 @@ import { ServiceEndedError } from '../launch/service-process.js';
 import { Stack } from '../launch/stack.js';
 import { ProgressDisplay, type Screen } from './display.js';
 import type { DemoOptions } from './options.js';
-import { Course, nothingYet, readProgress } from './progress.js';
+import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 import type { DemoResult } from './summary.js';
 
 /** Nothing comes any more when nothing has changed for so long: milliseconds. */
@@ -41,23 +41,23 @@ export async function followDemo(
   screen: Screen,
   signal: AbortSignal,
 ): Promise<DemoResult> {
-  const course = new Course(nodes);
+  const tracker = new ProgressTracker(nodes);
   const display = new ProgressDisplay(screen, nodes);
   const start = performance.now();
   let lastChange = start;
-  let progress = nothingYet;
+  let progress = initialProgress;
   let cut: DemoResult['cut'];
-  while (cut === undefined && !course.isOver(progress)) {
+  while (cut === undefined && !tracker.isFinished(progress)) {
     await wait(lookEveryMs);
-    const { lost } = stack;
+    const { exitedService } = stack;
     const samples = await stack.metrics('provisioner');
     const looked = samples === undefined ? progress : readProgress(samples);
     if (JSON.stringify(looked) !== JSON.stringify(progress)) lastChange = performance.now();
     progress = looked;
     display.show(progress, performance.now() - start);
     // A swarm of which every node was shut down has come to its end.
-    if (lost?.service === 'mock-node' && lost.exit?.code === 0) break;
-    if (lost !== undefined) throw new ServiceEndedError(lost);
+    if (exitedService?.service === 'mock-node' && exitedService.exit?.code === 0) break;
+    if (exitedService !== undefined) throw new ServiceEndedError(exitedService);
     if (signal.aborted) cut = 'INTERRUPTED';
     else if (performance.now() - lastChange > stuckAfterMs) cut = 'STUCK';
   }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { ProgressDisplay, progressLine } from './display.js';
-import { nothingYet } from './progress.js';
+import { initialProgress } from './progress.js';
 
-const some = { ...nothingYet, queued: 7, running: 3, restarting: 2, confirmed: 15 };
+const some = { ...initialProgress, queued: 7, running: 3, restarting: 2, confirmed: 15 };
 
 function screenOf(isTTY: boolean, columns = 200) {
   const screen = {
@@ -37,7 +37,7 @@ describe('on a terminal', () => {
   test('one line is written over, and left at the end', () => {
     const screen = screenOf(true);
     const display = new ProgressDisplay(screen, 25);
-    display.show(nothingYet, 0);
+    display.show(initialProgress, 0);
     display.show(some, 100);
     display.show(some, 200, true);
     expect(screen.text.split('\r')).toHaveLength(4);
@@ -56,7 +56,7 @@ describe('elsewhere', () => {
   test('a line a second is written, where anything changed', () => {
     const screen = screenOf(false);
     const display = new ProgressDisplay(screen, 25);
-    display.show(nothingYet, 0);
+    display.show(initialProgress, 0);
     display.show(some, 500);
     display.show(some, 1_000);
     display.show(some, 5_000);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Samples } from '../launch/scrape.js';
-import { Course, nothingYet, readProgress } from './progress.js';
+import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 
 const scraped = new Samples(`
 # HELP slipway_provisioner_hosts hosts
@@ -35,24 +35,24 @@ test('progress adds up what the provisioner counts', () => {
 
 describe('a fleet has come to its end', () => {
   test('when every node is confirmed', () => {
-    const course = new Course(25);
-    expect(course.isOver(nothingYet)).toBe(false);
-    expect(course.isOver({ ...nothingYet, confirmed: 24, failedRuns: 1 })).toBe(false);
-    expect(course.isOver({ ...nothingYet, confirmed: 25, failedRuns: 1 })).toBe(true);
+    const tracker = new ProgressTracker(25);
+    expect(tracker.isFinished(initialProgress)).toBe(false);
+    expect(tracker.isFinished({ ...initialProgress, confirmed: 24, failedRuns: 1 })).toBe(false);
+    expect(tracker.isFinished({ ...initialProgress, confirmed: 25, failedRuns: 1 })).toBe(true);
   });
 
   test('when the others have had two turns in vain since the last success', () => {
-    const course = new Course(25);
-    const later = { ...nothingYet, confirmed: 23, failedRuns: 9 };
-    expect(course.isOver(later)).toBe(false);
-    expect(course.isOver({ ...later, failedRuns: 12 })).toBe(false);
-    expect(course.isOver({ ...later, failedRuns: 12, restarting: 1, deferredRuns: 1 })).toBe(false);
-    expect(course.isOver({ ...later, failedRuns: 12, deferredRuns: 1 })).toBe(true);
+    const tracker = new ProgressTracker(25);
+    const later = { ...initialProgress, confirmed: 23, failedRuns: 9 };
+    expect(tracker.isFinished(later)).toBe(false);
+    expect(tracker.isFinished({ ...later, failedRuns: 12 })).toBe(false);
+    expect(tracker.isFinished({ ...later, failedRuns: 12, restarting: 1, deferredRuns: 1 })).toBe(false);
+    expect(tracker.isFinished({ ...later, failedRuns: 12, deferredRuns: 1 })).toBe(true);
   });
 
   test('when the others were shut down or did not come up', () => {
-    const course = new Course(25);
-    expect(course.isOver({ ...nothingYet, confirmed: 20, shutDown: 4 })).toBe(false);
-    expect(course.isOver({ ...nothingYet, confirmed: 20, shutDown: 4, missed: 1 })).toBe(true);
+    const tracker = new ProgressTracker(25);
+    expect(tracker.isFinished({ ...initialProgress, confirmed: 20, shutDown: 4 })).toBe(false);
+    expect(tracker.isFinished({ ...initialProgress, confirmed: 20, shutDown: 4, missed: 1 })).toBe(true);
   });
 });

@@ -19,7 +19,7 @@ export interface Progress {
   readonly reasons: ReadonlyMap<string, number>;
 }
 
-export const nothingYet: Progress = {
+export const initialProgress: Progress = {
   queued: 0,
   running: 0,
   restarting: 0,
@@ -52,7 +52,7 @@ export function readProgress(samples: Samples): Progress {
 }
 
 /** Looks at progress as it comes and knows when there will be no more. */
-export class Course {
+export class ProgressTracker {
   readonly #nodes: number;
   #confirmed = 0;
   /** Runs that had failed or been put off when a node was last confirmed. */
@@ -66,7 +66,7 @@ export class Course {
    * Tells whether the fleet has come to its end: every node is confirmed, or each other one was shut down, did not
    * come up, or has had two turns in vain since the last success, so that a third would end no better.
    */
-  isOver(progress: Progress): boolean {
+  isFinished(progress: Progress): boolean {
     const { restarting, confirmed, missed, shutDown, failedRuns, deferredRuns } = progress;
     const inVain = failedRuns + deferredRuns;
     if (confirmed > this.#confirmed) this.#inVainBefore = inVain;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { nothingYet } from './progress.js';
+import { initialProgress } from './progress.js';
 import { summaryLines } from './summary.js';
 
 test('all went well: one line', () => {
-  const progress = { ...nothingYet, confirmed: 25 };
+  const progress = { ...initialProgress, confirmed: 25 };
   expect(summaryLines({ nodes: 25, progress, seconds: 2.04, cut: undefined }, '')).toEqual([
     '25 of 25 nodes confirmed in 2.0 s',
   ]);
@@ -30,7 +30,7 @@ test('failed runs are told by reason, the most common first, each with the last 
     ['UNREACHABLE', 1],
     ['HELPER_EXIT', 2],
   ]);
-  const progress = { ...nothingYet, confirmed: 1, failedRuns: 3, reasons };
+  const progress = { ...initialProgress, confirmed: 1, failedRuns: 3, reasons };
   const lines = summaryLines(
     { nodes: 4, progress, seconds: 9, cut: undefined },
     [...log, '{"outcome":"FAILED","cut o'].join('\n'),
@@ -44,7 +44,7 @@ test('failed runs are told by reason, the most common first, each with the last 
 });
 
 test('whatever else kept nodes from coming up is said', () => {
-  const progress = { ...nothingYet, missed: 1, shutDown: 2, deferredRuns: 3 };
+  const progress = { ...initialProgress, missed: 1, shutDown: 2, deferredRuns: 3 };
   expect(summaryLines({ nodes: 5, progress, seconds: 1, cut: 'STUCK' }, '')).toEqual([
     '0 of 5 nodes confirmed in 1.0 s',
     'given up: nothing has changed for a minute',

@@ -2,7 +2,7 @@
 // from the provisioner's log.
 
 import { printable } from '../../shared/telemetry/printable.js';
-import { firstAndLast } from '../text/said.js';
+import { summariseLines } from '../text/multiline.js';
 import type { Progress } from './progress.js';
 
 export interface DemoResult {
@@ -45,7 +45,7 @@ function failureExamples(log: string): Map<string, string> {
   for (const line of log.split('\n')) {
     if (!line.includes('"outcome":"FAILED"')) continue;
     const { reason, identity, message } = parseLine(line);
-    examples.set(String(reason), `${printable(String(identity))}: ${firstAndLast(String(message))}`);
+    examples.set(String(reason), `${printable(String(identity))}: ${summariseLines(String(message))}`);
   }
   return examples;
 }

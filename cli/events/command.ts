@@ -6,7 +6,7 @@ import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { withEvents } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import type { Terminal } from '../terminal.js';
-import { enumNames } from '../text/choice.js';
+import { enumListParser } from '../text/enum-option.js';
 import { follow } from './follow.js';
 import { parsePosition } from './position.js';
 import { printAll, printNewest } from './read.js';
@@ -25,7 +25,7 @@ interface Options extends ConnectionOptions {
   readonly json?: true;
 }
 
-export function fillEvents(command: Command, terminal: Terminal): void {
+export function defineEvents(command: Command, terminal: Terminal): void {
   command
     .option('-f, --follow', 'goes on with what happens, until it is stopped; comes back by itself')
     .addOption(
@@ -35,14 +35,14 @@ export function fillEvents(command: Command, terminal: Terminal): void {
     )
     .option('--earliest', 'from the oldest that the log still has')
     .option('--last <N>', 'where neither is given: the newest N, of what is there', parseCount, usualCount)
-    .option('--type <TYPE,…>', 'of these types: run-finished, node-confirmed …', enumNames(EventType))
+    .option('--type <TYPE,…>', 'of these types: run-finished, node-confirmed …', enumListParser(EventType))
     .option('--host <ID>', 'of this host')
     .option('--prefix <TEXT>', 'of hosts whose identity begins so')
     .option('--run <RUN_ID>', 'of this run')
     .option(
       '--outcome <OUTCOME,…>',
       'ends of runs with these outcomes: failed, deferred …',
-      enumNames(Outcome),
+      enumListParser(Outcome),
     )
     .option('--json', 'prints JSON, for programs; with --follow a line for each event')
     .addHelpText('after', help);

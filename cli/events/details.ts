@@ -10,16 +10,16 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { outcomeName } from '../describe/outcomes.js';
+import { stateName } from '../describe/states.js';
 import { count } from '../text/count.js';
-import { clock, wireSpan } from '../text/moments.js';
-import { nameOf } from '../text/name.js';
-import { inOneLine } from '../text/said.js';
+import { nameOf } from '../text/enum-name.js';
+import { joinLines } from '../text/multiline.js';
+import { formatClock, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { outcomeName } from '../words/outcomes.js';
-import { stateName } from '../words/states.js';
 
 /** @returns empty for an event of a type that this version does not know */
-export function detailsOf({ details }: Event, view: View): string {
+export function describeEvent({ details }: Event, view: View): string {
   if (details === undefined) return '';
   const { $case } = details;
   switch ($case) {
@@ -40,7 +40,7 @@ export function detailsOf({ details }: Event, view: View): string {
     }
     case 'stepCompleted': {
       const { step, tries, duration } = details.value;
-      return `${nameOf(Step, step)} in ${wireSpan(duration)}${tries > 1 ? `, ${tries} tries` : ''}`;
+      return `${nameOf(Step, step)} in ${formatWireDuration(duration)}${tries > 1 ? `, ${tries} tries` : ''}`;
     }
     case 'stepFailed':
       return stepFailed(details.value);
@@ -48,21 +48,21 @@ export function detailsOf({ details }: Event, view: View): string {
       return finished(details.value, view);
     case 'nodeConfirmed': {
       const { after, onItsOwnWord } = details.value;
-      const when = after === undefined ? '' : ` ${wireSpan(after)} after its run`;
+      const when = after === undefined ? '' : ` ${formatWireDuration(after)} after its run`;
       return `it came up configured${when}${onItsOwnWord ? ', on its own word' : ''}`;
     }
     case 'confirmationMissed':
-      return `it did not say within ${wireSpan(details.value.timeout)} that it came up`;
+      return `it did not say within ${formatWireDuration(details.value.timeout)} that it came up`;
     case 'activationFailed': {
       const { message, failuresInARow, nextAttemptAt } = details.value;
       const row = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
-      const next = nextAttemptAt === undefined ? '' : `; next attempt at ${clock(nextAttemptAt, view)}`;
+      const next = nextAttemptAt === undefined ? '' : `; next attempt at ${formatClock(nextAttemptAt, view)}`;
       return `rolled back${row}${colon(message)}${next}`;
     }
     case 'provisionLoop': {
       const { times, within, until } = details.value;
-      const rest = until === undefined ? '' : `; left alone until ${clock(until, view)}`;
-      return `it came back unprovisioned ${count(times, 'time')} within ${wireSpan(within)}${rest}`;
+      const rest = until === undefined ? '' : `; left alone until ${formatClock(until, view)}`;
+      return `it came back unprovisioned ${count(times, 'time')} within ${formatWireDuration(within)}${rest}`;
     }
     case 'nodeConflict': {
       const { address, newcomerAddress } = details.value;
@@ -71,7 +71,7 @@ export function detailsOf({ details }: Event, view: View): string {
     case 'paused':
     case 'resumed': {
       const { by, message } = details.value;
-      return [by === '' ? '' : `by ${printable(by)}`, inOneLine(message)]
+      return [by === '' ? '' : `by ${printable(by)}`, joinLines(message)]
         .filter((part) => part !== '')
         .join(': ');
     }
@@ -84,7 +84,7 @@ export function detailsOf({ details }: Event, view: View): string {
       return `no runs start: the helper failed ${count(failures, 'time')} in a row: ${printable(reason)}${colon(message)}`;
     }
     case 'breakerClosed':
-      return `the helper works again, after ${wireSpan(details.value.after)}`;
+      return `the helper works again, after ${formatWireDuration(details.value.after)}`;
   }
 }
 
@@ -95,18 +95,18 @@ function queued({ cause, address }: HostQueued): string {
 
 function stepFailed({ step, attempt, code, reason, message, willRetry, duration }: StepFailed): string {
   const why = [code, reason].filter((part) => part !== '').map(printable);
-  const took = duration === undefined ? '' : ` after ${wireSpan(duration)}`;
-  const said = `${nameOf(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), inOneLine(message)].filter((part) => part !== '').join(': ')}`;
+  const took = duration === undefined ? '' : ` after ${formatWireDuration(duration)}`;
+  const said = `${nameOf(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
   return willRetry ? `${said}; tried again` : said;
 }
 
 function finished(run: RunFinished, view: View): string {
   const { duration, message, nextState, nextStateUntil, failuresInARow, unsettled } = run;
-  const until = nextStateUntil === undefined ? '' : ` until ${clock(nextStateUntil, view)}`;
+  const until = nextStateUntil === undefined ? '' : ` until ${formatClock(nextStateUntil, view)}`;
   const next = nextState === HostState.UNSPECIFIED ? '' : `; then ${stateName(nextState)}${until}`;
   const row = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
   const doubt = unsettled ? ', unsettled' : '';
-  return `${outcomeName(run)} in ${wireSpan(duration)}${doubt}${row}${colon(message)}${next}`;
+  return `${outcomeName(run)} in ${formatWireDuration(duration)}${doubt}${row}${colon(message)}${next}`;
 }
 
 const queueWords: Readonly<Record<QueueCause, string>> = {
@@ -134,5 +134,5 @@ const releaseWords: Readonly<Record<ReleaseCause, string>> = {
 };
 
 function colon(text: string): string {
-  return text === '' ? '' : `: ${inOneLine(text)}`;
+  return text === '' ? '' : `: ${joinLines(text)}`;
 }

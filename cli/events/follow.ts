@@ -7,7 +7,7 @@ import type {
 import type { Connection } from '../connection/connect.js';
 import type { Terminal } from '../terminal.js';
 import { type View, viewOf } from '../text/view.js';
-import { type Lines, linesFor } from './lines.js';
+import { type EventFormatter, eventFormatter } from './formatter.js';
 import { formatPosition } from './position.js';
 import { type Start, watchEvents } from './watch.js';
 
@@ -26,11 +26,11 @@ export async function follow(
   const stop = new AbortController();
   terminal.onStop(() => stop.abort());
   const view = (): View => viewOf(terminal);
-  const lines: Lines = await linesFor(json);
+  const lines: EventFormatter = await eventFormatter(json);
   const position = await watchEvents(connection, {
     start,
     filter,
-    room: terminal.room,
+    drained: terminal.drained,
     stop: stop.signal,
     watcher: {
       events: (logId, events) => {

@@ -10,7 +10,7 @@ import {
 import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { toDuration } from '../../shared/grpc/time.js';
 import { fromNoon, plainView } from '../../test/support/views.js';
-import { namesOf } from '../text/name.js';
+import { enumNames } from '../text/enum-name.js';
 import { eventLine, gapLine } from './line.js';
 import { formatPosition, parsePosition } from './position.js';
 
@@ -132,7 +132,7 @@ describe('the line of an event', () => {
   });
 
   test('there is one for every type', () => {
-    expect(events.map(([name]) => name)).toEqual(namesOf(EventType));
+    expect(events.map(([name]) => name)).toEqual(enumNames(EventType));
   });
 
   test('of a type that is not known has its number', () => {

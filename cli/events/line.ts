@@ -8,25 +8,25 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { cut } from '../text/fold.js';
-import { clock } from '../text/moments.js';
-import { nameOf } from '../text/name.js';
-import { paint, type Tone } from '../text/paint.js';
+import { nameOf } from '../text/enum-name.js';
+import { colourise, type Style } from '../text/style.js';
+import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { detailsOf } from './details.js';
+import { truncate } from '../text/wrap.js';
+import { describeEvent } from './details.js';
 
 /** Lines come one by one: columns are as wide as what usually stands in them. */
 const typeWidth = 'CONFIRMATION_MISSED'.length;
 const identityWidth = 24;
 
 export function eventLine(event: Event, view: View): string {
-  const time = event.time === undefined ? '' : clock(event.time, view, true);
+  const time = event.time === undefined ? '' : formatClock(event.time, view, true);
   const type = nameOf(EventType, event.type).padEnd(typeWidth);
   const identity = printable(event.identity).padEnd(identityWidth);
   const before = `${time}  ${type}  ${identity}  `;
-  const details = detailsOf(event, view);
+  const details = describeEvent(event, view);
   const room = view.columns === undefined ? details.length : Math.max(view.columns - before.length, 20);
-  return `${time}  ${paint({ text: type, tone: toneOf(event) }, view)}  ${identity}  ${cut(details, room)}`.trimEnd();
+  return `${time}  ${colourise({ text: type, style: styleOf(event) }, view)}  ${identity}  ${truncate(details, room)}`.trimEnd();
 }
 
 export function gapLine({ first, last, reason, logId }: Gap, view: View): string {
@@ -37,7 +37,7 @@ export function gapLine({ first, last, reason, logId }: Gap, view: View): string
         ? `event ${first} is missing`
         : `events ${first} to ${last} are missing`;
   const why = gapWords[reason] ?? nameOf(GapReason, reason);
-  return paint({ text: `-- ${which}: ${why} --`, tone: 'bad' }, view);
+  return colourise({ text: `-- ${which}: ${why} --`, style: 'bad' }, view);
 }
 
 const gapWords: Readonly<Record<GapReason, string>> = {
@@ -48,7 +48,7 @@ const gapWords: Readonly<Record<GapReason, string>> = {
   [GapReason.UNRECOGNIZED]: 'for a reason that this version does not know',
 };
 
-function toneOf({ type, details }: Event): Tone | undefined {
+function styleOf({ type, details }: Event): Style | undefined {
   switch (type) {
     case EventType.NODE_CONFIRMED:
     case EventType.BREAKER_CLOSED:

@@ -11,7 +11,7 @@ import {
 import type { Connection } from '../connection/connect.js';
 import { pageSize } from '../connection/pages.js';
 import type { Terminal } from '../terminal.js';
-import { openPrintout } from './printout.js';
+import { openEventPrinter } from './printer.js';
 import { type Start, watchEvents } from './watch.js';
 
 type Events = Connection<ProvisioningEventServiceClient>;
@@ -44,9 +44,9 @@ export async function printNewest(
     const start = { $case: 'after', value: { logId: found.logId, sequence: oldest.sequence - 1n } } as const;
     return printAll(connection, { start, filter, json }, terminal);
   }
-  const printout = await openPrintout(found.logId, json, terminal);
-  for (const item of inOrder(found)) 'id' in item ? printout.events([item]) : printout.gap(item);
-  printout.end();
+  const printer = await openEventPrinter(found.logId, json, terminal);
+  for (const item of inOrder(found)) 'id' in item ? printer.events([item]) : printer.gap(item);
+  printer.end();
 }
 
 /** Gives pages of those that match, until there are so many. A page without any need not be the last. */
@@ -74,23 +74,23 @@ export async function printAll(
 ): Promise<void> {
   const newest = await newestOf(connection, filter);
   const end = newest.sequence;
-  const printout = await openPrintout(newest.logId, json, terminal);
+  const printer = await openEventPrinter(newest.logId, json, terminal);
   const stop = new AbortController();
   terminal.onStop(() => stop.abort());
   await watchEvents(connection, {
     start,
     filter,
-    room: terminal.room,
+    drained: terminal.drained,
     stop: stop.signal,
     watcher: {
-      events: (_, events) => printout.events(events.filter(({ sequence }) => sequence <= end)),
-      gap: printout.gap,
+      events: (_, events) => printer.events(events.filter(({ sequence }) => sequence <= end)),
+      gap: printer.gap,
       lost: (why) => terminal.err(`${why}; trying again\n`),
       back: () => terminal.err('the provisioner is back; going on\n'),
       reached: ({ logId, sequence }) => logId === newest.logId && sequence >= end,
     },
   });
-  printout.end();
+  printer.end();
 }
 
 /** The place of the newest that matches; of none where none does. */

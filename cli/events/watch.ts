@@ -13,7 +13,7 @@ import type {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { fromServiceError, RpcError } from '../../shared/grpc/errors.js';
 import type { Connection } from '../connection/connect.js';
-import { failureOf } from '../connection/failure.js';
+import { toCommandError } from '../connection/failure.js';
 
 export type Start = NonNullable<WatchEventsRequest['start']>;
 
@@ -34,7 +34,7 @@ export interface WatchOptions {
   readonly filter: EventFilter;
   readonly watcher: Watcher;
   /** Waited for before more is taken; undefined where that need not be. */
-  readonly room: () => Promise<void> | undefined;
+  readonly drained: () => Promise<void> | undefined;
   /** Ends the watch, in good order. */
   readonly stop: AbortSignal;
 }
@@ -58,8 +58,8 @@ export async function watchEvents(
     };
     const error = await watchOnce(connection, options, progress, stands);
     if (progress.done || stop.aborted) return progress.position;
-    if (progress.position === undefined || !mayPass(error)) throw failureOf(error, connection.target);
-    if (failures === 0) watcher.lost(failureOf(error, connection.target).message);
+    if (progress.position === undefined || !mayPass(error)) throw toCommandError(error, connection.target);
+    if (failures === 0) watcher.lost(toCommandError(error, connection.target).message);
     failures++;
     await pause(backoffMs(failures, backoff, Math.random), stop);
     if (stop.aborted) return progress.position;
@@ -74,7 +74,7 @@ interface Progress {
 /** One stream, from where the watch is to its end. @returns why it ended */
 function watchOnce(
   { client, target }: Connection<ProvisioningEventServiceClient>,
-  { start, filter, watcher, room, stop }: WatchOptions,
+  { start, filter, watcher, drained, stop }: WatchOptions,
   progress: Progress,
   stands: () => void,
 ): Promise<RpcError> {
@@ -103,7 +103,7 @@ function watchOnce(
         end(new RpcError(status.CANCELLED, 'done'));
         return;
       }
-      const wait = room();
+      const wait = drained();
       if (wait === undefined) return;
       stream.pause();
       void wait.then(() => stream.resume());

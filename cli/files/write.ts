@@ -18,7 +18,7 @@ export interface NewFile {
  * @param force lets it replace a file that is there
  * @throws CommandError where there is one and `force` is false, or it cannot be written
  */
-export async function writeWhole(file: NewFile, force: boolean): Promise<void> {
+export async function writeAtomically(file: NewFile, force: boolean): Promise<void> {
   const temporary = `${file.path}.${randomUUID()}`;
   let claimed = false;
   try {
@@ -54,7 +54,7 @@ async function claim(path: string): Promise<void> {
  *
  * @throws UsageError where two of the files that a command reads and writes are the same
  */
-export function refuseSame(paths: readonly (string | undefined)[]): void {
+export function assertDistinctPaths(paths: readonly (string | undefined)[]): void {
   const seen = new Set<string>();
   for (const path of paths) {
     if (path === undefined || path === '-') continue;
@@ -69,7 +69,7 @@ export function refuseSame(paths: readonly (string | undefined)[]): void {
  *
  * @throws CommandError naming those that are there
  */
-export async function refuseExisting(paths: readonly string[]): Promise<void> {
+export async function assertNoneExist(paths: readonly string[]): Promise<void> {
   const there: string[] = [];
   for (const path of paths) if (await exists(path)) there.push(path);
   if (there.length === 0) return;

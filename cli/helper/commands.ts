@@ -6,7 +6,7 @@ import {
   type TestHelperRequest,
   TestHelperResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { exitCodes, SaidError, UsageError } from '../command-error.js';
+import { exitCodes, SilentExitError, UsageError } from '../command-error.js';
 import { withProvisioner } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { readText } from '../files/read.js';
@@ -23,7 +23,7 @@ interface Options extends ConnectionOptions {
 /** As much as the provisioner takes: an inventory may be large. */
 const longestInput = 4_000_000;
 
-export function fillHelper(helper: Command, terminal: Terminal): void {
+export function defineHelper(helper: Command, terminal: Terminal): void {
   const test = helper
     .command('test')
     .description('Runs the helper of the provisioner, calls no node and changes nothing.')
@@ -47,7 +47,8 @@ async function testHelper(identity: string | undefined, options: Options, termin
     terminal.out(`${helperLines(response, viewOf(terminal)).join('\n')}\n`);
   }
   const { outcome } = response;
-  if (outcome === Outcome.FAILED || outcome === Outcome.UPGRADE_FAILED) throw new SaidError(exitCodes.failed);
+  if (outcome === Outcome.FAILED || outcome === Outcome.UPGRADE_FAILED)
+    throw new SilentExitError(exitCodes.failed);
 }
 
 async function requestOf(

@@ -6,32 +6,32 @@ import type {
   TestHelperResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { styledOutcome } from '../describe/outcomes.js';
+import { describeReason } from '../describe/reasons.js';
 import { count } from '../text/count.js';
-import { type Fact, facts } from '../text/facts.js';
-import { wireSpan } from '../text/moments.js';
-import { paint, retext, textOf } from '../text/paint.js';
-import { firstAndLast } from '../text/said.js';
+import { type Field, formatFields } from '../text/fields.js';
+import { summariseLines } from '../text/multiline.js';
+import { colourise, plainText, withText } from '../text/style.js';
+import { formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { tonedOutcome } from '../words/outcomes.js';
-import { meaningOf } from '../words/reasons.js';
 
 /** @returns lines; what the reply does not have is left out */
 export function helperLines(response: TestHelperResponse, view: View): string[] {
-  const outcome = tonedOutcome(response);
-  const meaning = meaningOf(response.reason);
+  const outcome = styledOutcome(response);
+  const meaning = describeReason(response.reason);
   return [
-    paint(
-      retext(outcome, `a run would end as ${textOf(outcome)}${meaning === '' ? '' : ` (${meaning})`}`),
+    colourise(
+      withText(outcome, `a run would end as ${plainText(outcome)}${meaning === '' ? '' : ` (${meaning})`}`),
       view,
     ),
-    ...facts(
+    ...formatFields(
       [
-        ['because', firstAndLast(response.message)],
-        ['helper', `took ${wireSpan(response.duration)}${exitWords(response.exitCode)}`],
+        ['because', summariseLines(response.message)],
+        ['helper', `took ${formatWireDuration(response.duration)}${exitWords(response.exitCode)}`],
         ['release', printable(response.currentVersion)],
         ...(response.reply === undefined ? [] : replyFacts(response.reply)),
         ['token', response.serverClaimsJson === '' ? '' : printable(response.serverClaimsJson)],
-        ['odd', response.warnings.map((text) => ({ text: printable(text), tone: 'busy' }) as const)],
+        ['odd', response.warnings.map((text) => ({ text: printable(text), style: 'busy' }) as const)],
         ['stderr', linesOf(response.stderr)],
       ],
       view,
@@ -43,7 +43,7 @@ function exitWords(code: number): string {
   return code < 0 ? '' : `, exit code ${code}`;
 }
 
-function replyFacts(reply: HelperReply): Fact[] {
+function replyFacts(reply: HelperReply): Field[] {
   const wishes = [
     ...(reply.defer ? ['to be asked later'] : []),
     ...(reply.shutdown ? ['the node stopped'] : []),
@@ -54,7 +54,7 @@ function replyFacts(reply: HelperReply): Fact[] {
   return [
     ['wants', wishes.join(', ')],
     ['says', printable(reply.msg)],
-    ['ask again in', wireSpan(reply.retryAfter)],
+    ['ask again in', formatWireDuration(reply.retryAfter)],
     ['upgrade', printable(reply.upgrade)],
     ['gives', [...key, ...certificate, ...ca].join(', ')],
     ['ssl folder', printable(reply.sslDir)],

@@ -1,8 +1,8 @@
 // Finds and formats the activation failure that `slipway why` and `slipway host` show.
 
 import { Confirmation, type Run } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { moment } from '../text/moments.js';
-import { printableLines } from '../text/said.js';
+import { printableLines } from '../text/multiline.js';
+import { formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
 
 export interface ActivationFailureText {
@@ -27,7 +27,7 @@ export function describeActivationFailure(
   );
   if (run?.confirmation !== Confirmation.ACTIVATION_FAILED) return undefined;
   const subject = run === runs[0] ? 'Activation' : 'Activation of an earlier run';
-  const when = run.confirmationAt === undefined ? '' : ` ${moment(run.confirmationAt, view)}`;
+  const when = run.confirmationAt === undefined ? '' : ` ${formatTime(run.confirmationAt, view)}`;
   return {
     summary: `${subject} failed and was rolled back${when}`,
     output: printableLines(run.activationMessage ?? ''),

@@ -8,34 +8,34 @@ import {
   type Run,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { describeRunMessage, outcomeName, styledRunStatus } from '../describe/outcomes.js';
+import { styledState } from '../describe/states.js';
+import { describeWaitCause } from '../describe/wait-causes.js';
 import { count } from '../text/count.js';
-import { facts } from '../text/facts.js';
-import { clock, moment, since, wireSpan } from '../text/moments.js';
-import { nameOf } from '../text/name.js';
-import { paint, type Toned, textOf } from '../text/paint.js';
-import { inOneLine } from '../text/said.js';
+import { nameOf } from '../text/enum-name.js';
+import { formatFields } from '../text/fields.js';
+import { joinLines } from '../text/multiline.js';
+import { colourise, plainText, type StyledText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
+import { formatClock, formatSince, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { messageInWords, outcomeName, tonedEnd } from '../words/outcomes.js';
-import { tonedState } from '../words/states.js';
 import { describeActivationFailure } from './activation-failure.js';
-import { whereIn } from './rows.js';
-import { causeInWords } from './waits.js';
+import { positionOrStep } from './rows.js';
 
 export function hostDetails(response: GetHostResponse, view: View): string[] {
   const { host, waits, runs, provisionerStartedAt } = response;
   const shown = host ?? Host.create();
   const failure = describeActivationFailure(runs, view);
   return [
-    paint({ text: printable(shown.identity), tone: 'title' }, view),
-    ...facts(
+    colourise({ text: printable(shown.identity), style: 'title' }, view),
+    ...formatFields(
       [
         ['state', stateLine(shown, view)],
-        ['until', moment(shown.stateUntil, view)],
+        ['until', formatTime(shown.stateUntil, view)],
         [
           'waits for',
           waits.map(({ cause, until }) =>
-            [causeInWords(cause), moment(until, view)].filter(Boolean).join(', '),
+            [describeWaitCause(cause), formatTime(until, view)].filter(Boolean).join(', '),
           ),
         ],
         ['address', printable(shown.address)],
@@ -43,15 +43,15 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
         ['version', printable(shown.version)],
         ['certificate', Buffer.from(shown.certificateSha256).toString('hex')],
         ['discovery', printable(shown.discovery)],
-        ['admitted', moment(shown.admittedAt, view)],
-        ['sighted', moment(shown.lastSightedAt, view)],
+        ['admitted', formatTime(shown.admittedAt, view)],
+        ['sighted', formatTime(shown.lastSightedAt, view)],
         ['run', printable(shown.runId)],
         ['failed', shown.failuresInARow === 0 ? '' : `${count(shown.failuresInARow, 'run')} in a row`],
         ['last run', outcomeName({ outcome: shown.lastOutcome, reason: shown.lastReason })],
-        ['', inOneLine(shown.lastMessage)],
+        ['', joinLines(shown.lastMessage)],
         [
           'activation',
-          failure === undefined ? '' : [{ text: failure.summary, tone: 'bad' }, ...failure.output],
+          failure === undefined ? '' : [{ text: failure.summary, style: 'bad' }, ...failure.output],
         ],
         ['restarted', runs.some(({ earlier }) => earlier) ? restartLine(provisionerStartedAt, view) : ''],
       ],
@@ -62,15 +62,15 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
 }
 
 function restartLine(startedAt: Date | undefined, view: View): string {
-  return `the provisioner, ${moment(startedAt, view)}; what started before is told by the event log`;
+  return `the provisioner, ${formatTime(startedAt, view)}; what started before is told by the event log`;
 }
 
-function stateLine(host: Host, view: View): Toned {
-  const state = tonedState(host.state, whereIn(host));
-  const time = host.state === HostState.RELEASED ? '' : since(host.stateSince, view);
+function stateLine(host: Host, view: View): StyledText {
+  const state = styledState(host.state, positionOrStep(host));
+  const time = host.state === HostState.RELEASED ? '' : formatSince(host.stateSince, view);
   return {
-    text: [textOf(state), time].filter(Boolean).join(', '),
-    tone: typeof state === 'string' ? undefined : state.tone,
+    text: [plainText(state), time].filter(Boolean).join(', '),
+    style: typeof state === 'string' ? undefined : state.style,
   };
 }
 
@@ -85,14 +85,14 @@ const columns: readonly Column[] = [
 ];
 
 function runTable(runs: readonly Run[], view: View): string[] {
-  const rows = runs.map((run): Toned[] => [
-    run.startedAt === undefined ? '' : clock(run.startedAt, view),
-    wireSpan(run.duration),
-    tonedEnd(run),
+  const rows = runs.map((run): StyledText[] => [
+    run.startedAt === undefined ? '' : formatClock(run.startedAt, view),
+    formatWireDuration(run.duration),
+    styledRunStatus(run),
     nameOf(Step, run.lastStep),
     confirmationWord(run),
     printable(run.runId),
-    { text: messageInWords(run), tone: 'quiet' },
+    { text: describeRunMessage(run), style: 'quiet' },
   ]);
   return table(columns, rows, view);
 }

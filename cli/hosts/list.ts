@@ -8,8 +8,8 @@ import { addConnectionOptions, type ConnectionOptions } from '../connection/opti
 import { pageSize, pagesOf } from '../connection/pages.js';
 import { openList, printPages } from '../json/list.js';
 import type { Terminal } from '../terminal.js';
-import { enumNames } from '../text/choice.js';
-import type { Toned } from '../text/paint.js';
+import { enumListParser } from '../text/enum-option.js';
+import type { StyledText } from '../text/style.js';
 import { viewOf } from '../text/view.js';
 import { hostLines, hostRow } from './rows.js';
 
@@ -19,12 +19,12 @@ interface Options extends ConnectionOptions {
   readonly json?: true;
 }
 
-export function fillHosts(command: Command, terminal: Terminal): void {
+export function defineHosts(command: Command, terminal: Terminal): void {
   command
     .option(
       '--state <STATE,…>',
       'those in these states: queued, running, held, backing-off',
-      enumNames(HostState),
+      enumListParser(HostState),
     )
     .option('--prefix <TEXT>', 'those whose identity begins so')
     .option('--json', 'prints JSON, for programs');
@@ -41,7 +41,7 @@ async function listHosts(options: Options, terminal: Terminal): Promise<void> {
       return;
     }
     const view = viewOf(terminal);
-    const rows: Toned[][] = [];
+    const rows: StyledText[][] = [];
     for await (const { hosts } of pages) for (const host of hosts) rows.push(hostRow(host, view));
     if (rows.length === 0) terminal.err('no hosts\n');
     else terminal.out(`${hostLines(rows, view).join('\n')}\n`);

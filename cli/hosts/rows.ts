@@ -3,13 +3,13 @@
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { Confirmation, type Host } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { distance } from '../text/moments.js';
-import { nameOf } from '../text/name.js';
-import { retext, type Toned } from '../text/paint.js';
+import { describeRunMessage, styledOutcome } from '../describe/outcomes.js';
+import { styledState } from '../describe/states.js';
+import { nameOf } from '../text/enum-name.js';
+import { type StyledText, withText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
+import { formatDistance } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { messageInWords, tonedOutcome } from '../words/outcomes.js';
-import { tonedState } from '../words/states.js';
 
 const columns: readonly Column[] = [
   { title: 'IDENTITY', whole: true },
@@ -23,36 +23,36 @@ const columns: readonly Column[] = [
 ];
 
 /** @param rows as {@link hostRow} makes them */
-export function hostLines(rows: readonly (readonly Toned[])[], view: View): string[] {
+export function hostLines(rows: readonly (readonly StyledText[])[], view: View): string[] {
   return table(columns, rows, view);
 }
 
 /** What the table has of a host: less than the host itself takes. */
-export function hostRow(host: Host, view: View): Toned[] {
+export function hostRow(host: Host, view: View): StyledText[] {
   return [
     printable(host.identity),
-    tonedState(host.state, whereIn(host)),
-    distance(host.stateSince, view),
-    distance(host.stateUntil, view),
+    styledState(host.state, positionOrStep(host)),
+    formatDistance(host.stateSince, view),
+    formatDistance(host.stateUntil, view),
     host.failuresInARow === 0 ? '' : String(host.failuresInARow),
-    tonedLast(host),
+    styledLastResult(host),
     printable(host.address),
     {
-      text: messageInWords({ outcome: host.lastOutcome, message: host.lastMessage }),
-      tone: 'quiet',
+      text: describeRunMessage({ outcome: host.lastOutcome, message: host.lastMessage }),
+      style: 'quiet',
     },
   ];
 }
 
 /** The reason alone where there is one, which tells more than that it failed. */
-function tonedLast({ lastOutcome, lastReason, lastConfirmation }: Host): Toned {
-  if (lastConfirmation === Confirmation.ACTIVATION_FAILED) return { text: 'ACTIVATION_FAILED', tone: 'bad' };
-  const toned = tonedOutcome({ outcome: lastOutcome, reason: lastReason });
-  return lastReason === '' ? toned : retext(toned, printable(lastReason));
+function styledLastResult({ lastOutcome, lastReason, lastConfirmation }: Host): StyledText {
+  if (lastConfirmation === Confirmation.ACTIVATION_FAILED) return { text: 'ACTIVATION_FAILED', style: 'bad' };
+  const styled = styledOutcome({ outcome: lastOutcome, reason: lastReason });
+  return lastReason === '' ? styled : withText(styled, printable(lastReason));
 }
 
 /** The place in the queue, or the step. */
-export function whereIn({ state, queuePlace, step }: Host): string {
+export function positionOrStep({ state, queuePlace, step }: Host): string {
   switch (state) {
     case HostState.QUEUED:
       return queuePlace > 0 ? `#${queuePlace}` : '';

@@ -8,8 +8,8 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration } from '../../shared/grpc/time.js';
 import { fromNoon, plainView } from '../../test/support/views.js';
-import { namesOf } from '../text/name.js';
-import { reasonMeanings } from '../words/reasons.js';
+import { reasonMeanings } from '../describe/reasons.js';
+import { enumNames } from '../text/enum-name.js';
 import { hostDetails } from './details.js';
 import { hostRow } from './rows.js';
 import { whyLines } from './why.js';
@@ -220,12 +220,12 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     expect(why({ runs: [{ ...unreachable, reason: 'NEW_ONE' }] })).toContain('FAILED NEW_ONE after 2 s');
   });
 
-  test.each(namesOf(WaitCause))('that waits for %s: in words', (name) => {
+  test.each(enumNames(WaitCause))('that waits for %s: in words', (name) => {
     const cause = WaitCause[name as keyof typeof WaitCause];
     expect(why({ waits: [{ cause }] })).toMatch(/\nIt waits for (the|its|a|this|signing) /);
   });
 
-  test.each(namesOf(Outcome))('whose run ended as %s: in words', (name) => {
+  test.each(enumNames(Outcome))('whose run ended as %s: in words', (name) => {
     const outcome = Outcome[name as keyof typeof Outcome];
     expect(why({ runs: [{ ...unreachable, outcome, reason: '' }] })).toMatch(
       new RegExp(`${name} after 2 s.+\n {4}[a-z]`),
@@ -297,6 +297,6 @@ Activation failed and was rolled back 8 s ago, at 11:59:52:
     const text = hostDetails(GetHostResponse.create({ host, runs: [rolledBack] }), plainView).join('\n');
     expect(text).toContain(nginxError);
     expect(text).toMatch(/PROVISIONED +activation failed/);
-    expect(hostRow(Host.create(host), plainView)).toContainEqual({ text: 'ACTIVATION_FAILED', tone: 'bad' });
+    expect(hostRow(Host.create(host), plainView)).toContainEqual({ text: 'ACTIVATION_FAILED', style: 'bad' });
   });
 });

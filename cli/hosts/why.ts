@@ -9,17 +9,17 @@ import {
   type Wait,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { stateInWords } from '../describe/states.js';
+import { describeWaitCause } from '../describe/wait-causes.js';
 import { count } from '../text/count.js';
-import { indented } from '../text/fold.js';
-import { clock, moment, since, span } from '../text/moments.js';
-import { paint, type Tone } from '../text/paint.js';
-import { firstAndLast } from '../text/said.js';
+import { summariseLines } from '../text/multiline.js';
+import { colourise, type Style } from '../text/style.js';
+import { formatClock, formatSince, formatSpan, formatTime } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { stateInWords } from '../words/states.js';
+import { indented } from '../text/wrap.js';
 import { describeActivationFailure } from './activation-failure.js';
-import { whereIn } from './rows.js';
-import { runsInWords } from './runs-in-words.js';
-import { causeInWords } from './waits.js';
+import { positionOrStep } from './rows.js';
+import { runHistoryLines } from './run-history.js';
 
 /** What a small terminal shows at once, and under it the next prompt. */
 const screenLines = 23;
@@ -33,11 +33,11 @@ export function whyLines(response: GetHostResponse, view: View): string[] {
     '',
   ];
   const room = view.columns === undefined ? Number.POSITIVE_INFINITY : screenLines - standing.length;
-  return [...standing, ...runsInWords(response, room, view)];
+  return [...standing, ...runHistoryLines(response, room, view)];
 }
 
 function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
-  const place = whereIn(host);
+  const place = positionOrStep(host);
   const where =
     host.state === HostState.RUNNING && place !== '' ? ` at ${place}` : place === '' ? '' : ` (${place})`;
   const time = host.stateSince === undefined ? '' : timeIn(host.state, host.stateSince, view);
@@ -47,9 +47,9 @@ function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
   const isSaid = host.failuresInARow < 2 || waits.some(({ message }) => message.includes(failed));
   const row = isSaid ? [] : [`${failed} have failed.`];
   const sighted =
-    host.lastSightedAt === undefined ? [] : [`Last sighted ${moment(host.lastSightedAt, view)}.`];
+    host.lastSightedAt === undefined ? [] : [`Last sighted ${formatTime(host.lastSightedAt, view)}.`];
   return [
-    ...indented(first, 0, view.columns).map((text) => paint({ text, tone: 'title' }, view)),
+    ...indented(first, 0, view.columns).map((text) => colourise({ text, style: 'title' }, view)),
     ...indented([...row, ...sighted].join(' '), 0, view.columns).filter((line) => line !== ''),
   ];
 }
@@ -61,15 +61,15 @@ function activationLines(runs: readonly Run[], view: View): string[] {
   const heading = indented(`${summary}${output.length === 0 ? '.' : ':'}`, 0, view.columns);
   return [
     '',
-    ...heading.map((text) => paint({ text, tone: 'bad' }, view)),
+    ...heading.map((text) => colourise({ text, style: 'bad' }, view)),
     ...output.flatMap((line) => indented(line, 2, view.columns)),
   ];
 }
 
 function timeIn(state: HostState, begun: Date, view: View): string {
   return state === HostState.RELEASED
-    ? `: it was released ${moment(begun, view)}`
-    : `, ${since(begun, view)}`;
+    ? `: it was released ${formatTime(begun, view)}`
+    : `, ${formatSince(begun, view)}`;
 }
 
 function waitLines(host: Host, waits: readonly Wait[], view: View): string[] {
@@ -86,12 +86,17 @@ function waitLines(host: Host, waits: readonly Wait[], view: View): string[] {
   ];
 }
 
-function waitOf(lead: string, { cause, until, message }: Wait, tone: Tone | undefined, view: View): string[] {
+function waitOf(
+  lead: string,
+  { cause, until, message }: Wait,
+  style: Style | undefined,
+  view: View,
+): string[] {
   const when = until === undefined ? '' : `, ${limit(until, view)}`;
-  const head = indented(`${lead} ${causeInWords(cause)}${when}.`, 0, view.columns);
-  const parts = message === '' ? [] : firstAndLast(message).split(/ (?=What to do: )/);
+  const head = indented(`${lead} ${describeWaitCause(cause)}${when}.`, 0, view.columns);
+  const parts = message === '' ? [] : summariseLines(message).split(/ (?=What to do: )/);
   return [
-    ...head.map((text) => paint({ text, tone }, view)),
+    ...head.map((text) => colourise({ text, style }, view)),
     ...parts.flatMap((part) => indented(sentence(part), 2, view.columns)),
   ];
 }
@@ -99,8 +104,8 @@ function waitOf(lead: string, { cause, until, message }: Wait, tone: Tone | unde
 /** The end of a wait: `for 4 min 12 s more, until 14:03:22`. */
 function limit(until: Date, view: View): string {
   const left = until.getTime() - view.now;
-  const at = clock(until, view);
-  return left <= 0 ? `until ${at}, which is now` : `for ${span(left)} more, until ${at}`;
+  const at = formatClock(until, view);
+  return left <= 0 ? `until ${at}, which is now` : `for ${formatSpan(left)} more, until ${at}`;
 }
 
 /** Ends with a full stop. */

@@ -16,7 +16,7 @@ the signing key and the provisioning secret, so tokens that were issued earlier 
 `;
 
 /** Adds the options and the action of `slipway init DIR`. */
-export function fillInit(init: Command, terminal: Terminal): void {
+export function defineInit(init: Command, terminal: Terminal): void {
   init
     .requiredOption(
       '--host <HOST>',

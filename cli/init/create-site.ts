@@ -12,7 +12,7 @@ import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
 import type { Host } from '../certs/hosts.js';
 import { CommandError } from '../command-error.js';
-import { writeWhole } from '../files/write.js';
+import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
 import { siteNetwork, sitePaths } from './layout.js';
 import { agentYaml, discoveryYaml, helperScript, provisionerYaml, userData } from './templates.js';
@@ -77,7 +77,7 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
     { path: path('agent'), text: agentYaml(network), isPrivate: false },
     { path: path('helper'), text: helperScript, isPrivate: false },
   ];
-  for (const file of files) await writeWhole(file, force);
+  for (const file of files) await writeAtomically(file, force);
   await chmod(path('helper'), 0o755);
 }
 

@@ -11,14 +11,14 @@ import {
 import { descriptorSet } from '../../shared/grpc/descriptors.js';
 
 /** A kind of message, as generated code has it. */
-export interface MessageKind<T> {
+export interface MessageCodec<T> {
   encode(message: T): { finish(): Uint8Array };
 }
 
 let registry: FileRegistry | undefined;
 
 /** @param name of the message: `slipway.provisioner.v1.Event` */
-export function toDocument<T>(name: string, kind: MessageKind<T>, message: T): JsonValue {
+export function toDocument<T>(name: string, kind: MessageCodec<T>, message: T): JsonValue {
   registry ??= createFileRegistry(descriptorSet());
   const description = registry.getMessage(name);
   if (description === undefined) throw new Error(`proto/descriptors.binpb has no message ${name}`);

@@ -19,7 +19,7 @@ async function printed(pages: readonly ListEventsResponse[], last: ListEventsRes
   let out = '';
   const list = await openList(name, ListEventsResponse, 'events', {
     out: (text) => (out += text),
-    room: () => undefined,
+    drained: () => undefined,
   });
   for (const each of pages) list.add(each);
   list.end(last);

@@ -1,16 +1,16 @@
 // Prints a reply whose list comes in pages as one JSON document, page by page: a list may be too long to be held.
 
 import type { Terminal } from '../terminal.js';
-import type { MessageKind } from './document.js';
+import type { MessageCodec } from './document.js';
 import { indentation, jsonText } from './print.js';
 
-export interface PrintedList<T> {
+export interface JsonListPrinter<T> {
   /** Prints the items of a page. What stands before the list in the document is that of the first page. */
   add(page: T): void;
   /** Ends the document with the items of the last page, and what stands behind the list there. */
   end(last: T): void;
   /** Resolves when there is room for more; undefined where there is now. */
-  room(): Promise<void> | undefined;
+  drained(): Promise<void> | undefined;
 }
 
 /**
@@ -19,10 +19,10 @@ export interface PrintedList<T> {
  */
 export async function openList<T>(
   name: string,
-  kind: MessageKind<T>,
+  kind: MessageCodec<T>,
   list: string,
-  { out, room }: Pick<Terminal, 'out' | 'room'>,
-): Promise<PrintedList<T>> {
+  { out, drained }: Pick<Terminal, 'out' | 'drained'>,
+): Promise<JsonListPrinter<T>> {
   const { toDocument } = await import('./document.js');
   let isBegun = false;
   let isEmpty = true;
@@ -46,17 +46,17 @@ export async function openList<T>(
       const fields = after.map((field) => `,\n${field}`).join('');
       out(`${isEmpty ? '' : `\n${indentation}`}]${fields}\n}\n`);
     },
-    room,
+    drained,
   };
 }
 
 /** Prints all pages; the last has no more to come. */
-export async function printPages<T>(pages: AsyncIterable<T>, list: PrintedList<T>): Promise<void> {
+export async function printPages<T>(pages: AsyncIterable<T>, list: JsonListPrinter<T>): Promise<void> {
   let last: T | undefined;
   for await (const page of pages) {
     if (last !== undefined) list.add(last);
     last = page;
-    await list.room();
+    await list.drained();
   }
   if (last !== undefined) list.end(last);
 }

@@ -3,7 +3,7 @@
 
 import { printableJson } from '../../shared/telemetry/printable.js';
 import type { Terminal } from '../terminal.js';
-import type { MessageKind } from './document.js';
+import type { MessageCodec } from './document.js';
 
 /** Of what stands within something. */
 export const indentation = '  ';
@@ -11,7 +11,7 @@ export const indentation = '  ';
 /** @param name of the message: `slipway.provisioner.v1.GetStatusResponse` */
 export async function printJson<T>(
   name: string,
-  kind: MessageKind<T>,
+  kind: MessageCodec<T>,
   message: T,
   terminal: Pick<Terminal, 'out'>,
 ): Promise<void> {

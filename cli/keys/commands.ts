@@ -1,11 +1,11 @@
 // slipway keys …: ed25519 key pairs, as tokens are signed with.
 
 import type { Command } from 'commander';
-import { refuseExisting, refuseSame, writeWhole } from '../files/write.js';
+import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../files/write.js';
 import type { Terminal } from '../terminal.js';
 import { newKeyPair } from './key-pair.js';
 
-export function fillKeys(keys: Command, terminal: Terminal): void {
+export function defineKeys(keys: Command, terminal: Terminal): void {
   keys
     .command('new')
     .description(
@@ -30,13 +30,13 @@ interface NewKeyOptions {
 
 async function newKey(file: string, options: NewKeyOptions, terminal: Terminal): Promise<void> {
   const force = options.force === true;
-  refuseSame([file, options.public]);
-  if (!force) await refuseExisting([file, ...(options.public === undefined ? [] : [options.public])]);
+  assertDistinctPaths([file, options.public]);
+  if (!force) await assertNoneExist([file, ...(options.public === undefined ? [] : [options.public])]);
   const { seed, publicKey } = newKeyPair();
-  await writeWhole({ path: file, text: seed.reveal(), isPrivate: true }, force);
+  await writeAtomically({ path: file, text: seed.reveal(), isPrivate: true }, force);
   terminal.err(`the private key is in ${file}\n`);
   if (options.public !== undefined) {
-    await writeWhole({ path: options.public, text: publicKey, isPrivate: false }, force);
+    await writeAtomically({ path: options.public, text: publicKey, isPrivate: false }, force);
     terminal.err(`the public key is in ${options.public}\n`);
   }
   terminal.out(`${publicKey}\n`);

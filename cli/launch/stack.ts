@@ -110,7 +110,7 @@ export class Stack {
   }
 
   /** @returns a service that was started here and ended by itself; undefined where there is none */
-  get lost(): ServiceProcess | undefined {
+  get exitedService(): ServiceProcess | undefined {
     return [...this.#running.values()].find(({ exit }) => exit !== undefined);
   }
 

@@ -9,7 +9,7 @@ import { certificateSha256 } from '../../shared/trust/report-envelope.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey } from '../../shared/trust/signing-key.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
-import { writeWhole } from '../files/write.js';
+import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
 
 /** Where each thing is. */
@@ -66,6 +66,6 @@ export async function makeTrust(folder: string): Promise<Trust> {
     { path: trust.secret, text: secret.reveal(), isPrivate: true },
     { path: trust.provisioningToken, text: token, isPrivate: true },
   ];
-  for (const file of files) await writeWhole(file, true);
+  for (const file of files) await writeAtomically(file, true);
   return trust;
 }

@@ -18,7 +18,7 @@ interface Options extends ConnectionOptions {
   readonly json?: true;
 }
 
-export function fillNodes(command: Command, terminal: Terminal): void {
+export function defineNodes(command: Command, terminal: Terminal): void {
   command
     .option('--component <NAME>', 'those of this component; may be given several times', collect)
     .option('--label <NAME=VALUE>', 'those with this label; may be given several times', collectLabel)
@@ -26,7 +26,7 @@ export function fillNodes(command: Command, terminal: Terminal): void {
   addConnectionOptions(command, 'discovery').action((options: Options) => listNodes(options, terminal));
 }
 
-export function fillDiscover(command: Command, terminal: Terminal): void {
+export function defineDiscover(command: Command, terminal: Terminal): void {
   command.option('--json', 'prints JSON, for programs');
   addConnectionOptions(command, 'discovery').action(async (options: Options) => {
     const response = await withDiscovery(options, terminal, ({ client, call }) => call(client.discover, {}));

@@ -2,9 +2,9 @@
 
 import { type Node, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { distance } from '../text/moments.js';
-import { nameOf } from '../text/name.js';
+import { nameOf } from '../text/enum-name.js';
 import { type Column, table } from '../text/table.js';
+import { formatDistance } from '../text/time.js';
 import type { View } from '../text/view.js';
 
 const columns: readonly Column[] = [
@@ -32,8 +32,8 @@ export function nodeRow(node: Node, view: View): string[] {
     printable(node.identity),
     printable(node.address),
     printable(node.version),
-    distance(node.firstSeen, view),
-    distance(node.lastSeen, view),
+    formatDistance(node.firstSeen, view),
+    formatDistance(node.lastSeen, view),
     nameOf(NodeSource, node.source).toLowerCase(),
     printable(node.component),
     printable(

@@ -9,7 +9,7 @@ import type { Terminal } from '../terminal.js';
 import { viewOf } from '../text/view.js';
 import { statusLines } from './lines.js';
 
-export function fillStatus(command: Command, terminal: Terminal): void {
+export function defineStatus(command: Command, terminal: Terminal): void {
   command.option('--json', 'prints JSON, for programs');
   addConnectionOptions(command, 'provisioner').action(
     async (options: ConnectionOptions & { json?: true }) => {

@@ -10,22 +10,22 @@ import {
   WorkerStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { outcomeName } from '../describe/outcomes.js';
 import { count } from '../text/count.js';
-import { facts } from '../text/facts.js';
-import { glue } from '../text/fold.js';
-import { distance, since, wireSpan } from '../text/moments.js';
-import { paint, type Toned } from '../text/paint.js';
+import { formatFields } from '../text/fields.js';
+import { colourise, type StyledText } from '../text/style.js';
+import { formatDistance, formatSince, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { outcomeName } from '../words/outcomes.js';
-import { breakerLine, credentialLine, discoveryLines, logLines } from './surroundings.js';
+import { nonBreakingSpace } from '../text/wrap.js';
+import { breakerLine, credentialLine, discoveryLines, logLines } from './dependencies.js';
 
 export function statusLines(status: GetStatusResponse, view: View): string[] {
   const { site, provisioner, version, startedAt } = status;
-  const up = startedAt === undefined ? '' : `, up for ${distance(startedAt, view)}`;
+  const up = startedAt === undefined ? '' : `, up for ${formatDistance(startedAt, view)}`;
   const title = `site ${printable(site)}: provisioner ${printable(provisioner)}, version ${printable(version)}${up}`;
   return [
-    paint({ text: title, tone: 'title' }, view),
-    ...facts(
+    colourise({ text: title, style: 'title' }, view),
+    ...formatFields(
       [
         ['ready', readyLine(status)],
         ['paused', pauseLine(status.pause, view)],
@@ -46,13 +46,13 @@ export function statusLines(status: GetStatusResponse, view: View): string[] {
   ];
 }
 
-function readyLine({ ready, notReadyBecause }: GetStatusResponse): Toned {
-  if (ready) return { text: 'yes', tone: 'good' };
-  return { text: `no: ${printable(notReadyBecause)}`, tone: 'bad' };
+function readyLine({ ready, notReadyBecause }: GetStatusResponse): StyledText {
+  if (ready) return { text: 'yes', style: 'good' };
+  return { text: `no: ${printable(notReadyBecause)}`, style: 'bad' };
 }
 
 /** Who paused it, why, and for how long. */
-export function pauseLine(pause: PauseStatus | undefined, view: View): Toned {
+export function pauseLine(pause: PauseStatus | undefined, view: View): StyledText {
   if (pause?.paused !== true) return 'no';
   const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
   const said = pause.message === '' ? '' : `: ${printable(pause.message)}`;
@@ -60,31 +60,31 @@ export function pauseLine(pause: PauseStatus | undefined, view: View): Toned {
     ...(pause.byOperator ? [`paused${by}${said}`] : []),
     ...(pause.notLeader ? ['another provisioner is the leader'] : []),
   ];
-  const time = since(pause.since, view);
-  return { text: `yes, ${[time, ...reasons].filter((part) => part !== '').join('; ')}`, tone: 'busy' };
+  const time = formatSince(pause.since, view);
+  return { text: `yes, ${[time, ...reasons].filter((part) => part !== '').join('; ')}`, style: 'busy' };
 }
 
-function queueLine(queue: QueueStatus | undefined): Toned {
+function queueLine(queue: QueueStatus | undefined): StyledText {
   if (queue === undefined) return '';
   const { entries, limit, oldest, dropped } = queue;
-  const waits = oldest === undefined ? '' : `, the oldest has waited ${wireSpan(oldest)}`;
+  const waits = oldest === undefined ? '' : `, the oldest has waited ${formatWireDuration(oldest)}`;
   const lost = dropped === 0n ? '' : `; ${count(dropped, 'sighting')} did not fit`;
   const text = `${count(entries, 'host')} of at most ${limit}${waits}${lost}`;
-  return { text, tone: entries >= limit ? 'bad' : undefined };
+  return { text, style: entries >= limit ? 'bad' : undefined };
 }
 
-function workersLine(workers: WorkerStatus | undefined): Toned {
+function workersLine(workers: WorkerStatus | undefined): StyledText {
   const { busy, total } = workers ?? WorkerStatus.create();
   return `${busy} of ${total} busy`;
 }
 
-function hostsLine(hosts: HostCounts | undefined): Toned {
+function hostsLine(hosts: HostCounts | undefined): StyledText {
   if (hosts === undefined) return '';
   const { queued, running, held, backingOff } = hosts;
   return `${queued} queued, ${running} running, ${held} held, ${backingOff} backing off`;
 }
 
-function ratesLine(rates: Rates | undefined): Toned {
+function ratesLine(rates: Rates | undefined): StyledText {
   if (rates === undefined) return '';
   const { sightings, runs, provisioned, failed, confirmed } = rates;
   const each = { sightings, runs, provisioned, failed, confirmed };
@@ -93,26 +93,26 @@ function ratesLine(rates: Rates | undefined): Toned {
 }
 
 /** Runs by how they ended, but for those that failed. */
-function runsLine(outcomes: readonly OutcomeCount[]): Toned {
+function runsLine(outcomes: readonly OutcomeCount[]): StyledText {
   if (outcomes.length === 0) return 'none since its start';
   return mostFirst(outcomes.filter(({ reason }) => reason === ''))
-    .map((each) => `${each.count}${glue}${outcomeName(each)}`)
+    .map((each) => `${each.count}${nonBreakingSpace}${outcomeName(each)}`)
     .join(', ');
 }
 
 /** Runs that failed, by their reasons; empty where there are none. */
-function failedLine(outcomes: readonly OutcomeCount[]): Toned {
+function failedLine(outcomes: readonly OutcomeCount[]): StyledText {
   const failed = mostFirst(outcomes.filter(({ reason }) => reason !== ''));
   if (failed.length === 0) return '';
   const all = failed.reduce((sum, { count: each }) => sum + each, 0n);
-  return `${count(all, 'run')}: ${failed.map((each) => `${each.count}${glue}${printable(each.reason)}`).join(', ')}`;
+  return `${count(all, 'run')}: ${failed.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`).join(', ')}`;
 }
 
 function mostFirst(outcomes: readonly OutcomeCount[]): OutcomeCount[] {
   return outcomes.toSorted((one, other) => Number(other.count - one.count));
 }
 
-function confirmationsLine({ confirmations }: GetStatusResponse): Toned {
+function confirmationsLine({ confirmations }: GetStatusResponse): StyledText {
   if (confirmations === undefined) return '';
   const { confirmed, pending, missed } = confirmations;
   return `${count(confirmed, 'node')}; ${pending} awaited, ${missed} missed`;

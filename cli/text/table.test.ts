@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { plainView } from '../../test/support/views.js';
-import { facts } from './facts.js';
-import { fold, glue } from './fold.js';
+import { formatFields } from './fields.js';
 import { table } from './table.js';
+import { nonBreakingSpace, wrap } from './wrap.js';
 
 const columns = [
   { title: 'NAME', whole: true },
@@ -11,7 +11,7 @@ const columns = [
   { title: 'MESSAGE' },
 ] as const;
 const rows = [
-  ['a.example.net', '7', '', { text: 'a message that is rather long', tone: 'bad' }],
+  ['a.example.net', '7', '', { text: 'a message that is rather long', style: 'bad' }],
   ['b', '12', '', ''],
 ] as const;
 
@@ -47,16 +47,16 @@ describe('a table', () => {
 });
 
 test('texts are folded between words', () => {
-  expect(fold('one two three', 8)).toEqual(['one two', 'three']);
-  expect(fold('one two three', undefined)).toEqual(['one two three']);
-  expect(fold(`one two${glue}three`, 12)).toEqual(['one', 'two three']);
-  expect(fold(`two${glue}three`, undefined)).toEqual(['two three']);
-  expect(fold('incomprehensibilities too', 8)).toEqual(['incomprehensibilities', 'too']);
+  expect(wrap('one two three', 8)).toEqual(['one two', 'three']);
+  expect(wrap('one two three', undefined)).toEqual(['one two three']);
+  expect(wrap(`one two${nonBreakingSpace}three`, 12)).toEqual(['one', 'two three']);
+  expect(wrap(`two${nonBreakingSpace}three`, undefined)).toEqual(['two three']);
+  expect(wrap('incomprehensibilities too', 8)).toEqual(['incomprehensibilities', 'too']);
 });
 
 test('facts without anything to say are left out', () => {
   expect(
-    facts(
+    formatFields(
       [
         ['a', 'one'],
         ['longer', ''],

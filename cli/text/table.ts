@@ -1,8 +1,8 @@
 // Tables: aligned columns, as wide as the terminal is; where a program reads along, nothing is cut.
 
-import { cut } from './fold.js';
-import { paint, retext, type Toned, textOf } from './paint.js';
+import { colourise, plainText, type StyledText, withText } from './style.js';
 import type { View } from './view.js';
+import { truncate } from './wrap.js';
 
 export interface Column {
   readonly title: string;
@@ -26,14 +26,18 @@ const narrowestSpare = 16;
  * @param rows cells in the order of the columns
  * @returns lines, the titles first; a column that is empty throughout is left out
  */
-export function table(columns: readonly Column[], rows: readonly (readonly Toned[])[], view: View): string[] {
+export function table(
+  columns: readonly Column[],
+  rows: readonly (readonly StyledText[])[],
+  view: View,
+): string[] {
   const natural = columns.map(({ title }, index) => {
-    const cells = rows.map((row) => textOf(row[index] ?? '').length);
+    const cells = rows.map((row) => plainText(row[index] ?? '').length);
     const widest = cells.reduce((most, each) => Math.max(most, each), 0);
     return widest === 0 ? 0 : Math.max(widest, title.length);
   });
   const widths = view.columns === undefined ? natural : fitted(columns, natural, view.columns);
-  const titles = columns.map(({ title }): Toned => ({ text: title, tone: 'title' }));
+  const titles = columns.map(({ title }): StyledText => ({ text: title, style: 'title' }));
   return [titles, ...rows].map((row) => line(row, columns, widths, view));
 }
 
@@ -58,7 +62,7 @@ function fitted(columns: readonly Column[], natural: readonly number[], room: nu
 }
 
 function line(
-  row: readonly Toned[],
+  row: readonly StyledText[],
   columns: readonly Column[],
   widths: readonly number[],
   view: View,
@@ -67,9 +71,9 @@ function line(
     const width = widths[index] ?? 0;
     if (width === 0) return [];
     const cell = row[index] ?? '';
-    const text = cut(textOf(cell), width);
+    const text = truncate(plainText(cell), width);
     const padding = ' '.repeat(width - text.length);
-    const painted = paint(retext(cell, text), view);
+    const painted = colourise(withText(cell, text), view);
     return [right === true ? padding + painted : painted + padding];
   });
   return cells.join(' '.repeat(gap)).trimEnd();

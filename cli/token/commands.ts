@@ -6,7 +6,7 @@ import { addProvisioningCommand } from './provisioning.js';
 import { addVerifyCommand } from './verify.js';
 import { addViewCommand } from './view.js';
 
-export function fillToken(token: Command, terminal: Terminal): void {
+export function defineToken(token: Command, terminal: Terminal): void {
   addProvisioningCommand(token, terminal);
   addViewCommand(token, terminal);
   addVerifyCommand(token, terminal);

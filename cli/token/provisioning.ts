@@ -10,7 +10,7 @@ import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
-import { refuseExisting, refuseSame, writeWhole } from '../files/write.js';
+import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../files/write.js';
 import type { Terminal } from '../terminal.js';
 import { readAuthorityHash } from './authority-hash.js';
 
@@ -87,10 +87,10 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     throw new UsageError('standard input ("-") can stand for one file only');
   }
   const force = options.force === true;
-  refuseSame([file, options.signingKey, options.ca]);
-  refuseSame([file, options.secretFile ?? `${file}.secret`, options.signingKey]);
+  assertDistinctPaths([file, options.signingKey, options.ca]);
+  assertDistinctPaths([file, options.secretFile ?? `${file}.secret`, options.signingKey]);
   const newSecretFile = options.secretFile === undefined ? `${file}.secret` : undefined;
-  if (!force) await refuseExisting([file, ...(newSecretFile === undefined ? [] : [newSecretFile])]);
+  if (!force) await assertNoneExist([file, ...(newSecretFile === undefined ? [] : [newSecretFile])]);
 
   const signingKey = await readSigningKey(options.signingKey, terminal);
   const secret = await readSecret(options.secretFile, terminal);
@@ -122,9 +122,9 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
   );
 
   if (newSecretFile !== undefined) {
-    await writeWhole({ path: newSecretFile, text: `${secret.reveal()}\n`, isPrivate: true }, force);
+    await writeAtomically({ path: newSecretFile, text: `${secret.reveal()}\n`, isPrivate: true }, force);
   }
-  await writeWhole({ path: file, text: token, isPrivate: true }, force);
+  await writeAtomically({ path: file, text: token, isPrivate: true }, force);
   const lines = [
     `${file}  the token, ${expiresAt === undefined ? 'without end' : `valid until ${formatUnixTime(expiresAt)}`}`,
     ...(newSecretFile === undefined

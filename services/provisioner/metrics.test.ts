@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { event } from '../../test/support/provisioning-events.js';
 import { createMeters, showState } from './metrics.js';
-import type { LogStanding } from './status/status.js';
+import type { EventLogStatus } from './status/status.js';
 
 const prefix = 'slipway_provisioner_';
 
-const written: LogStanding = {
+const written: EventLogStatus = {
   logId: 'a-log',
   first: 3,
   last: 42,
@@ -17,7 +17,7 @@ const written: LogStanding = {
   subscribers: 2,
 };
 
-function started(eventLog?: LogStanding) {
+function started(eventLog?: EventLogStatus) {
   const metrics = new Metrics({ site: 'lab', service: 'provisioner' });
   const meters = createMeters(metrics);
   showState(metrics, {

@@ -15,7 +15,7 @@ import type {
   UpgradeFailureReason,
 } from './model/outcome.js';
 import type { AttemptObserver, NodeRpc } from './node-client/node-client.js';
-import type { LogStanding } from './status/status.js';
+import type { EventLogStatus } from './status/status.js';
 
 /** What counts: hand it to those who work. */
 export interface Meters extends EventSink, AttemptObserver {
@@ -30,7 +30,7 @@ export interface State {
   /** Watches of discovery services that stand. */
   discoveriesConnected(): number;
   /** Undefined where there is no event log. */
-  eventLog(): LogStanding | undefined;
+  eventLog(): EventLogStatus | undefined;
   /** Seconds until each credential expires, of those that there are and that do. */
   credentialExpiry(): Partial<Record<CredentialName, number>>;
 }

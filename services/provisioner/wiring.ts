@@ -38,7 +38,7 @@ import { DiscoveryClient } from './sightings/discovery-client.js';
 import { Sightings } from './sightings/sightings.js';
 import type { ConnectDiscovery } from './sightings/watch.js';
 import { watchLog } from './sightings/watch-log.js';
-import { credentialStandings } from './status/credentials.js';
+import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
 import { readinessOf } from './status/readiness.js';
 import { PauseFile } from './store/local/pause-file.js';
@@ -180,7 +180,7 @@ export function createProvisioner(
     isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
     arrived: (arrival) => confirm(arrival, true),
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
-    forgetting: (host, cause) => overview.forgetting(host, cause),
+    forgetting: (host, cause) => overview.recordRelease(host, cause),
     sink: events,
     clock,
     random,
@@ -195,7 +195,7 @@ export function createProvisioner(
     listener: {
       event: (event) => {
         meters.sighted(event.type);
-        overview.heard(event.type);
+        overview.recordNodeEvent(event.type);
         fleet.handle(event);
         // The fleet withholds `arrived` while another machine may own the identity. A matching run ID and
         // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
@@ -237,7 +237,7 @@ export function createProvisioner(
     ...timeouts,
     wishes: fleet.wishes,
     roster: fleet.roster,
-    account: (identity) => overview.accounts.of(identity)?.host,
+    account: (identity) => overview.hosts.of(identity)?.host,
     dial,
     firstContact: createFirstContact(dialing),
     networks: dialing.networks,
@@ -284,7 +284,7 @@ export function createProvisioner(
     pause,
     readiness,
     log: logStatus,
-    credentials: () => credentialStandings({ certificate: tls?.files, signer: signing, hasSigningToken }),
+    credentials: () => credentialStates({ certificate: tls?.files, signer: signing, hasSigningToken }),
     clock,
   });
   showState(metrics, {

@@ -3,9 +3,9 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { reasonMeanings } from '../../cli/describe/reasons.js';
 import { projectRoot } from '../../cli/launch/project.js';
-import { reasonMeanings } from '../../cli/words/reasons.js';
-import { adviceOn, type Reason } from '../../services/provisioner/status/waits/remediation.js';
+import { adviceByReason, type Reason } from '../../services/provisioner/status/waits/remediation.js';
 import { forms, realCellText } from '../faults/processes/forms.js';
 import { cellText, faults, meanings, otherMeanings, steps, table } from '../faults/table.js';
 
@@ -17,10 +17,10 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
   'docs/reference/outcomes-and-errors.md': {
     reasons: [
       ['Reason', 'Meaning', 'Action'],
-      ...(Object.keys(adviceOn) as Reason[]).map((reason) => [
+      ...(Object.keys(adviceByReason) as Reason[]).map((reason) => [
         `\`${reason}\``,
         capitalise(reasonMeanings[reason]),
-        adviceOn[reason],
+        adviceByReason[reason],
       ]),
     ],
   },

@@ -110,7 +110,7 @@ class Rotations {
   }
 
   get lost() {
-    return this.#stack.lost?.service;
+    return this.#stack.exitedService?.service;
   }
 
   async #untilTlsInUse(act: () => Promise<void>): Promise<void> {

@@ -26,7 +26,7 @@ it('lists of hosts that are asked for at once are given one after the other', as
     return { hosts: [], more: false };
   };
   const service = provisionerService({
-    overview: { accounts: { page } },
+    overview: { hosts: { page } },
     log: silentLogger(),
     clock: { ...systemClock, monotonic: () => now },
   } as unknown as ProvisionerServiceOptions);

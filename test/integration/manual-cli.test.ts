@@ -16,7 +16,7 @@ const flagPattern = /--[a-z][a-z0-9-]*/g;
 
 const silentTerminal: Terminal = {
   out: () => {},
-  room: () => undefined,
+  drained: () => undefined,
   err: () => {},
   readInput: async () => '',
   now: () => new Date(0),

@@ -266,7 +266,10 @@ describe('slipway events', () => {
       setTimeout(() => stop.abort(), 200);
       return new Promise<void>(() => {});
     };
-    const { out } = await events({ listEvents, watchEvents }, ['--earliest'], { room, stop: stop.signal });
+    const { out } = await events({ listEvents, watchEvents }, ['--earliest'], {
+      drained: room,
+      stop: stop.signal,
+    });
     expect({ asked, out: out.match(/eve\d/g) }).toEqual({ asked: 2, out: ['eve1'] });
   });
 

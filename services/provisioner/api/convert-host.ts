@@ -11,13 +11,13 @@ import {
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { StepName } from '../model/event.js';
 import type { OutcomeKind } from '../model/outcome.js';
-import type { HostAccount, RunAccount } from '../status/host-queries.js';
+import type { HostSummary, RunDetails } from '../status/host-queries.js';
 import type { Wait as DomainWait } from '../status/waits/wait.js';
 
 const none = Buffer.alloc(0);
 
 /** A host, and of its last run what tells how it ended. */
-export function toHost(host: HostAccount): Host {
+export function toHost(host: HostSummary): Host {
   const { certificateSha256, lastRun } = host;
   return {
     identity: host.identity,
@@ -43,7 +43,7 @@ export function toHost(host: HostAccount): Host {
 }
 
 /** A run, of which outcome and reason are not set while it goes on. */
-export function toRun(run: RunAccount): Run {
+export function toRun(run: RunDetails): Run {
   const { confirmed } = run;
   return {
     runId: run.runId,

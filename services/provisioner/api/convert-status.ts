@@ -11,8 +11,8 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { WatchStanding } from '../sightings/watch.js';
-import type { CredentialStanding } from '../status/credentials.js';
-import type { LogStanding, ProvisionerStatus } from '../status/status.js';
+import type { CredentialState } from '../status/credentials.js';
+import type { EventLogStatus, ProvisionerStatus } from '../status/status.js';
 import { toPauseStatus } from './convert-pause.js';
 
 /** The answer to GetStatus. What it is not set up with, an event log or a deadline, is not set. */
@@ -87,7 +87,7 @@ function toDiscoveryStatus(watch: WatchStanding): DiscoveryStatus {
   };
 }
 
-function toLogStatus(log: LogStanding): LogStatus {
+function toLogStatus(log: EventLogStatus): LogStatus {
   return {
     logId: log.logId,
     first: BigInt(log.first),
@@ -100,7 +100,7 @@ function toLogStatus(log: LogStanding): LogStatus {
   };
 }
 
-function toCredentialStatus({ name, expiresAt, whyNot }: CredentialStanding): CredentialStatus {
+function toCredentialStatus({ name, expiresAt, whyNot }: CredentialState): CredentialStatus {
   return {
     name,
     expiresAt: expiresAt === undefined ? undefined : toTimestamp(expiresAt),

@@ -19,12 +19,12 @@ const requestSchema = z.object({ identity: identityArgument });
 
 /** @throws RpcError INVALID_ARGUMENT, NOT_FOUND */
 export function getHost(
-  overview: Pick<Overview, 'accounts' | 'about' | 'status'>,
+  overview: Pick<Overview, 'hosts' | 'about' | 'status'>,
   recall: Recall,
   request: GetHostRequest,
 ): GetHostResponse {
   const { identity } = checked(requestSchema, request);
-  const account = overview.accounts.of(identity, recall);
+  const account = overview.hosts.of(identity, recall);
   if (account === undefined) throw unknown(identity, overview.status());
   const { host, waits, runs } = account;
   return {

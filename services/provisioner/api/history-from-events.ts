@@ -4,7 +4,13 @@ import { type Event, QueueCause, ReleaseCause } from '../../../shared/gen/slipwa
 import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import { type LeftHost, mostRuns, onlyBegun, type Past, type RunRecord } from '../status/host-history.js';
+import {
+  type HostHistory,
+  maxRunsPerHost,
+  type ReleasedHost,
+  type RunRecord,
+  unfinishedRunDefaults,
+} from '../status/host-history.js';
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -13,18 +19,22 @@ type Writable<T> = { -readonly [K in keyof T]: T[K] };
  * @param instance id of the provisioner that asks: runs of others are earlier ones
  * @returns undefined where they tell nothing of runs or of how its record ended
  */
-export function pastFrom(identity: Identity, events: readonly Event[], instance: string): Past | undefined {
+export function pastFrom(
+  identity: Identity,
+  events: readonly Event[],
+  instance: string,
+): HostHistory | undefined {
   const runs = new Map<string, Writable<RunRecord>>();
-  let left: LeftHost | undefined;
+  let released: ReleasedHost | undefined;
   for (const event of events) {
     if (event.details?.$case === 'runStarted') runs.set(event.runId, begun(event, instance));
     const run = runs.get(event.runId);
     if (run !== undefined) go(run, event);
-    left = leftAfter(event, left);
+    released = leftAfter(event, released);
   }
-  if (left === undefined && runs.size === 0) return undefined;
-  const newest = [...runs.values()].reverse().slice(0, mostRuns);
-  return { identity, runs: newest, left, loop: undefined, conflict: undefined };
+  if (released === undefined && runs.size === 0) return undefined;
+  const newest = [...runs.values()].reverse().slice(0, maxRunsPerHost);
+  return { identity, runs: newest, released, loop: undefined, conflict: undefined };
 }
 
 function begun(event: Event, instance: string): RunRecord {
@@ -35,7 +45,7 @@ function begun(event: Event, instance: string): RunRecord {
     fence,
     bootId: bootId as BootId,
     startedAt: momentOf(event) ?? 0,
-    ...onlyBegun,
+    ...unfinishedRunDefaults,
     ...(event.provisioner !== instance && { earlier: true }),
   };
 }
@@ -70,9 +80,9 @@ function go(run: Writable<RunRecord>, event: Event): void {
 }
 
 /** The host as it is known after the event; it has left, unless it is told of again. */
-function leftAfter(event: Event, left: LeftHost | undefined): LeftHost | undefined {
+function leftAfter(event: Event, released: ReleasedHost | undefined): ReleasedHost | undefined {
   const { details } = event;
-  const known = { ...(left ?? unknown), cause: undefined, at: undefined };
+  const known = { ...(released ?? unknown), cause: undefined, at: undefined };
   switch (details?.$case) {
     case 'hostQueued': {
       const { cause, address, bootId } = details.value;
@@ -91,15 +101,15 @@ function leftAfter(event: Event, left: LeftHost | undefined): LeftHost | undefin
       return { ...known, address, bootId: bootId as BootId };
     }
     case 'hostReleased': {
-      const cause = nameOf(ReleaseCause, details.value.cause) as LeftHost['cause'];
-      return { ...(left ?? unknown), cause, at: momentOf(event) };
+      const cause = nameOf(ReleaseCause, details.value.cause) as ReleasedHost['cause'];
+      return { ...(released ?? unknown), cause, at: momentOf(event) };
     }
     default:
-      return left;
+      return released;
   }
 }
 
-const unknown: LeftHost = {
+const unknown: ReleasedHost = {
   cause: undefined,
   at: undefined,
   address: '',

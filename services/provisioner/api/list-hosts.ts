@@ -10,7 +10,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
 import type { HostState } from '../fleet/admission.js';
-import type { Accounts } from '../status/host-queries.js';
+import type { HostQueries } from '../status/host-queries.js';
 import { checked, choices } from './arguments.js';
 import { toHost } from './convert-host.js';
 import { identityPrefixArgument } from './identity-argument.js';
@@ -43,7 +43,7 @@ const stateByNumber: ReadonlyMap<number, HostState | 'RELEASED'> = new Map(
 );
 
 /** @throws RpcError INVALID_ARGUMENT */
-export function listHosts(accounts: Accounts, request: ListHostsRequest): ListHostsResponse {
+export function listHosts(accounts: HostQueries, request: ListHostsRequest): ListHostsResponse {
   const {
     pageSize: size,
     pageToken: after,

@@ -5,7 +5,7 @@ import { event } from '../../../test/support/provisioning-events.js';
 import { headerOf } from '../events/log/header.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import type { LogItem, Stretch } from '../model/log-reader.js';
-import type { Past } from '../status/host-history.js';
+import type { HostHistory } from '../status/host-history.js';
 import { eventEncoder } from './convert-event.js';
 import { recallFrom } from './load-history.js';
 
@@ -13,7 +13,7 @@ const node = identity('a.example.net');
 const [first, second] = [newRunId(), newRunId()];
 
 /** A second passes between two events; the first is at 1 s. */
-function recalled(events: readonly ProvisioningEvent[], instance = 'this'): Past | undefined {
+function recalled(events: readonly ProvisioningEvent[], instance = 'this'): HostHistory | undefined {
   const encode = eventEncoder({ site: 'lab', provisioner: 'that' });
   const items = events.map((each, index): LogItem => {
     const sequence = index + 1;
@@ -88,8 +88,8 @@ describe('of the past of a node the event log tells', () => {
       event('HOST_QUEUED', { ...place, cause: 'CANCELLED' }),
       event('HOST_RELEASED', { cause: 'GONE' }),
     ]);
-    expect(past?.left).toMatchObject({ ...place, cause: 'GONE', at: 4_000, admittedAt: 1_000 });
-    expect(past?.left?.lastSightedAt).toBe(1_000);
+    expect(past?.released).toMatchObject({ ...place, cause: 'GONE', at: 4_000, admittedAt: 1_000 });
+    expect(past?.released?.lastSightedAt).toBe(1_000);
   });
 
   it('that it was known when the provisioner ended', () => {
@@ -97,7 +97,7 @@ describe('of the past of a node the event log tells', () => {
       event('HOST_RELEASED', { cause: 'GONE' }),
       event('HOST_QUEUED', { cause: 'ADMITTED' }),
     ]);
-    expect(past?.left).toMatchObject({ address: '192.0.2.1:7430', cause: undefined, at: undefined });
+    expect(past?.released).toMatchObject({ address: '192.0.2.1:7430', cause: undefined, at: undefined });
   });
 
   it('nothing of a node that it does not know', () => {

@@ -5,11 +5,11 @@ import { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventLogReader } from '../model/log-reader.js';
-import type { Past } from '../status/host-history.js';
+import type { HostHistory } from '../status/host-history.js';
 import { pastFrom } from './history-from-events.js';
 
 /** @returns undefined where the log has nothing of the node, or cannot be read */
-export type Recall = (identity: Identity) => Past | undefined;
+export type Recall = (identity: Identity) => HostHistory | undefined;
 
 export interface RecallOptions {
   readonly events: Pick<EventLogReader, 'last' | 'readOf'>;

@@ -71,7 +71,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     listHosts: unary(log, (request: ListHostsRequest, { signal }) =>
       turns.take(() => {
         signal.throwIfAborted();
-        return listHosts(overview.accounts, request);
+        return listHosts(overview.hosts, request);
       }),
     ),
     getHost: unary(log, (request: GetHostRequest) => getHost(overview, recall, request)),

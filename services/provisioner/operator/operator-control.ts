@@ -3,7 +3,7 @@
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Released } from '../fleet/operator-requests.js';
-import type { HostAccount } from '../status/host-queries.js';
+import type { HostSummary } from '../status/host-queries.js';
 import { ControlError } from './control-error.js';
 import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
 import type { Place } from './identify-node.js';
@@ -13,7 +13,7 @@ import { type Reprovisioned, type ReprovisionOptions, reprovision } from './repr
 export interface ControlOptions extends ProvisionOptions, ReprovisionOptions {
   readonly dryRuns: DryRunOptions;
   /** What is known of a host, or was last; undefined where nothing is. */
-  readonly account: (identity: Identity) => HostAccount | undefined;
+  readonly account: (identity: Identity) => HostSummary | undefined;
 }
 
 /** What is wanted and not done is told by a ControlError. */
@@ -29,7 +29,7 @@ export class OperatorControl {
    *
    * @throws ControlError; the signal's reason
    */
-  async provision(order: ProvisionOrder, signal: AbortSignal): Promise<HostAccount | undefined> {
+  async provision(order: ProvisionOrder, signal: AbortSignal): Promise<HostSummary | undefined> {
     await provision(this.#options, order, signal);
     return this.#options.account(order.identity);
   }
@@ -77,7 +77,7 @@ export class OperatorControl {
   }
 }
 
-function placeOf(identity: Identity, address: string, host: HostAccount | undefined): Place {
+function placeOf(identity: Identity, address: string, host: HostSummary | undefined): Place {
   if (address !== '') return { kind: 'GIVEN', address };
   if (host !== undefined && host.address !== '') return { kind: 'KNOWN', node: host };
   const message = `it is not known where ${identity} is: give its address`;

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
-import { credentialStandings } from './credentials.js';
+import { credentialStates } from './credentials.js';
 
 const certificate = { current: { expiresAt: 5_000 }, expiryMessage: undefined };
 const signer = { expiresAt: 7, lastSeen: undefined };
 
 it('there are none without TLS and signing', () => {
   const none = { certificate: undefined, signer: undefined, hasSigningToken: false };
-  expect(credentialStandings(none)).toEqual([]);
+  expect(credentialStates(none)).toEqual([]);
 });
 
 it('each has the name of its setting and the moment of its end', () => {
-  expect(credentialStandings({ certificate, signer, hasSigningToken: true })).toEqual([
+  expect(credentialStates({ certificate, signer, hasSigningToken: true })).toEqual([
     { name: 'tls.cert', expiresAt: 5_000, whyNot: undefined },
     { name: 'jwt_signing_key', expiresAt: undefined, whyNot: undefined },
     { name: 'jwt_signing_token', expiresAt: 7_000, whyNot: undefined },
@@ -24,7 +24,7 @@ it('what cannot be used says why, and the others are not blamed', () => {
     why: '/signer.jwt: it has expired; renew it',
   } as const;
   const expired = { ...certificate, expiryMessage: 'it expired' };
-  const standings = credentialStandings({
+  const standings = credentialStates({
     certificate: expired,
     signer: { expiresAt: 7, lastSeen },
     hasSigningToken: true,

@@ -2,7 +2,7 @@
 
 import type { SigningState } from '../enrolment/signing.js';
 
-export interface CredentialStanding {
+export interface CredentialState {
   /** Its setting. */
   readonly name: string;
   /** Unix milliseconds; undefined where it does not expire. */
@@ -36,12 +36,12 @@ export interface CredentialSources {
 }
 
 /** @returns one for each that there is */
-export function credentialStandings({
+export function credentialStates({
   certificate,
   signer,
   hasSigningToken,
-}: CredentialSources): readonly CredentialStanding[] {
-  const standings: CredentialStanding[] = [];
+}: CredentialSources): readonly CredentialState[] {
+  const standings: CredentialState[] = [];
   if (certificate !== undefined) {
     const { current, expiryMessage: whyNot } = certificate;
     standings.push({ name: 'tls.cert', expiresAt: current.expiresAt, whyNot });

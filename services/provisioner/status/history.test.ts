@@ -6,7 +6,7 @@ import { heapBytesOf } from '../../../test/support/heap.js';
 import { boot, identity } from '../../../test/support/node-events.js';
 import { event } from '../../../test/support/provisioning-events.js';
 import { History, type HistoryLimits } from './history.js';
-import type { LeftHost } from './host-history.js';
+import type { ReleasedHost } from './host-history.js';
 
 const hour = 3_600_000;
 const name = identity('a.example.net');
@@ -31,7 +31,7 @@ function bench(limits?: HistoryLimits) {
   return { clock, known, history, start, run };
 }
 
-function left(clock: FakeClock): LeftHost {
+function released(clock: FakeClock): ReleasedHost {
   return {
     cause: 'GONE',
     at: clock.now(),
@@ -89,10 +89,10 @@ describe('the past of a node', () => {
   it('survives its record, until there is another', () => {
     const { clock, history, run } = bench();
     run();
-    history.left(name, left(clock));
-    expect(history.of(name)).toMatchObject({ left: { cause: 'GONE', version: '1.0.0' }, runs: [{}] });
+    history.recordRelease(name, released(clock));
+    expect(history.of(name)).toMatchObject({ released: { cause: 'GONE', version: '1.0.0' }, runs: [{}] });
     history.publish(event('HOST_QUEUED'));
-    expect(history.of(name)).toMatchObject({ left: undefined, runs: [{}] });
+    expect(history.of(name)).toMatchObject({ released: undefined, runs: [{}] });
   });
 
   it('tells a loop until its next run begins', () => {
@@ -161,13 +161,13 @@ describe('the memory of the past', () => {
   it('is 700 bytes at most for each node that was provisioned once and released', () => {
     const count = 3_000;
     const nodes = Array.from({ length: count }, (_, index) => identity(`node-${index}`));
-    const host = { ...left(new FakeClock()), certificateSha256: 'ab'.repeat(32) };
+    const host = { ...released(new FakeClock()), certificateSha256: 'ab'.repeat(32) };
     const bytes = heapBytesOf(() => {
       const { clock, history, run } = bench();
       for (const node of nodes) {
         const runId = run(node);
         history.publish(event('NODE_CONFIRMED', { identity: node, runId }));
-        history.left(node, { ...host, admittedAt: clock.now(), lastSightedAt: clock.now() });
+        history.recordRelease(node, { ...host, admittedAt: clock.now(), lastSightedAt: clock.now() });
       }
       return history;
     });

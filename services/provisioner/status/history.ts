@@ -7,12 +7,12 @@ import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import {
   type Conflict,
-  type LeftHost,
+  type HostHistory,
   type Loop,
-  mostRuns,
-  onlyBegun,
-  type Past,
+  maxRunsPerHost,
+  type ReleasedHost,
   type RunRecord,
+  unfinishedRunDefaults,
 } from './host-history.js';
 import {
   flat,
@@ -33,7 +33,7 @@ export interface HistoryLimits {
   readonly lifeMs: number;
 }
 
-const historyLimits: HistoryLimits = { runs: mostRuns, identities: 100_000, lifeMs: 2 * 3_600_000 };
+const historyLimits: HistoryLimits = { runs: maxRunsPerHost, identities: 100_000, lifeMs: 2 * 3_600_000 };
 
 /** Characters of the message of a node's last run that are kept, and of the runs before it. */
 const longestMessage = { last: 1_000, earlier: 200 } as const;
@@ -45,7 +45,7 @@ interface Entry {
   last: Writable<RunRecord> | undefined;
   /** Those before it, newest first. */
   earlier: PackedRuns;
-  left: PackedHost | undefined;
+  released: PackedHost | undefined;
   loop: Loop | undefined;
   conflict: Conflict | undefined;
 }
@@ -80,11 +80,11 @@ export class History implements EventSink {
   }
 
   /** @returns undefined where nothing at all is known of the node */
-  of(identity: Identity): Past | undefined {
+  of(identity: Identity): HostHistory | undefined {
     const entry = this.#entries.get(identity);
     if (entry === undefined) return undefined;
-    const { left, loop, conflict } = entry;
-    return { identity, runs: runsOf(entry), left: left && unpackHost(left), loop, conflict };
+    const { released, loop, conflict } = entry;
+    return { identity, runs: runsOf(entry), released: released && unpackHost(released), loop, conflict };
   }
 
   /** Its newest run that has ended. */
@@ -98,7 +98,7 @@ export class History implements EventSink {
     switch (event.type) {
       case 'HOST_QUEUED': {
         const entry = this.#entries.get(event.identity);
-        if (entry !== undefined) entry.left = undefined;
+        if (entry !== undefined) entry.released = undefined;
         return;
       }
       case 'RUN_STARTED':
@@ -132,9 +132,9 @@ export class History implements EventSink {
   }
 
   /** The fleet has forgotten the host. Little more will happen to its runs: they are kept in little memory. */
-  left(identity: Identity, host: LeftHost): void {
+  recordRelease(identity: Identity, host: ReleasedHost): void {
     const entry = this.#touch(identity);
-    entry.left = packHost(host);
+    entry.released = packHost(host);
     if (entry.last?.outcome === undefined) return;
     entry.earlier = packRuns(runsOf(entry));
     entry.last = undefined;
@@ -142,7 +142,7 @@ export class History implements EventSink {
 
   #start({ identity, runId, fence, bootId }: OfType<'RUN_STARTED'>): void {
     const entry = this.#touch(identity);
-    entry.left = undefined;
+    entry.released = undefined;
     entry.loop = undefined;
     const before = runsOf(entry).slice(0, this.#limits.runs - 1);
     // The newest activation failure keeps its full hook output, which explains the retries that follow.
@@ -162,7 +162,7 @@ export class History implements EventSink {
       fence,
       bootId: flat(bootId),
       startedAt: this.#clock.now(),
-      ...onlyBegun,
+      ...unfinishedRunDefaults,
     };
   }
 
@@ -207,7 +207,7 @@ function newEntry(): Entry {
   return {
     last: undefined,
     earlier: noRuns,
-    left: undefined,
+    released: undefined,
     loop: undefined,
     conflict: undefined,
   };

@@ -5,7 +5,7 @@ import type { ReleaseCause, StepName } from '../model/event.js';
 import type { OutcomeKind } from '../model/outcome.js';
 
 /** Of one node, as many as are remembered and told. */
-export const mostRuns = 8;
+export const maxRunsPerHost = 8;
 
 /** How the wait for a run's confirmation ended. */
 export type ConfirmationResult = 'CONFIRMED' | 'MISSED' | 'ACTIVATION_FAILED';
@@ -36,7 +36,7 @@ export interface RunRecord {
 }
 
 /** What is not known of a run that has only begun. */
-export const onlyBegun = {
+export const unfinishedRunDefaults = {
   durationMs: undefined,
   outcome: undefined,
   reason: '',
@@ -48,7 +48,7 @@ export const onlyBegun = {
 } as const satisfies Partial<RunRecord>;
 
 /** What was last known of a host that is known no more. What only its fleet could tell is not known of earlier ones. */
-export interface LeftHost {
+export interface ReleasedHost {
   /** Undefined, like the time, where the process ended while it was known. */
   readonly cause: ReleaseCause | undefined;
   readonly at: number | undefined;
@@ -77,12 +77,12 @@ export interface Conflict {
   readonly newcomerAddress: string;
 }
 
-export interface Past {
+export interface HostHistory {
   readonly identity: Identity;
   /** Newest first. */
   readonly runs: readonly RunRecord[];
   /** How its last record ended; undefined while there is one. */
-  readonly left: LeftHost | undefined;
+  readonly released: ReleasedHost | undefined;
   /** Set where it has been found looping since its last run began. */
   readonly loop: Loop | undefined;
   readonly conflict: Conflict | undefined;

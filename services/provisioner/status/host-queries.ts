@@ -7,13 +7,13 @@ import type { HostState } from '../fleet/admission.js';
 import type { HostQuery, HostView, Roster } from '../fleet/host-reader.js';
 import type { StepName } from '../model/event.js';
 import type { History } from './history.js';
-import { type ConfirmationResult, mostRuns, type Past, type RunRecord } from './host-history.js';
-import { withRecalled } from './merge-history.js';
-import type { Circumstances, Standing, Wait } from './waits/wait.js';
+import { type ConfirmationResult, type HostHistory, maxRunsPerHost, type RunRecord } from './host-history.js';
+import { mergeHistory } from './merge-history.js';
+import type { HostSituation, Wait, WaitContext } from './waits/wait.js';
 import { waitsOf } from './waits/waits.js';
 
 /** A host as it is told of. Of one that is RELEASED it is what was last known. Times are Unix milliseconds. */
-export interface HostAccount {
+export interface HostSummary {
   readonly identity: Identity;
   readonly state: HostState | 'RELEASED';
   readonly since: number | undefined;
@@ -36,25 +36,25 @@ export interface HostAccount {
 }
 
 /** What became of a run's confirmation, and when, or when it is given up. */
-export interface ConfirmationAccount {
+export interface ConfirmationStatus {
   readonly state: 'PENDING' | ConfirmationResult;
   readonly at: number | undefined;
 }
 
-export interface RunAccount extends RunRecord {
+export interface RunDetails extends RunRecord {
   /** What it has taken so far, where it goes on; undefined where it was broken off. */
   readonly durationMs: number | undefined;
   /** Undefined where the run asks for none. */
-  readonly confirmed: ConfirmationAccount | undefined;
+  readonly confirmed: ConfirmationStatus | undefined;
 }
 
 /** All that is told of one host. */
-export interface FullAccount {
-  readonly host: HostAccount;
+export interface HostDetails {
+  readonly host: HostSummary;
   /** What decides first. */
   readonly waits: readonly Wait[];
   /** Newest first. */
-  readonly runs: readonly RunAccount[];
+  readonly runs: readonly RunDetails[];
 }
 
 /** A confirmation that is waited for. */
@@ -63,24 +63,24 @@ export interface PendingConfirmation {
   readonly until: number | undefined;
 }
 
-export interface AccountsOptions {
+export interface HostQueriesOptions {
   readonly clock: Clock;
   readonly roster: Roster;
   readonly history: History;
   /** The confirmation of a run, where it is still waited for. */
   readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
-  readonly circumstances: () => Circumstances;
+  readonly circumstances: () => WaitContext;
 }
 
-export class Accounts {
-  readonly #options: AccountsOptions;
+export class HostQueries {
+  readonly #options: HostQueriesOptions;
 
-  constructor(options: AccountsOptions) {
+  constructor(options: HostQueriesOptions) {
     this.#options = options;
   }
 
   /** Known hosts, ordered by identity. */
-  page(query: HostQuery): { readonly hosts: readonly HostAccount[]; readonly more: boolean } {
+  page(query: HostQuery): { readonly hosts: readonly HostSummary[]; readonly more: boolean } {
     const { history } = this.#options;
     const roster = this.#options.roster;
     const { hosts, more } = roster.page(query);
@@ -98,21 +98,21 @@ export class Accounts {
    */
   of(
     identity: Identity,
-    recall: (identity: Identity) => Past | undefined = () => undefined,
-  ): FullAccount | undefined {
+    recall: (identity: Identity) => HostHistory | undefined = () => undefined,
+  ): HostDetails | undefined {
     const roster = this.#options.roster;
     const view = roster.get(identity);
     const remembered = this.#options.history.of(identity);
-    const isWhole = remembered !== undefined && remembered.runs.length >= mostRuns;
-    const past = isWhole ? remembered : withRecalled(remembered, recall(identity), view !== undefined);
+    const isWhole = remembered !== undefined && remembered.runs.length >= maxRunsPerHost;
+    const past = isWhole ? remembered : mergeHistory(remembered, recall(identity), view !== undefined);
     if (view === undefined) return past && this.#forgotten(past);
     const place = view.state === 'QUEUED' ? (roster.places(new Set([identity])).get(identity) ?? 0) : 0;
     const host = this.#known(view, lastEnded(past), place);
-    const known = past ?? { identity, runs: [], left: undefined, loop: undefined, conflict: undefined };
+    const known = past ?? { identity, runs: [], released: undefined, loop: undefined, conflict: undefined };
     return this.#full(host, standingOf(view, place), known, view);
   }
 
-  #known(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostAccount {
+  #known(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostSummary {
     const { identity, state, since, until, node, version, admittedAt, lastSightedAt, run } = view;
     const { address, bootId, certificateSha256, discovery } = node;
     return {
@@ -135,16 +135,16 @@ export class Accounts {
     };
   }
 
-  #forgotten(past: Past): FullAccount {
-    const { identity, left } = past;
+  #forgotten(past: HostHistory): HostDetails {
+    const { identity, released } = past;
     const lastRun = lastEnded(past);
-    const host: HostAccount = {
-      ...(left ?? unknownPlace),
+    const host: HostSummary = {
+      ...(released ?? unknownPlace),
       identity,
       state: 'RELEASED',
-      since: left?.at,
+      since: released?.at,
       until: undefined,
-      bootId: left?.bootId ?? lastRun?.bootId,
+      bootId: released?.bootId ?? lastRun?.bootId,
       queuePlace: 0,
       runId: undefined,
       step: undefined,
@@ -154,7 +154,12 @@ export class Accounts {
     return this.#full(host, { state: 'RELEASED' }, past, undefined);
   }
 
-  #full(host: HostAccount, standing: Standing, past: Past, view: HostView | undefined): FullAccount {
+  #full(
+    host: HostSummary,
+    standing: HostSituation,
+    past: HostHistory,
+    view: HostView | undefined,
+  ): HostDetails {
     const { circumstances } = this.#options;
     const runs = past.runs.map((run) => this.#account(run, view));
     const waiting = runs.find(({ outcome, confirmed }) => outcome && confirmed?.state === 'PENDING');
@@ -172,7 +177,7 @@ export class Accounts {
     return { host, waits, runs };
   }
 
-  #account(run: RunRecord, view: HostView | undefined): RunAccount {
+  #account(run: RunRecord, view: HostView | undefined): RunDetails {
     const { clock, pendingConfirmation } = this.#options;
     const now = view?.run?.runId === run.runId ? view.run : undefined;
     const pending = run.confirmation === undefined ? pendingConfirmation(run.runId) : undefined;
@@ -188,7 +193,7 @@ export class Accounts {
   }
 }
 
-function lastEnded(past: Past | undefined): RunRecord | undefined {
+function lastEnded(past: HostHistory | undefined): RunRecord | undefined {
   return past?.runs.find(({ outcome }) => outcome !== undefined);
 }
 
@@ -202,7 +207,7 @@ const unknownPlace = {
   lastSightedAt: undefined,
 };
 
-function standingOf({ state, until, run, since }: HostView, place: number): Standing {
+function standingOf({ state, until, run, since }: HostView, place: number): HostSituation {
   switch (state) {
     case 'QUEUED':
       return { state, place };

@@ -13,17 +13,17 @@ import type { EventSink, ProvisioningEvent, ReleaseCause } from '../model/event.
 import type { NodeEvent } from '../model/node-event.js';
 import type { Confirmations } from '../run/confirmations.js';
 import type { Sightings } from '../sightings/sightings.js';
-import type { CredentialStanding } from './credentials.js';
+import type { CredentialState } from './credentials.js';
 import { History } from './history.js';
-import { Accounts } from './host-queries.js';
-import { Tally } from './run-counters.js';
-import type { About, Bounds, LogStanding, ProvisionerStatus } from './status.js';
-import type { Circumstances } from './waits/wait.js';
+import { HostQueries } from './host-queries.js';
+import { RunCounters } from './run-counters.js';
+import type { EventLogStatus, ProvisionerInfo, ProvisionerLimits, ProvisionerStatus } from './status.js';
+import type { WaitContext } from './waits/wait.js';
 
 export interface OverviewOptions {
-  readonly about: About;
+  readonly about: ProvisionerInfo;
   readonly clock: Clock;
-  readonly bounds: Bounds & {
+  readonly bounds: ProvisionerLimits & {
     /** Helpers that run at once. */
     readonly helperSlots: number;
     readonly helperTimeoutMs: number;
@@ -36,16 +36,16 @@ export interface OverviewOptions {
   readonly sightings: Pick<Sightings, 'standings' | 'whyNone'>;
   readonly pause: Pick<OperatorPause, 'note'>;
   readonly readiness: () => Readiness;
-  readonly log: () => LogStanding;
-  readonly credentials: () => readonly CredentialStanding[];
+  readonly log: () => EventLogStatus;
+  readonly credentials: () => readonly CredentialState[];
 }
 
 export class Overview implements EventSink {
-  readonly accounts: Accounts;
+  readonly hosts: HostQueries;
   /** Who this provisioner is. */
-  readonly about: About;
+  readonly about: ProvisionerInfo;
   readonly #options: OverviewOptions;
-  readonly #tally: Tally;
+  readonly #tally: RunCounters;
   readonly #history: History;
 
   constructor(options: OverviewOptions) {
@@ -53,12 +53,12 @@ export class Overview implements EventSink {
     const { roster } = options.fleet;
     this.#options = options;
     this.about = options.about;
-    this.#tally = new Tally(clock);
+    this.#tally = new RunCounters(clock);
     this.#history = new History({
       clock,
       isKnown: (identity) => roster.get(identity) !== undefined,
     });
-    this.accounts = new Accounts({
+    this.hosts = new HostQueries({
       clock,
       roster,
       history: this.#history,
@@ -95,15 +95,15 @@ export class Overview implements EventSink {
   }
 
   /** A discovery service said something of a node. */
-  heard(type: NodeEvent['type']): void {
+  recordNodeEvent(type: NodeEvent['type']): void {
     if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') this.#tally.sighted();
   }
 
   /** The fleet forgets a host. */
-  forgetting({ identity, node, version, admittedAt, lastSightedAt }: HostView, cause: ReleaseCause): void {
+  recordRelease({ identity, node, version, admittedAt, lastSightedAt }: HostView, cause: ReleaseCause): void {
     const { address, bootId, certificateSha256, discovery } = node;
     const at = this.#options.clock.now();
-    this.#history.left(identity, {
+    this.#history.recordRelease(identity, {
       cause,
       at,
       address,
@@ -116,7 +116,7 @@ export class Overview implements EventSink {
     });
   }
 
-  #circumstances(): Circumstances {
+  #circumstances(): WaitContext {
     const { clock, bounds, pause, breaker, fleet, freshness, sightings, helper } = this.#options;
     return {
       now: clock.now(),

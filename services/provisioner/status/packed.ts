@@ -1,6 +1,6 @@
 // Keeps what is remembered of many nodes in little memory: as text, a fraction of what the objects would take.
 
-import type { LeftHost, RunRecord } from './host-history.js';
+import type { ReleasedHost, RunRecord } from './host-history.js';
 
 /** Runs as text; empty for none. Made and read by this file alone. */
 export type PackedRuns = string & { readonly __brand: 'PackedRuns' };
@@ -70,7 +70,7 @@ export function unpackRuns(packed: PackedRuns): RunRecord[] {
 }
 
 /** What is packed of a host, likewise. */
-function hostRowOf(host: LeftHost) {
+function hostRowOf(host: ReleasedHost) {
   return [
     host.cause,
     host.at,
@@ -86,11 +86,11 @@ function hostRowOf(host: LeftHost) {
 
 type HostRow = ReturnType<typeof hostRowOf>;
 
-export function packHost(host: LeftHost): PackedHost {
+export function packHost(host: ReleasedHost): PackedHost {
   return packed(hostRowOf(host)) as PackedHost;
 }
 
-export function unpackHost(text: PackedHost): LeftHost {
+export function unpackHost(text: PackedHost): ReleasedHost {
   const [cause, at, address, bootId, version, certificateSha256, discovery, admittedAt, lastSightedAt] =
     JSON.parse(text) as HostRow;
   return {

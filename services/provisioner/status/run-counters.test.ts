@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { event } from '../../../test/support/provisioning-events.js';
-import { Tally } from './run-counters.js';
+import { RunCounters } from './run-counters.js';
 
 it('counts how runs ended, by reason, and how fast', () => {
-  const tally = new Tally(new FakeClock());
+  const tally = new RunCounters(new FakeClock());
   const failed = { outcome: 'FAILED', reason: 'UNREACHABLE' } as const;
   for (const over of [{}, failed, failed, { outcome: 'UPGRADE_FAILED', reason: 'UPGRADE_LOOP' } as const]) {
     tally.publish(event('RUN_FINISHED', over));
@@ -19,7 +19,7 @@ it('counts how runs ended, by reason, and how fast', () => {
 });
 
 it('counts confirmations and what was dropped', () => {
-  const tally = new Tally(new FakeClock());
+  const tally = new RunCounters(new FakeClock());
   tally.publish(event('NODE_CONFIRMED'));
   tally.publish(event('CONFIRMATION_MISSED'));
   for (const count of [12, 3]) tally.publish(event('HOST_DROPPED', { count }));

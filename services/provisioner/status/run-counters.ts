@@ -13,7 +13,7 @@ export interface OutcomeCount {
 }
 
 /** Counts since the start of the process; rates over the last minute. */
-export class Tally implements EventSink {
+export class RunCounters implements EventSink {
   readonly #rates: Rates;
   readonly #outcomes = new Map<string, { outcome: OutcomeKind; reason: string; count: number }>();
   #dropped = 0;

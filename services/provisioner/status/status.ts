@@ -5,12 +5,12 @@ import type { BreakerStanding } from '../fleet/breaker.js';
 import type { FleetStatus } from '../fleet/fleet.js';
 import type { WatchStanding } from '../sightings/watch.js';
 import type { PauseNote } from '../store/pause-store.js';
-import type { CredentialStanding } from './credentials.js';
+import type { CredentialState } from './credentials.js';
 import type { RateName } from './rates.js';
 import type { OutcomeCount } from './run-counters.js';
 
 /** The event log, as far as its status is told. */
-export interface LogStanding {
+export interface EventLogStatus {
   readonly logId: string;
   /** 0 where it is empty. */
   readonly first: number;
@@ -27,7 +27,7 @@ export interface LogStanding {
 }
 
 /** Who this provisioner is. */
-export interface About {
+export interface ProvisionerInfo {
   readonly site: string;
   readonly provisioner: string;
   readonly version: string;
@@ -36,18 +36,18 @@ export interface About {
 }
 
 /** What it was set up with. */
-export interface Bounds {
+export interface ProvisionerLimits {
   readonly workers: number;
   readonly queueLimit: number;
   /** Failures of the helper in a row at which no run starts any more. */
   readonly breakerLimit: number;
 }
 
-export interface ProvisionerStatus extends About {
+export interface ProvisionerStatus extends ProvisionerInfo {
   readonly readiness: Readiness;
   readonly pause: PauseNote | undefined;
   readonly fleet: FleetStatus;
-  readonly bounds: Bounds;
+  readonly bounds: ProvisionerLimits;
   readonly dropped: number;
   readonly perSecond: Readonly<Record<RateName, number>>;
   readonly outcomes: readonly OutcomeCount[];
@@ -60,6 +60,6 @@ export interface ProvisionerStatus extends About {
   /** In the order of the configuration. */
   readonly discoveries: readonly WatchStanding[];
   /** Undefined where there is none. */
-  readonly log: LogStanding | undefined;
-  readonly credentials: readonly CredentialStanding[];
+  readonly log: EventLogStatus | undefined;
+  readonly credentials: readonly CredentialState[];
 }

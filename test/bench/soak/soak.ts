@@ -60,7 +60,7 @@ export async function soak(
     {
       ...plan,
       look: () => {
-        if (stack.lost !== undefined) throw new ServiceEndedError(stack.lost);
+        if (stack.exitedService !== undefined) throw new ServiceEndedError(stack.exitedService);
         return look(stack, { discovery, provisioner });
       },
       noted: () => subscribers.noted(),

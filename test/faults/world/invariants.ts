@@ -33,7 +33,7 @@ export class Invariants {
     for (const { life, overview } of provisioners) {
       if (life.isOver) continue;
       for (const { identity } of nodes) {
-        const account = overview.accounts.of(identity);
+        const account = overview.hosts.of(identity);
         if (account === undefined) continue;
         const isUp = nodes.some((node) => node.identity === identity && node.phase === 'CONFIGURED');
         for (const problem of untold(account, now, isUp)) this.#broken.add(problem);

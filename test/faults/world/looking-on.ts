@@ -1,13 +1,13 @@
 // Checks that the status of a host always explains what it is waiting for.
 
-import type { FullAccount } from '../../../services/provisioner/status/host-queries.js';
+import type { HostDetails } from '../../../services/provisioner/status/host-queries.js';
 
 /**
  * What a host is not told of: why it is where it is, and what it waits for.
  *
  * @param isUp whether a machine of its name is configured
  */
-export function untold({ host, waits, runs }: FullAccount, now: number, isUp: boolean): string[] {
+export function untold({ host, waits, runs }: HostDetails, now: number, isUp: boolean): string[] {
   const { identity, state, lastRun } = host;
   const where = `${identity} is ${state}, and`;
   const problems: string[] = [];
@@ -29,8 +29,8 @@ export function untold({ host, waits, runs }: FullAccount, now: number, isUp: bo
 
 /** A run that does something itself waits for nobody; a node that has come up, or was never run, needs nothing. */
 function mayWaitForNothing(
-  { state }: FullAccount['host'],
-  run: FullAccount['runs'][number] | undefined,
+  { state }: HostDetails['host'],
+  run: HostDetails['runs'][number] | undefined,
   isUp: boolean,
 ): boolean {
   if (state === 'RUNNING') return true;

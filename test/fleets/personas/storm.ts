@@ -40,7 +40,7 @@ export class Site {
 
   /** @throws ServiceEndedError where a service ended that was not told to */
   checkAllRun(): void {
-    const { lost } = this.stack;
+    const { exitedService: lost } = this.stack;
     if (lost !== undefined) throw new ServiceEndedError(lost);
   }
 

@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDevelopmentCertificates } from '../../../cli/certs/development.js';
-import { writeWhole } from '../../../cli/files/write.js';
+import { writeAtomically } from '../../../cli/files/write.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import type { Trust } from '../../../cli/launch/trust.js';
 import type { TlsPaths } from '../../../shared/tls/tls-files.js';
@@ -16,7 +16,7 @@ import { ed25519PublicKey } from './compact-tokens.js';
 
 /** Puts a file in the place of another, so that nobody reads half of it. */
 export function replaceFile(path: string, text: string): Promise<void> {
-  return writeWhole({ path, text, isPrivate: true }, true);
+  return writeAtomically({ path, text, isPrivate: true }, true);
 }
 
 /** Makes a CA where there is none, and certificates of it, anew where they are there. */

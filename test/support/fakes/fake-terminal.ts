@@ -24,7 +24,7 @@ export interface SlipwayOptions {
   readonly onOut?: (out: string) => void;
   readonly onErr?: (err: string) => void;
   /** Asked whether more may be printed; it always may without. */
-  readonly room?: () => Promise<void> | undefined;
+  readonly drained?: () => Promise<void> | undefined;
   /** Stops the command as a signal does. */
   readonly stop?: AbortSignal;
   /** Told of the service that is to be run. */
@@ -43,7 +43,7 @@ export async function slipway(
       out += text;
       options.onOut?.(out);
     },
-    room: options.room ?? (() => undefined),
+    drained: options.drained ?? (() => undefined),
     err: (text) => {
       err += text;
       options.onErr?.(err);

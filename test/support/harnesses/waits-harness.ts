@@ -1,11 +1,15 @@
 // Hosts that stand here or there, and what is said of why they do.
 
-import type { LeftHost, Past, RunRecord } from '../../../services/provisioner/status/host-history.js';
 import type {
-  Circumstances,
-  Standing,
-  Subject,
+  HostHistory,
+  ReleasedHost,
+  RunRecord,
+} from '../../../services/provisioner/status/host-history.js';
+import type {
+  HostFacts,
+  HostSituation,
   Wait,
+  WaitContext,
 } from '../../../services/provisioner/status/waits/wait.js';
 import { waitsOf } from '../../../services/provisioner/status/waits/waits.js';
 import { newRunId } from '../../../shared/model/identity.js';
@@ -14,7 +18,7 @@ import { boot, identity } from '../node-events.js';
 export const now = Date.UTC(2030, 0, 1);
 export const until = now + 240_000;
 
-const quiet: Circumstances = {
+const quiet: WaitContext = {
   now,
   pause: undefined,
   breaker: { failuresInRow: 0, reason: '', message: '', open: undefined },
@@ -27,7 +31,7 @@ const quiet: Circumstances = {
   helper: { slots: 4, waiting: 9, timeoutMs: 10_000 },
 };
 /** The helper fails for every node. */
-export const breaker: Circumstances['breaker'] = {
+export const breaker: WaitContext['breaker'] = {
   failuresInRow: 22,
   reason: 'HELPER_EXIT',
   message: 'exit code 3',
@@ -54,7 +58,7 @@ export function run(over: Partial<RunRecord> = {}): RunRecord {
   };
 }
 
-export function left(cause: LeftHost['cause']): LeftHost {
+export function released(cause: ReleasedHost['cause']): ReleasedHost {
   return {
     cause,
     at: now - 1_000,
@@ -69,18 +73,18 @@ export function left(cause: LeftHost['cause']): LeftHost {
 }
 
 export interface Case {
-  readonly standing: Standing;
+  readonly standing: HostSituation;
   readonly runs?: readonly RunRecord[];
-  readonly past?: Partial<Past>;
-  readonly subject?: Partial<Subject>;
-  readonly under?: Partial<Circumstances>;
+  readonly past?: Partial<HostHistory>;
+  readonly subject?: Partial<HostFacts>;
+  readonly under?: Partial<WaitContext>;
 }
 
 export function waits({ standing, runs = [], past, subject, under }: Case): Wait[] {
-  const known: Past = {
+  const known: HostHistory = {
     identity: identity('a.example.net'),
     runs,
-    left: undefined,
+    released: undefined,
     loop: undefined,
     conflict: undefined,
     ...past,

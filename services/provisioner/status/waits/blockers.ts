@@ -2,10 +2,10 @@
 // confirmation that has not come.
 
 import { at, colon, count, helpOn, say, span, todo } from './format.js';
-import type { Circumstances, Subject, Wait } from './wait.js';
+import type { HostFacts, Wait, WaitContext } from './wait.js';
 
 /** An operator has to end the pause; empty where there is none. */
-export function pauseWait({ pause }: Circumstances): Wait[] {
+export function pauseWait({ pause }: WaitContext): Wait[] {
   if (pause === undefined) return [];
   const by = pause.by === '' ? '' : ` by ${pause.by}`;
   const what = `The provisioner is paused since ${at(pause.since)}${by}${colon(pause.message)}`;
@@ -14,7 +14,7 @@ export function pauseWait({ pause }: Circumstances): Wait[] {
 }
 
 /** The helper has to work again; empty where it does. */
-export function breakerWait({ breaker, now }: Circumstances): Wait[] {
+export function breakerWait({ breaker, now }: WaitContext): Wait[] {
   const { open, failuresInRow, reason, message } = breaker;
   if (open === undefined) return [];
   const row = `${count(failuresInRow, 'failure', 'failures')} in a row, the last ${reason}${colon(message)}`;
@@ -25,12 +25,12 @@ export function breakerWait({ breaker, now }: Circumstances): Wait[] {
 }
 
 /** What keeps every run from starting. */
-export function standstill(circumstances: Circumstances): Wait[] {
+export function standstill(circumstances: WaitContext): Wait[] {
   return [...pauseWait(circumstances), ...breakerWait(circumstances)];
 }
 
 /** The next sighting, and why there may be none. */
-export function sightingWait({ discoveryMissing }: Circumstances, message: string): Wait {
+export function sightingWait({ discoveryMissing }: WaitContext, message: string): Wait {
   const missing = discoveryMissing === undefined ? '' : `Nothing is sighted now: ${discoveryMissing}`;
   return { cause: 'SIGHTING', until: undefined, message: say(missing, message) };
 }
@@ -43,7 +43,7 @@ export const seeThatItReports = 'See that the node runs and reports to discovery
  *
  * @param then what becomes of the host without it
  */
-export function staleWait(subject: Subject, circumstances: Circumstances, then: string): Wait[] {
+export function staleWait(subject: HostFacts, circumstances: WaitContext, then: string): Wait[] {
   const { isStale, lastSightedAt } = subject;
   if (!isStale || lastSightedAt === undefined) return [];
   const what = `It was last sighted ${span(circumstances.now - lastSightedAt)} ago`;
@@ -51,7 +51,7 @@ export function staleWait(subject: Subject, circumstances: Circumstances, then: 
 }
 
 /** The node has to say that it came up; empty where it needs not. */
-export function confirmationWait({ pending }: Subject): Wait[] {
+export function confirmationWait({ pending }: HostFacts): Wait[] {
   if (pending === undefined) return [];
   const { run, until } = pending;
   const doubt = run.unsettled ? 'Its answer to Restart was lost, and only this will tell' : '';

@@ -1,7 +1,7 @@
 // Parts of the sentences that waits are told in.
 
 import { formatDuration } from '../../../../shared/config/durations.js';
-import { adviceOn, type Reason } from './remediation.js';
+import { adviceByReason, type Reason } from './remediation.js';
 
 /** Joins sentences; those that are empty are left out. */
 export function say(...sentences: readonly (string | undefined)[]): string {
@@ -30,7 +30,7 @@ export function todo(help: string | undefined): string {
 
 /** What can be done about a failure; undefined where nobody has said. */
 export function helpOn(reason: string): string | undefined {
-  return Object.hasOwn(adviceOn, reason) ? adviceOn[reason as Reason] : undefined;
+  return Object.hasOwn(adviceByReason, reason) ? adviceByReason[reason as Reason] : undefined;
 }
 
 /** A text behind a colon; nothing where there is none. */

@@ -5,22 +5,22 @@ import {
   breaker,
   type Case,
   causes,
-  left,
   noDiscovery,
   now,
   pause,
+  released,
   run,
   said,
   until,
   waits,
 } from '../../../../test/support/harnesses/waits-harness.js';
 import type { OutcomeKind } from '../../model/outcome.js';
-import type { LeftHost, RunRecord } from '../host-history.js';
-import { adviceOn } from './remediation.js';
-import type { Standing } from './wait.js';
+import type { ReleasedHost, RunRecord } from '../host-history.js';
+import { adviceByReason } from './remediation.js';
+import type { HostSituation } from './wait.js';
 
 describe('a held host', () => {
-  const held: Standing = { state: 'HELD', until };
+  const held: HostSituation = { state: 'HELD', until };
   const heldAfter = (
     outcome: OutcomeKind,
     over: Partial<RunRecord> = {},
@@ -53,7 +53,7 @@ describe('a held host', () => {
     );
     const failed = heldAfter('UPGRADE_FAILED', { reason: 'UPGRADE_REFUSED', message: 'no repository' });
     expect(said(failed)).toContain('UPGRADE_REFUSED: no repository');
-    expect(said(failed)).toContain(adviceOn.UPGRADE_REFUSED);
+    expect(said(failed)).toContain(adviceByReason.UPGRADE_REFUSED);
   });
 
   it('would not be run after its hold while the helper fails for every node, unless it is done with', () => {
@@ -67,7 +67,7 @@ describe('a held host', () => {
 });
 
 describe('a host that backs off', () => {
-  const away: Standing = { state: 'BACKING_OFF', until };
+  const away: HostSituation = { state: 'BACKING_OFF', until };
 
   it('is told how many runs failed, how the last one did, and what to do', () => {
     const [wait, ...others] = waits({ standing: away, runs: [run()], subject: { failuresInRow: 4 } });
@@ -75,7 +75,7 @@ describe('a host that backs off', () => {
     expect(wait).toMatchObject({ cause: 'BACKOFF', until });
     expect(wait?.message).toBe(
       '4 runs in a row have failed. Its last run failed at IDENTIFY: UNREACHABLE: connect ECONNREFUSED. When the time ' +
-        `is over it is queued, where it was sighted of late; else released. What to do: ${adviceOn.UNREACHABLE}`,
+        `is over it is queued, where it was sighted of late; else released. What to do: ${adviceByReason.UNREACHABLE}`,
     );
   });
 
@@ -87,7 +87,7 @@ describe('a host that backs off', () => {
       });
     expect(causes(deferred('HELPER'))).toEqual(['DEFERRED']);
     expect(said(deferred('HELPER'))).toMatch(/helper asked to be asked later: rack is not wired/);
-    expect(said(deferred('CONFIGURE'))).toMatch(/node asked to be left: rack is not wired/);
+    expect(said(deferred('CONFIGURE'))).toMatch(/node asked to be released: rack is not wired/);
   });
 
   it('keeps coming back unprovisioned', () => {
@@ -117,12 +117,12 @@ describe('a host that backs off', () => {
 });
 
 describe('a host that was released', () => {
-  const released: Standing = { state: 'RELEASED' };
+  const afterRelease: HostSituation = { state: 'RELEASED' };
   const releasedBy = (
-    cause: LeftHost['cause'],
+    cause: ReleasedHost['cause'],
     over: Partial<RunRecord> = {},
     more: Omit<Case, 'standing' | 'runs' | 'past'> = {},
-  ) => waits({ standing: released, runs: [run(over)], past: { left: left(cause) }, ...more });
+  ) => waits({ standing: afterRelease, runs: [run(over)], past: { released: released(cause) }, ...more });
 
   it('waits for its next sighting', () => {
     const [wait, ...others] = releasedBy('RUN_FINISHED');
@@ -136,7 +136,7 @@ describe('a host that was released', () => {
     const texts: Partial<Record<OutcomeKind, RegExp>> = {
       UPGRADED: /was upgraded from 1 to 2 and restarts/,
       SHUT_DOWN: /wanted it stopped/,
-      DEFERRED: /node asked to be left/,
+      DEFERRED: /node asked to be released/,
       SKIPPED_STALE: /not been sighted for 2 intervals/,
       SUPERSEDED: /superseded: from 1 to 2/,
       CANCELLED: /cancelled: from 1 to 2; nothing is held against/,
@@ -183,9 +183,9 @@ describe('a host that was released', () => {
       lastStep: 'RESTART',
     });
     const all = waits({
-      standing: released,
+      standing: afterRelease,
       runs: [cutOff],
-      past: { left: left('RUN_FINISHED') },
+      past: { released: released('RUN_FINISHED') },
       subject: { pending: { run: cutOff, until } },
     });
     expect(causes(all)).toEqual(['SIGHTING', 'CONFIRMATION']);
@@ -197,7 +197,7 @@ describe('a host that was released', () => {
     expect(said(releasedBy('NOT_SIGHTED'))).toMatch(/had not been sighted of late/);
     expect(said(releasedBy('QUEUE_FULL'))).toMatch(/queue is full \(queue_limit 50000\)/);
     expect(said(releasedBy('OPERATOR'))).toMatch(/An operator released it/);
-    const neverRun = waits({ standing: released, past: { left: left('GONE') } });
+    const neverRun = waits({ standing: afterRelease, past: { released: released('GONE') } });
     expect(causes(neverRun)).toEqual(['SIGHTING']);
   });
 
@@ -206,7 +206,7 @@ describe('a host that was released', () => {
     expect(wait?.message).toMatch(
       /It was last sighted 10m ago\. What to do: See that the node runs and reports/,
     );
-    expect(wait?.message).toContain(adviceOn.UNREACHABLE);
+    expect(wait?.message).toContain(adviceByReason.UNREACHABLE);
   });
 
   it('would then wait for a helper that fails for every node', () => {
@@ -217,13 +217,13 @@ describe('a host that was released', () => {
     expect(said(releasedBy(undefined))).toMatch(
       /^It has not been sighted since the provisioner was restarted\. Its last run failed at IDENTIFY/,
     );
-    const neverRun = waits({ standing: released, past: { left: left(undefined) } });
+    const neverRun = waits({ standing: afterRelease, past: { released: released(undefined) } });
     expect(said(neverRun)).toMatch(/provisioner was restarted\. Its next sighting admits it/);
     const brokenOff = run({ outcome: undefined, reason: '', message: '', earlier: true });
     const during = waits({
-      standing: released,
+      standing: afterRelease,
       runs: [brokenOff, run()],
-      past: { left: left(undefined) },
+      past: { released: released(undefined) },
     });
     expect(said(during)).toMatch(/provisioner was restarted during its last run\. Its last run failed/);
   });
@@ -243,13 +243,13 @@ describe('a host that was released', () => {
   });
 });
 
-it.each(Object.entries(adviceOn))(
+it.each(Object.entries(adviceByReason))(
   'after %s people are told the reason, the message and what to do',
   (reason, advice) => {
     const upgrade = reason.startsWith('UPGRADE_');
     const failed = run({ outcome: upgrade ? 'UPGRADE_FAILED' : 'FAILED', reason, message: 'so and so' });
     const states: readonly Case[] = [
-      { standing: { state: 'RELEASED' }, past: { left: left('RUN_FINISHED') } },
+      { standing: { state: 'RELEASED' }, past: { released: released('RUN_FINISHED') } },
       { standing: { state: 'BACKING_OFF', until } },
       ...(upgrade ? [{ standing: { state: 'HELD', until } as const }] : []),
     ];
@@ -285,7 +285,7 @@ it.each(Object.keys(outcomes) as OutcomeKind[])(
       ...causes.map((cause) => ({
         standing: { state: 'RELEASED' } as const,
         runs,
-        past: { left: left(cause) },
+        past: { released: released(cause) },
       })),
       { standing: { state: 'RELEASED' }, runs },
     ];

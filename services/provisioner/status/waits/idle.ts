@@ -2,7 +2,7 @@
 // sighting, and what stands in the way besides.
 
 import { staleAfterIntervals } from '../../fleet/staleness.js';
-import type { LeftHost, RunRecord } from '../host-history.js';
+import type { ReleasedHost, RunRecord } from '../host-history.js';
 import {
   breakerWait,
   confirmationWait,
@@ -14,9 +14,9 @@ import {
 } from './blockers.js';
 import { count, say, span, todo } from './format.js';
 import { deferredByHelper, lastWords } from './last-run.js';
-import type { Circumstances, Subject, Wait } from './wait.js';
+import type { HostFacts, Wait, WaitContext } from './wait.js';
 
-export function heldWaits(subject: Subject, until: number, circumstances: Circumstances): Wait[] {
+export function heldWaits(subject: HostFacts, until: number, circumstances: WaitContext): Wait[] {
   const run = lastEnded(subject);
   const { said, help } = heldBecause(run);
   const message = say(said, whenHoldIsOver(run), todo(help));
@@ -42,7 +42,7 @@ function whenHoldIsOver(run: RunRecord | undefined): string {
     : 'After that it is released, and its next sighting admits it';
 }
 
-export function backingOffWaits(subject: Subject, until: number, circumstances: Circumstances): Wait[] {
+export function backingOffWaits(subject: HostFacts, until: number, circumstances: WaitContext): Wait[] {
   const run = lastEnded(subject);
   const isDeferred = subject.past.loop === undefined && run?.outcome === 'DEFERRED';
   const first: Wait = {
@@ -60,12 +60,12 @@ export function backingOffWaits(subject: Subject, until: number, circumstances: 
 }
 
 /** How old a sighting may be is not judged while there can be none. */
-function unseen(circumstances: Circumstances): Wait[] {
+function unseen(circumstances: WaitContext): Wait[] {
   if (circumstances.discoveryMissing === undefined) return [];
   return [sightingWait(circumstances, 'When its time has come it is run all the same')];
 }
 
-function whyBackingOff({ past: { loop }, failuresInRow }: Subject, run: RunRecord | undefined): string {
+function whyBackingOff({ past: { loop }, failuresInRow }: HostFacts, run: RunRecord | undefined): string {
   const { said, help } = lastWords(run);
   const then = 'When the time is over it is queued, where it was sighted of late; else released';
   if (loop !== undefined) {
@@ -83,12 +83,12 @@ function deferredOnly(run: RunRecord): boolean {
   return run.outcome === 'DEFERRED' && deferredByHelper(run);
 }
 
-export function releasedWaits(subject: Subject, circumstances: Circumstances): Wait[] {
+export function releasedWaits(subject: HostFacts, circumstances: WaitContext): Wait[] {
   const run = lastEnded(subject);
-  const { left } = subject.past;
-  const isOfRun = left?.cause === 'HOLD_OVER' || left?.cause === 'RUN_FINISHED';
-  const isLast = isOfRun || (isEarlier(left) && !wasSightedAfter(run, subject));
-  if (left?.cause === 'CONFIGURED' || (isLast && run?.confirmation === 'CONFIRMED')) return [];
+  const { released } = subject.past;
+  const isOfRun = released?.cause === 'HOLD_OVER' || released?.cause === 'RUN_FINISHED';
+  const isLast = isOfRun || (isEarlier(released) && !wasSightedAfter(run, subject));
+  if (released?.cause === 'CONFIGURED' || (isLast && run?.confirmation === 'CONFIRMED')) return [];
   const confirmation = confirmationWait(subject);
   if (isOfRun && run?.outcome === 'PROVISIONED' && confirmation.length > 0) return confirmation;
   const sighting = sightingWait(circumstances, whyReleased(subject, run, circumstances));
@@ -96,16 +96,16 @@ export function releasedWaits(subject: Subject, circumstances: Circumstances): W
 }
 
 /** Whether the provisioner ended while it was known. */
-function isEarlier(left: LeftHost | undefined): boolean {
-  return left !== undefined && left.cause === undefined;
+function isEarlier(released: ReleasedHost | undefined): boolean {
+  return released !== undefined && released.cause === undefined;
 }
 
-function wasSightedAfter(run: RunRecord | undefined, { past, lastSightedAt = 0 }: Subject): boolean {
+function wasSightedAfter(run: RunRecord | undefined, { past, lastSightedAt = 0 }: HostFacts): boolean {
   return run !== past.runs[0] || lastSightedAt > (run?.confirmationAt ?? 0);
 }
 
 /** Why the fleet knows it no more, and what will have it back. */
-function whyReleased(subject: Subject, run: RunRecord | undefined, circumstances: Circumstances): string {
+function whyReleased(subject: HostFacts, run: RunRecord | undefined, circumstances: WaitContext): string {
   const { queueLimit, intervalMs } = circumstances;
   const { said, help } = lastWords(run);
   const next = `Its next sighting admits it; live nodes are sighted once in ${span(intervalMs)}`;
@@ -113,8 +113,8 @@ function whyReleased(subject: Subject, run: RunRecord | undefined, circumstances
   // One that was to stop is not expected to report.
   const hearingHelp = run?.outcome === 'SHUT_DOWN' ? undefined : heard.help;
   const helps = todo([hearingHelp, help].filter((text) => text !== undefined).join('. '));
-  if (isEarlier(subject.past.left)) return say(whileItWasKnown(subject), said, next, heard.said, helps);
-  switch (subject.past.left?.cause) {
+  if (isEarlier(subject.past.released)) return say(whileItWasKnown(subject), said, next, heard.said, helps);
+  switch (subject.past.released?.cause) {
     case 'GONE': {
       const gone = 'The node said that it stops, or was not heard of for as long as its lease';
       return say(gone, said, next, heard.said, helps);
@@ -133,7 +133,7 @@ function whyReleased(subject: Subject, run: RunRecord | undefined, circumstances
   }
 }
 
-function whileItWasKnown({ past: { runs } }: Subject): string {
+function whileItWasKnown({ past: { runs } }: HostFacts): string {
   const [newest] = runs;
   const during = newest?.earlier && newest.outcome === undefined ? ' during its last run' : '';
   return `It has not been sighted since the provisioner was restarted${during}`;
@@ -141,8 +141,8 @@ function whileItWasKnown({ past: { runs } }: Subject): string {
 
 /** When it was last sighted; where that is longer ago than live nodes are, something is to be done about it. */
 function hearing(
-  { lastSightedAt }: Subject,
-  { now, intervalMs, discoveryMissing, queueIsFull, queueLimit }: Circumstances,
+  { lastSightedAt }: HostFacts,
+  { now, intervalMs, discoveryMissing, queueIsFull, queueLimit }: WaitContext,
 ): { readonly said: string; readonly help: string | undefined } {
   if (lastSightedAt === undefined) return { said: '', help: undefined };
   const ago = now - lastSightedAt;
@@ -158,7 +158,7 @@ function hearing(
 
 const roomForMore = 'Raise queue_limit or workers where that is too late';
 
-function lastEnded({ past }: Subject): RunRecord | undefined {
+function lastEnded({ past }: HostFacts): RunRecord | undefined {
   // A run that was interrupted by a crash has no outcome, but its node can still report a rollback.
   return past.runs.find(
     ({ outcome, confirmation }) => outcome !== undefined || confirmation === 'ACTIVATION_FAILED',

@@ -52,7 +52,7 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => LastWords>> = 
           help: 'See why the helper defers it',
         }
       : {
-          said: `The node asked to be left${colon(run.message)}`,
+          said: `The node asked to be released${colon(run.message)}`,
           help: 'Where that lasts, look at the agent’s log',
         },
   FAILED: failed,

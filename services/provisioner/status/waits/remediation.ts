@@ -5,7 +5,7 @@ import type { FailureReason, UpgradeFailureReason } from '../../model/outcome.js
 export type Reason = FailureReason | UpgradeFailureReason;
 
 /** By reason; one that is missing does not compile. */
-export const adviceOn: Readonly<Record<Reason, string>> = {
+export const adviceByReason: Readonly<Record<Reason, string>> = {
   UNREACHABLE: 'See that the agent runs and that the provisioner may reach its port; check node_networks',
   IDENTITY_MISMATCH:
     'An address that was given to another machine mends itself with the next report. Else look for two machines ' +

@@ -2,10 +2,10 @@
 
 import type { RunProgress, RunWait, StepTrouble } from '../../run/progress.js';
 import { colon, count, helpOn, say, span, todo } from './format.js';
-import type { Circumstances, Wait } from './wait.js';
+import type { Wait, WaitContext } from './wait.js';
 
 /** @param progress with its times in Unix milliseconds */
-export function runWaits(progress: RunProgress, circumstances: Circumstances): Wait[] {
+export function runWaits(progress: RunProgress, circumstances: WaitContext): Wait[] {
   const { wait, step, trouble } = progress;
   if (wait === undefined || step === undefined) return [];
   const waited = span(circumstances.now - wait.since);

@@ -2,7 +2,7 @@
 
 import type { BreakerStanding } from '../../fleet/breaker.js';
 import type { RunProgress } from '../../run/progress.js';
-import type { Past, RunRecord } from '../host-history.js';
+import type { HostHistory, RunRecord } from '../host-history.js';
 
 export type WaitCause =
   /** Hosts before it in the queue. */
@@ -35,7 +35,7 @@ export interface Wait {
 }
 
 /** Where a host stands with the fleet. */
-export type Standing =
+export type HostSituation =
   | { readonly state: 'QUEUED'; readonly place: number }
   /** The times of its progress are Unix milliseconds here. */
   | { readonly state: 'RUNNING'; readonly progress: RunProgress }
@@ -43,20 +43,20 @@ export type Standing =
   | { readonly state: 'RELEASED' };
 
 /** What is known of one host. */
-export interface Subject {
-  readonly standing: Standing;
+export interface HostFacts {
+  readonly standing: HostSituation;
   /** Undefined where it was not sighted since the provisioner has started. */
   readonly lastSightedAt: number | undefined;
   /** True where that was so long ago that no run would start. */
   readonly isStale: boolean;
   readonly failuresInRow: number;
-  readonly past: Past;
+  readonly past: HostHistory;
   /** The newest of its runs the node of which is still to say that it came up. */
   readonly pending: { readonly run: RunRecord; readonly until: number | undefined } | undefined;
 }
 
 /** How the provisioner stands. */
-export interface Circumstances {
+export interface WaitContext {
   readonly now: number;
   readonly pause: { readonly since: number; readonly by: string; readonly message: string } | undefined;
   readonly breaker: BreakerStanding;

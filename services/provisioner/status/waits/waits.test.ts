@@ -9,11 +9,11 @@ import {
   said,
   waits,
 } from '../../../../test/support/harnesses/waits-harness.js';
-import { adviceOn } from './remediation.js';
-import type { Standing } from './wait.js';
+import { adviceByReason } from './remediation.js';
+import type { HostSituation } from './wait.js';
 
 describe('a queued host', () => {
-  const second: Standing = { state: 'QUEUED', place: 13 };
+  const second: HostSituation = { state: 'QUEUED', place: 13 };
 
   it('waits for its turn, and is told how far it is and what is busy', () => {
     const busy = { workers: { busy: 64, total: 64 }, runsPerSecond: 0.5 };
@@ -85,7 +85,7 @@ describe('a host that a run works on', () => {
     until: now + 7_000,
   } as const;
   const trouble = { code: 'UNAVAILABLE', reason: '', message: 'UNAVAILABLE: connection dropped' };
-  const running = (progress: Extract<Standing, { state: 'RUNNING' }>['progress'], under = {}) =>
+  const running = (progress: Extract<HostSituation, { state: 'RUNNING' }>['progress'], under = {}) =>
     waits({ standing: { state: 'RUNNING', progress }, under });
 
   it('waits for the node: which call, which attempt, since when, what went wrong before', () => {
@@ -111,7 +111,7 @@ describe('a host that a run works on', () => {
   it('is told what the node itself gave as the reason', () => {
     const stubborn = { code: 'UNAUTHENTICATED', reason: 'PROOF_INVALID', message: 'proof does not match' };
     expect(said(running({ step: 'GET_JWT', wait: call, trouble: stubborn }))).toContain(
-      adviceOn.PROOF_INVALID,
+      adviceByReason.PROOF_INVALID,
     );
   });
 

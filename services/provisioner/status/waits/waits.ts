@@ -5,16 +5,16 @@ import { staleWait, standstill } from './blockers.js';
 import { at, count, say, todo } from './format.js';
 import { backingOffWaits, heldWaits, releasedWaits } from './idle.js';
 import { runWaits } from './running.js';
-import type { Circumstances, Subject, Wait } from './wait.js';
+import type { HostFacts, Wait, WaitContext } from './wait.js';
 
 /**
  * @returns what decides first; others follow where they would make it wait as well. Empty where it waits for nothing
  */
-export function waitsOf(subject: Subject, circumstances: Circumstances): Wait[] {
+export function waitsOf(subject: HostFacts, circumstances: WaitContext): Wait[] {
   return withConflict(waitsIn(subject, circumstances), subject);
 }
 
-function waitsIn(subject: Subject, circumstances: Circumstances): Wait[] {
+function waitsIn(subject: HostFacts, circumstances: WaitContext): Wait[] {
   const { standing } = subject;
   switch (standing.state) {
     case 'QUEUED':
@@ -34,7 +34,7 @@ function waitsIn(subject: Subject, circumstances: Circumstances): Wait[] {
   }
 }
 
-function turnWait(place: number, circumstances: Circumstances): Wait {
+function turnWait(place: number, circumstances: WaitContext): Wait {
   const { workers, runsPerSecond, now } = circumstances;
   const before = place - 1;
   const isFull = workers.busy >= workers.total;
@@ -57,7 +57,7 @@ const passedOver =
   'where it is not sighted again before its turn it is passed over and released (SKIPPED_STALE)';
 
 /** Where two machines have one name, that is what people have to know first. */
-function withConflict(waits: Wait[], { past: { conflict } }: Subject): Wait[] {
+function withConflict(waits: Wait[], { past: { conflict } }: HostFacts): Wait[] {
   const [first, ...others] = waits;
   if (conflict === undefined || first === undefined) return waits;
   const machines = `${conflict.address} and ${conflict.newcomerAddress}`;

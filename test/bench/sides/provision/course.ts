@@ -1,7 +1,7 @@
 // How provisioning went, by the provisioner's own events.
 
 import type { Stack } from '../../../../cli/launch/stack.js';
-import { nameOf } from '../../../../cli/text/name.js';
+import { nameOf } from '../../../../cli/text/enum-name.js';
 import {
   type Event,
   type ListEventsResponse,

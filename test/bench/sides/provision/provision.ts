@@ -130,7 +130,8 @@ async function untilConfirmed(
       throw new Error(`${error.message}; ${last}`);
     });
   await wait('configured', 500, async () => {
-    if (stack.lost !== undefined) throw new Error(`${stack.lost.service} has ended: ${stack.lost.logFile}`);
+    if (stack.exitedService !== undefined)
+      throw new Error(`${stack.exitedService.service} has ended: ${stack.exitedService.logFile}`);
     const count = (await swarm.metrics())?.sum('slipway_mock_node_nodes', { mode: 'configured' }) ?? 0;
     last = `${count} configured`;
     return count >= nodes;

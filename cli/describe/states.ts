@@ -1,22 +1,22 @@
 // The states of a host, in words and in colour.
 
 import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { nameOf } from '../text/name.js';
-import type { Tone, Toned } from '../text/paint.js';
+import { nameOf } from '../text/enum-name.js';
+import type { Style, StyledText } from '../text/style.js';
 
 /** `backing off`. */
 export function stateName(state: HostState): string {
   return nameOf(HostState, state).toLowerCase().replaceAll('_', ' ');
 }
 
-const tones: Partial<Record<HostState, Tone>> = {
+const styles: Partial<Record<HostState, Style>> = {
   [HostState.RUNNING]: 'busy',
   [HostState.BACKING_OFF]: 'bad',
 };
 
 /** @param more what else there is to say of it */
-export function tonedState(state: HostState, more = ''): Toned {
-  return { text: `${stateName(state)}${more === '' ? '' : ` ${more}`}`, tone: tones[state] };
+export function styledState(state: HostState, more = ''): StyledText {
+  return { text: `${stateName(state)}${more === '' ? '' : ` ${more}`}`, style: styles[state] };
 }
 
 const sentences: Readonly<Record<HostState, string>> = {

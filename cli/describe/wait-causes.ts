@@ -20,6 +20,6 @@ const words: Readonly<Record<WaitCause, string>> = {
   [WaitCause.UNRECOGNIZED]: 'something that this version does not know',
 };
 
-export function causeInWords(cause: WaitCause): string {
+export function describeWaitCause(cause: WaitCause): string {
   return words[cause] ?? words[WaitCause.UNRECOGNIZED];
 }

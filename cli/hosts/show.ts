@@ -10,11 +10,11 @@ import { type View, viewOf } from '../text/view.js';
 import { hostDetails } from './details.js';
 import { whyLines } from './why.js';
 
-export function fillHost(command: Command, terminal: Terminal): void {
+export function defineHost(command: Command, terminal: Terminal): void {
   fill(command, terminal, hostDetails);
 }
 
-export function fillWhy(command: Command, terminal: Terminal): void {
+export function defineWhy(command: Command, terminal: Terminal): void {
   fill(command, terminal, whyLines);
 }
 

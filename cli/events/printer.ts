@@ -8,18 +8,18 @@ import { viewOf } from '../text/view.js';
 import { eventLine, gapLine } from './line.js';
 
 /** Takes what is found, in the order in which it happened. */
-export interface Printout {
+export interface EventPrinter {
   events(events: readonly Event[]): void;
   gap(gap: Gap): void;
   /** That was all. */
   end(): void;
 }
 
-export function openPrintout(logId: string, json: boolean, terminal: Terminal): Promise<Printout> {
+export function openEventPrinter(logId: string, json: boolean, terminal: Terminal): Promise<EventPrinter> {
   return json ? document(logId, terminal) : Promise.resolve(lines(terminal));
 }
 
-function lines(terminal: Terminal): Printout {
+function lines(terminal: Terminal): EventPrinter {
   const view = viewOf(terminal);
   let isEmpty = true;
   const print = (text: string) => {
@@ -35,7 +35,7 @@ function lines(terminal: Terminal): Printout {
   };
 }
 
-async function document(logId: string, terminal: Terminal): Promise<Printout> {
+async function document(logId: string, terminal: Terminal): Promise<EventPrinter> {
   const name = 'slipway.provisioner.v1.ListEventsResponse';
   const list = await openList(name, ListEventsResponse, 'events', terminal);
   const gaps: Gap[] = [];

@@ -3,7 +3,7 @@
 import { printable } from '../../shared/telemetry/printable.js';
 
 /** All of it: between its lines stands ` | `. */
-export function inOneLine(text: string): string {
+export function joinLines(text: string): string {
   return linesOf(text).map(printable).join(' | ');
 }
 
@@ -13,7 +13,7 @@ export function printableLines(text: string): string[] {
 }
 
 /** Its first line, which says what failed, and its last, which mostly says why. */
-export function firstAndLast(text: string): string {
+export function summariseLines(text: string): string {
   const lines = linesOf(text);
   return [...lines.slice(0, 1), ...lines.slice(1).slice(-1)]
     .map(printable)

@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from 'commander';
 import { suggestion } from '../../shared/config/nearest.js';
-import { namesOf } from './name.js';
+import { enumNames } from './enum-name.js';
 
 /**
  * Makes the parser of an option that takes names of an enum, with commas between them, in upper or lower case; one that
@@ -10,7 +10,7 @@ import { namesOf } from './name.js';
  *
  * @param all of them; "-" is as good as "_"
  */
-export function enumNames<E extends number>(all: Readonly<Record<string, E>>) {
+export function enumListParser<E extends number>(all: Readonly<Record<string, E>>) {
   return (text: string, before: readonly E[] = []): E[] => [
     ...before,
     ...text.split(',').map((word) => enumNamed(word, all)),
@@ -19,7 +19,7 @@ export function enumNames<E extends number>(all: Readonly<Record<string, E>>) {
 
 function enumNamed<E extends number>(word: string, all: Readonly<Record<string, E>>): E {
   const name = word.trim().toUpperCase().replaceAll(/[- ]/g, '_');
-  const names = namesOf(all);
+  const names = enumNames(all);
   const value = all[name];
   if (value !== undefined && names.includes(name)) return value;
   throw new InvalidArgumentError(

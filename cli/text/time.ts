@@ -13,8 +13,8 @@ const units = [
 ] as const;
 
 /** A span in its two largest units: `4 min 12 s`, `3 d 2 h`; under ten seconds `1.2 s`, under one `850 ms`. */
-export function span(ms: number): string {
-  if (ms < 0) return `-${span(-ms)}`;
+export function formatSpan(ms: number): string {
+  if (ms < 0) return `-${formatSpan(-ms)}`;
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < 10_000) return `${Number((Math.floor(ms / 100) / 10).toFixed(1))} s`;
   const first = units.findIndex(([unit]) => ms >= unit);
@@ -28,33 +28,33 @@ export function span(ms: number): string {
 }
 
 /** A span as it is on the wire; empty where it is not set. */
-export function wireSpan(duration: Span): string {
-  return duration === undefined ? '' : span(fromDuration(duration));
+export function formatWireDuration(duration: Span): string {
+  return duration === undefined ? '' : formatSpan(fromDuration(duration));
 }
 
 /** The time of day, with the date where that is another day than today: `14:03:22`, `2030-01-02 14:03:22`. */
-export function clock(date: Date, view: View, withMs = false): string {
+export function formatClock(date: Date, view: View, withMs = false): string {
   const { day, time } = view.calendar(date.getTime());
   const ms = withMs ? `.${String(date.getUTCMilliseconds()).padStart(3, '0')}` : '';
   return day === view.calendar(view.now).day ? time + ms : `${day} ${time}${ms}`;
 }
 
 /** Both ways: `4 min 3 s ago, at 13:55:07`, or `in 4 min 12 s, at 14:03:22`; empty where it is not set. */
-export function moment(date: Date | undefined, view: View): string {
+export function formatTime(date: Date | undefined, view: View): string {
   if (date === undefined) return '';
   const away = date.getTime() - view.now;
-  const at = clock(date, view);
+  const at = formatClock(date, view);
   if (Math.abs(away) < 1_000) return `now, at ${at}`;
-  return away < 0 ? `${span(-away)} ago, at ${at}` : `in ${span(away)}, at ${at}`;
+  return away < 0 ? `${formatSpan(-away)} ago, at ${at}` : `in ${formatSpan(away)}, at ${at}`;
 }
 
 /** How long it has been so: `for 4 min 3 s, since 13:55:07`; empty where it is not set. */
-export function since(date: Date | undefined, view: View): string {
+export function formatSince(date: Date | undefined, view: View): string {
   if (date === undefined) return '';
-  return `for ${span(Math.max(view.now - date.getTime(), 0))}, since ${clock(date, view)}`;
+  return `for ${formatSpan(Math.max(view.now - date.getTime(), 0))}, since ${formatClock(date, view)}`;
 }
 
 /** How long a moment is away, whichever side: for columns. */
-export function distance(date: Date | undefined, view: View): string {
-  return date === undefined ? '' : span(Math.abs(date.getTime() - view.now));
+export function formatDistance(date: Date | undefined, view: View): string {
+  return date === undefined ? '' : formatSpan(Math.abs(date.getTime() - view.now));
 }

@@ -7,14 +7,14 @@ import {
   type Run,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { describeOutcome, describeRunMessage, styledRunStatus } from '../describe/outcomes.js';
+import { describeReason } from '../describe/reasons.js';
 import { count } from '../text/count.js';
-import { indented } from '../text/fold.js';
-import { clock, moment, wireSpan } from '../text/moments.js';
-import { nameOf } from '../text/name.js';
-import { paint } from '../text/paint.js';
+import { nameOf } from '../text/enum-name.js';
+import { colourise } from '../text/style.js';
+import { formatClock, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
-import { messageInWords, outcomeInWords, tonedEnd } from '../words/outcomes.js';
-import { meaningOf } from '../words/reasons.js';
+import { indented } from '../text/wrap.js';
 
 const mostRuns = 5;
 
@@ -24,7 +24,7 @@ const ellipsis = '...';
 /**
  * @param room in lines: runs are left out, the oldest first, until they fit into it, but for the newest
  */
-export function runsInWords(response: GetHostResponse, room: number, view: View): string[] {
+export function runHistoryLines(response: GetHostResponse, room: number, view: View): string[] {
   if (response.runs.length === 0) return ['No run of it is known.'];
   let most = mostRuns;
   let lines = newestRuns(response, most, view);
@@ -42,7 +42,7 @@ function newestRuns(
 ): string[] {
   const shown = runs.slice(0, most);
   const [own, earlier] = [shown.filter((run) => !run.earlier), shown.filter((run) => run.earlier)];
-  const started = provisionerStartedAt === undefined ? '' : ` ${moment(provisionerStartedAt, view)}`;
+  const started = provisionerStartedAt === undefined ? '' : ` ${formatTime(provisionerStartedAt, view)}`;
   const more = runs.length - shown.length;
   return [
     ...section('Its runs, newest first:', own, view),
@@ -60,11 +60,11 @@ function section(title: string, runs: readonly Run[], view: View): string[] {
 
 /** @param newer the run above it; what would be said again is not */
 function runLines(run: Run, newer: Run | undefined, view: View): string[] {
-  const started = run.startedAt === undefined ? 'some time' : clock(run.startedAt, view);
+  const started = run.startedAt === undefined ? 'some time' : formatClock(run.startedAt, view);
   const words = endInWords(run);
   const isSame = newer?.lastStep === run.lastStep && isSaid(words, endInWords(newer));
   return [
-    `  ${started}  ${paint(tonedEnd(run), view)}${timeOf(run)}${isSame ? ', as above' : placeOf(run)}`,
+    `  ${started}  ${colourise(styledRunStatus(run), view)}${timeOf(run)}${isSame ? ', as above' : placeOf(run)}`,
     ...[isSame ? '' : words, isAwaitedOf(run, newer) ? '' : confirmationWords(run, view)]
       .filter((text) => text !== '')
       .flatMap((text) => indented(text, 4, view.columns)),
@@ -78,8 +78,8 @@ function isSaid(words: string, before: string): boolean {
 }
 
 function endInWords(run: Run): string {
-  const meaning = meaningOf(run.reason) || meaningOfEnd(run);
-  const said = messageInWords(run);
+  const meaning = describeReason(run.reason) || meaningOfEnd(run);
+  const said = describeRunMessage(run);
   return said === meaning ? meaning : [meaning, said].filter((part) => part !== '').join(': ');
 }
 
@@ -90,7 +90,9 @@ function isAwaitedOf(run: Run, newer: Run | undefined): boolean {
 
 /** How long it took. */
 function timeOf(run: Run): string {
-  return run.duration === undefined ? '' : ` ${goesOn(run) ? 'for' : 'after'} ${wireSpan(run.duration)}`;
+  return run.duration === undefined
+    ? ''
+    : ` ${goesOn(run) ? 'for' : 'after'} ${formatWireDuration(run.duration)}`;
 }
 
 /** How far it came. */
@@ -104,13 +106,13 @@ function goesOn({ outcome, earlier }: Run): boolean {
 }
 
 function meaningOfEnd({ outcome, earlier }: Run): string {
-  if (outcome !== Outcome.UNSPECIFIED) return outcomeInWords(outcome);
+  if (outcome !== Outcome.UNSPECIFIED) return describeOutcome(outcome);
   return earlier ? 'the provisioner ended while it went on' : '';
 }
 
 function confirmationWords(run: Run, view: View): string {
   const { confirmation, confirmationAt, unsettled, earlier, outcome } = run;
-  const when = confirmationAt === undefined ? '' : ` ${moment(confirmationAt, view)}`;
+  const when = confirmationAt === undefined ? '' : ` ${formatTime(confirmationAt, view)}`;
   switch (confirmation) {
     case Confirmation.CONFIRMED:
       return `it came up with that configuration${when}`;
@@ -120,7 +122,7 @@ function confirmationWords(run: Run, view: View): string {
       return `activation failed and was rolled back${when}`;
     case Confirmation.PENDING: {
       const doubt = unsettled ? 'its word on the restart is missing; ' : '';
-      const end = confirmationAt === undefined ? '' : ` (until ${clock(confirmationAt, view)})`;
+      const end = confirmationAt === undefined ? '' : ` (until ${formatClock(confirmationAt, view)})`;
       return `${doubt}it has still to say that it came up${end}`;
     }
     default:

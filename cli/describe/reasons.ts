@@ -38,6 +38,6 @@ export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReaso
 };
 
 /** @returns empty where there is no reason, or one that this version does not know */
-export function meaningOf(reason: string): string {
+export function describeReason(reason: string): string {
   return Object.hasOwn(reasonMeanings, reason) ? reasonMeanings[reason as keyof typeof reasonMeanings] : '';
 }

@@ -7,7 +7,7 @@ import type { IssuedCertificate } from '../../shared/trust/issue-certificate.js'
 import { parseHost } from './hosts.js';
 
 /** The CA of a folder; all undefined where there is none. */
-export interface FoundAuthority {
+export interface ExistingAuthority {
   readonly certificatePem: string | undefined;
   /** Defined where certificates can be made of it. */
   readonly issuer: IssuedCertificate | undefined;
@@ -15,7 +15,7 @@ export interface FoundAuthority {
   readonly problem: string | undefined;
 }
 
-export type FoundCertificate =
+export type ExistingCertificate =
   | { readonly kind: 'MISSING' }
   | { readonly kind: 'THERE'; readonly certificatePem: string }
   | { readonly kind: 'UNUSABLE'; readonly problem: string };
@@ -28,7 +28,7 @@ export interface ExpectedCertificate {
 }
 
 /** Looks at `ca.pem` and `ca-key.pem`. @throws the system's error where one of them cannot be read */
-export async function findAuthority(directory: string, now: Date): Promise<FoundAuthority> {
+export async function inspectAuthority(directory: string, now: Date): Promise<ExistingAuthority> {
   const paths = pathsOf(directory, 'ca');
   const [certificatePem, keyPem] = await readPair(directory, 'ca');
   if (certificatePem === undefined && keyPem === undefined) {
@@ -56,15 +56,15 @@ export async function findAuthority(directory: string, now: Date): Promise<Found
 }
 
 /** Looks at a certificate and its key. @throws the system's error where one of them cannot be read */
-export async function findCertificate(
+export async function inspectCertificate(
   directory: string,
   name: string,
   expected: ExpectedCertificate,
-): Promise<FoundCertificate> {
+): Promise<ExistingCertificate> {
   const paths = pathsOf(directory, name);
   const [certificatePem, keyPem] = await readPair(directory, name);
   if (certificatePem === undefined && keyPem === undefined) return { kind: 'MISSING' };
-  const unusable = (problem: string): FoundCertificate => ({
+  const unusable = (problem: string): ExistingCertificate => ({
     kind: 'UNUSABLE',
     problem: `${problem}: --force makes it anew`,
   });

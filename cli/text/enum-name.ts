@@ -7,6 +7,6 @@ export function nameOf(all: Readonly<Record<string, number>>, value: number): st
 }
 
 /** All names of an enum that can be meant. */
-export function namesOf(all: Readonly<Record<string, number>>): string[] {
+export function enumNames(all: Readonly<Record<string, number>>): string[] {
   return Object.entries(all).flatMap(([name, value]) => (value > 0 ? [name] : []));
 }

@@ -1,14 +1,14 @@
 // Facts under each other: a name on the left, what is to be said on the right, folded to the terminal.
 
-import { fold } from './fold.js';
-import { paint, retext, type Toned, textOf } from './paint.js';
+import { colourise, plainText, type StyledText, withText } from './style.js';
 import type { View } from './view.js';
+import { wrap } from './wrap.js';
 
 /** A name, and one or more lines; a fact without lines is left out. */
-export type Fact = readonly [name: string, lines: Toned | readonly Toned[]];
+export type Field = readonly [name: string, lines: StyledText | readonly StyledText[]];
 
 /** @returns lines; a text that does not fit goes on under its own beginning */
-export function facts(all: readonly Fact[], view: View): string[] {
+export function formatFields(all: readonly Field[], view: View): string[] {
   const shown = all
     .map(([name, lines]) => [name, (isList(lines) ? lines : [lines]).filter(isSaid)] as const)
     .filter(([, lines]) => lines.length > 0);
@@ -16,15 +16,15 @@ export function facts(all: readonly Fact[], view: View): string[] {
   const width = view.columns === undefined ? undefined : Math.max(view.columns - margin, 20);
   return shown.flatMap(([name, lines]) =>
     lines
-      .flatMap((each) => fold(textOf(each), width).map((text) => paint(retext(each, text), view)))
+      .flatMap((each) => wrap(plainText(each), width).map((text) => colourise(withText(each, text), view)))
       .map((text, index) => (index === 0 ? name : '').padEnd(margin) + text),
   );
 }
 
-function isList(lines: Toned | readonly Toned[]): lines is readonly Toned[] {
+function isList(lines: StyledText | readonly StyledText[]): lines is readonly StyledText[] {
   return Array.isArray(lines);
 }
 
-function isSaid(line: Toned): boolean {
-  return textOf(line) !== '';
+function isSaid(line: StyledText): boolean {
+  return plainText(line) !== '';
 }

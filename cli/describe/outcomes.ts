@@ -3,9 +3,9 @@
 import type { CancelCause } from '../../services/provisioner/model/outcome.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { nameOf } from '../text/name.js';
-import type { Tone, Toned } from '../text/paint.js';
-import { firstAndLast } from '../text/said.js';
+import { nameOf } from '../text/enum-name.js';
+import { summariseLines } from '../text/multiline.js';
+import type { Style, StyledText } from '../text/style.js';
 
 /** `FAILED UNREACHABLE`; empty where the run has not ended. */
 export function outcomeName({
@@ -19,21 +19,21 @@ export function outcomeName({
 }
 
 /** How it ended, or that it goes on, or was broken off. */
-export function tonedEnd(run: {
+export function styledRunStatus(run: {
   readonly outcome: Outcome;
   readonly reason: string;
   readonly earlier: boolean;
-}): Toned {
-  if (run.outcome !== Outcome.UNSPECIFIED) return tonedOutcome(run);
-  return run.earlier ? { text: 'broken off', tone: 'bad' } : { text: 'goes on', tone: 'busy' };
+}): StyledText {
+  if (run.outcome !== Outcome.UNSPECIFIED) return styledOutcome(run);
+  return run.earlier ? { text: 'broken off', style: 'bad' } : { text: 'goes on', style: 'busy' };
 }
 
 /** The same as {@link outcomeName}, in its colour. */
-export function tonedOutcome(run: { readonly outcome: Outcome; readonly reason: string }): Toned {
-  return { text: outcomeName(run), tone: toneOf(run.outcome) };
+export function styledOutcome(run: { readonly outcome: Outcome; readonly reason: string }): StyledText {
+  return { text: outcomeName(run), style: styleOf(run.outcome) };
 }
 
-function toneOf(outcome: Outcome): Tone | undefined {
+function styleOf(outcome: Outcome): Style | undefined {
   switch (outcome) {
     case Outcome.PROVISIONED:
       return 'good';
@@ -71,7 +71,7 @@ const cancelCauses: Readonly<Record<CancelCause, string>> = {
 };
 
 /** What the run, the node or the helper says of its end. */
-export function messageInWords({
+export function describeRunMessage({
   outcome,
   message,
 }: {
@@ -79,10 +79,10 @@ export function messageInWords({
   readonly message: string;
 }): string {
   const isCause = outcome === Outcome.CANCELLED && Object.hasOwn(cancelCauses, message);
-  return isCause ? cancelCauses[message as CancelCause] : firstAndLast(message);
+  return isCause ? cancelCauses[message as CancelCause] : summariseLines(message);
 }
 
 /** What it means, for people; empty for one that this version does not know. */
-export function outcomeInWords(outcome: Outcome): string {
+export function describeOutcome(outcome: Outcome): string {
   return sentences[outcome] ?? '';
 }

@@ -6,12 +6,12 @@ import { printableJson } from '../../shared/telemetry/printable.js';
 import type { View } from '../text/view.js';
 import { eventLine, gapLine } from './line.js';
 
-export interface Lines {
+export interface EventFormatter {
   event(logId: string, event: Event, view: View): string;
   gap(gap: Gap, view: View): string;
 }
 
-export async function linesFor(json: boolean): Promise<Lines> {
+export async function eventFormatter(json: boolean): Promise<EventFormatter> {
   if (!json) return { event: (_, event, view) => eventLine(event, view), gap: gapLine };
   const { toDocument } = await import('../json/document.js');
   return {
