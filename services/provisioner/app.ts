@@ -10,7 +10,7 @@ import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { eventEncoder } from './api/convert-event.js';
 import { provisioningEventService } from './api/events-service.js';
-import { recallFrom } from './api/load-history.js';
+import { createHistoryLoader } from './api/load-history.js';
 import { provisionerService } from './api/provisioner-service.js';
 import type { ProvisionerConfig } from './config.js';
 import { EventLog } from './events/log/event-log.js';
@@ -83,7 +83,7 @@ export async function createApp(
           pause: provisioner.pause,
           overview: provisioner.overview,
           control: provisioner.control,
-          recall: recallFrom({ events: eventLog, instance, log }),
+          loadHistory: createHistoryLoader({ events: eventLog, instance, log }),
           log,
         }),
         events,

@@ -25,14 +25,14 @@ import { createHelper, SiteHelper, type SiteHelperOptions } from './helper/site-
 import type { ProgramRunner } from './helper/spawner/client.js';
 import { createMeters, showState } from './metrics.js';
 import type { Dial } from './model/node-agent.js';
-import type { Arrival } from './model/node-event.js';
+import type { ProvisionedEvent } from './model/node-event.js';
 import { createDialer, createFirstContact, type DialerOptions } from './node-client/dialer.js';
 import { Room } from './operator/dry-run/byte-budget.js';
 import { LastInputs } from './operator/dry-run/last-inputs.js';
 import { OperatorControl } from './operator/operator-control.js';
 import { Confirmations, confirmTimeoutMs } from './run/confirmations.js';
 import { Fences } from './run/fences.js';
-import { createAskNode, createIncumbentCheck } from './run/probe.js';
+import { createConfirmationPoller, createIncumbentCheck } from './run/probe.js';
 import { createRunner } from './run/runner.js';
 import { DiscoveryClient } from './sightings/discovery-client.js';
 import { Sightings } from './sightings/sightings.js';
@@ -115,13 +115,13 @@ export function createProvisioner(
   const confirmations = new Confirmations({
     clock,
     events,
-    askNode: createAskNode({ ...timeouts, dial, tokens, clock, random }),
+    pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
     timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(freshness.intervalMs),
     pastRuns: new PastRuns(eventLog),
   });
-  const confirm = ({ node, runId, configurationDigest }: Arrival, acceptUnknownRun: boolean) => {
+  const confirm = ({ node, runId, configurationDigest }: ProvisionedEvent, acceptUnknownRun: boolean) => {
     if (runId === undefined) return;
-    confirmations.cameUp({ identity: node.identity, runId, configurationDigest }, acceptUnknownRun);
+    confirmations.handleReport({ identity: node.identity, runId, configurationDigest }, acceptUnknownRun);
   };
 
   // The helper.

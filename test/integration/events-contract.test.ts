@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { mostWatches } from '../../services/provisioner/api/watch-events.js';
+import { maxWatches } from '../../services/provisioner/api/watch-events.js';
 import { StoreError } from '../../services/provisioner/store/log-store.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { plain } from '../support/fakes/fake-event-log.js';
@@ -176,14 +176,14 @@ describe('WatchEvents', () => {
   });
 
   it('is refused where too many are open, until one of them ends', async () => {
-    const { server, service } = await serveEvents({ 'grpc.max_concurrent_streams': 2 * mostWatches });
+    const { server, service } = await serveEvents({ 'grpc.max_concurrent_streams': 2 * maxWatches });
     const client = eventsClient(server.address);
-    const watches = Array.from({ length: mostWatches }, () => client.watch());
+    const watches = Array.from({ length: maxWatches }, () => client.watch());
     for (const watch of watches) await watch.count(1);
     expect(await client.watch().ended).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     watches[0]?.cancel();
     await watches[0]?.ended;
-    while (service.subscribers === mostWatches) await new Promise((resolve) => setImmediate(resolve));
+    while (service.subscribers === maxWatches) await new Promise((resolve) => setImmediate(resolve));
     await client.watch().count(1);
   });
 });

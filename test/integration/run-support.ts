@@ -15,7 +15,7 @@ import type { SightedNode } from '../../services/provisioner/model/node-event.js
 import { createDialer } from '../../services/provisioner/node-client/dialer.js';
 import { Confirmations } from '../../services/provisioner/run/confirmations.js';
 import { Fences } from '../../services/provisioner/run/fences.js';
-import { createAskNode } from '../../services/provisioner/run/probe.js';
+import { createConfirmationPoller } from '../../services/provisioner/run/probe.js';
 import type { RunFeatures } from '../../services/provisioner/run/run-context.js';
 import { createRunner } from '../../services/provisioner/run/runner.js';
 import { systemClock } from '../../shared/async/clock.js';
@@ -164,7 +164,7 @@ export function createBench(options: BenchOptions = {}) {
   const confirmations = new Confirmations({
     clock,
     events: sink,
-    askNode: createAskNode({ dial, tokens, clock, random, ...timeouts }),
+    pollConfirmation: createConfirmationPoller({ dial, tokens, clock, random, ...timeouts }),
     timeoutMs: () => 15_000,
   });
   cleanups.push(async () => confirmations.close());

@@ -1,9 +1,9 @@
 // Node events as discovery services would tell them, with short names.
 
 import type {
-  Arrival,
-  Departure,
   NodeEvent,
+  NodeGoneEvent,
+  ProvisionedEvent,
   SightedNode,
   Sighting,
 } from '../../services/provisioner/model/node-event.js';
@@ -50,9 +50,9 @@ export function sighted(name: string, bootNumber = 1, over: Partial<SightedNode>
 export function gone(
   name: string,
   bootNumber = 1,
-  type: Departure['type'] = 'SHUTDOWN',
+  type: NodeGoneEvent['type'] = 'SHUTDOWN',
   over: Partial<SightedNode> = {},
-): Departure {
+): NodeGoneEvent {
   return { type, node: node(name, bootNumber, over) };
 }
 
@@ -62,7 +62,7 @@ export function cameUp(
   runId?: RunId,
   digest = 'd1',
   over: Partial<SightedNode> = {},
-): Arrival {
+): ProvisionedEvent {
   return { type: 'PROVISIONED', node: node(name, bootNumber, over), runId, configurationDigest: digest };
 }
 

@@ -13,7 +13,7 @@ import type { EncodeEvent } from '../events/log/event-log.js';
 import type { ProvisioningEvent } from '../model/event.js';
 
 /** Who tells events. */
-export interface Teller {
+export interface EventOrigin {
   readonly site: string;
   /** This provisioner's instance id. */
   readonly provisioner: string;
@@ -25,7 +25,7 @@ type Details = NonNullable<Event['details']>;
 const mostTextBytes = 4096;
 
 /** @returns what makes serialised slipway.provisioner.v1.Event */
-export function eventEncoder({ site, provisioner }: Teller): EncodeEvent {
+export function eventEncoder({ site, provisioner }: EventOrigin): EncodeEvent {
   // Writes one event after the other into the memory that it has: a new one would grow its own each time.
   let writer = new BinaryWriter();
   return (event, { sequence, id, at }) => {

@@ -10,7 +10,7 @@ import type {
   QueueStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { WatchStanding } from '../sightings/watch.js';
+import type { WatchStatus } from '../sightings/watch.js';
 import type { CredentialState } from '../status/credentials.js';
 import type { EventLogStatus, ProvisionerStatus } from '../status/status.js';
 import { toPauseStatus } from './convert-pause.js';
@@ -74,7 +74,7 @@ function toBreakerStatus({ breaker, bounds }: ProvisionerStatus): BreakerStatus 
   };
 }
 
-function toDiscoveryStatus(watch: WatchStanding): DiscoveryStatus {
+function toDiscoveryStatus(watch: WatchStatus): DiscoveryStatus {
   return {
     address: watch.discovery,
     connected: watch.connected,

@@ -13,18 +13,18 @@ import type { ProvisionerStatus } from '../status/status.js';
 import { checked } from './arguments.js';
 import { toHost, toRun, toWait } from './convert-host.js';
 import { identityArgument } from './identity-argument.js';
-import type { Recall } from './load-history.js';
+import type { HistoryLoader } from './load-history.js';
 
 const requestSchema = z.object({ identity: identityArgument });
 
 /** @throws RpcError INVALID_ARGUMENT, NOT_FOUND */
 export function getHost(
   overview: Pick<Overview, 'hosts' | 'about' | 'status'>,
-  recall: Recall,
+  loadHistory: HistoryLoader,
   request: GetHostRequest,
 ): GetHostResponse {
   const { identity } = checked(requestSchema, request);
-  const account = overview.hosts.of(identity, recall);
+  const account = overview.hosts.of(identity, loadHistory);
   if (account === undefined) throw unknown(identity, overview.status());
   const { host, waits, runs } = account;
   return {

@@ -19,7 +19,7 @@ type Writable<T> = { -readonly [K in keyof T]: T[K] };
  * @param instance id of the provisioner that asks: runs of others are earlier ones
  * @returns undefined where they tell nothing of runs or of how its record ended
  */
-export function pastFrom(
+export function historyFromEvents(
   identity: Identity,
   events: readonly Event[],
   instance: string,

@@ -4,10 +4,10 @@ import { boot, identity } from '../../../test/support/node-events.js';
 import { event } from '../../../test/support/provisioning-events.js';
 import { headerOf } from '../events/log/header.js';
 import type { ProvisioningEvent } from '../model/event.js';
-import type { LogItem, Stretch } from '../model/log-reader.js';
+import type { LogItem, ReadRange } from '../model/log-reader.js';
 import type { HostHistory } from '../status/host-history.js';
 import { eventEncoder } from './convert-event.js';
-import { recallFrom } from './load-history.js';
+import { createHistoryLoader } from './load-history.js';
 
 const node = identity('a.example.net');
 const [first, second] = [newRunId(), newRunId()];
@@ -20,8 +20,10 @@ function recalled(events: readonly ProvisioningEvent[], instance = 'this'): Host
     const bytes = Buffer.from(encode(each, { sequence, id: '', at: sequence * 1_000 }));
     return { kind: 'EVENT', sequence, bytes, header: headerOf(each) };
   });
-  const readOf = (_: string, { max }: Stretch) => items.toReversed().slice(0, max);
-  return recallFrom({ events: { last: items.length, readOf }, instance, log: { warn: () => {} } })(node);
+  const readOf = (_: string, { max }: ReadRange) => items.toReversed().slice(0, max);
+  return createHistoryLoader({ events: { last: items.length, readOf }, instance, log: { warn: () => {} } })(
+    node,
+  );
 }
 
 const started = (runId = first) => event('RUN_STARTED', { runId, bootId: boot(2), fence: 7n });
@@ -112,8 +114,8 @@ describe('of the past of a node the event log tells', () => {
       throw error;
     };
     const warn = (fields: unknown) => warnings.push(fields);
-    const recall = recallFrom({ events: { last: 1, readOf }, instance: 'this', log: { warn } });
-    expect(recall(node)).toBeUndefined();
+    const loadHistory = createHistoryLoader({ events: { last: 1, readOf }, instance: 'this', log: { warn } });
+    expect(loadHistory(node)).toBeUndefined();
     expect(warnings).toEqual([{ err: error, identity: node }]);
   });
 });

@@ -6,12 +6,12 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventLogReader } from '../model/log-reader.js';
 import type { HostHistory } from '../status/host-history.js';
-import { pastFrom } from './history-from-events.js';
+import { historyFromEvents } from './history-from-events.js';
 
 /** @returns undefined where the log has nothing of the node, or cannot be read */
-export type Recall = (identity: Identity) => HostHistory | undefined;
+export type HistoryLoader = (identity: Identity) => HostHistory | undefined;
 
-export interface RecallOptions {
+export interface HistoryLoaderOptions {
   readonly events: Pick<EventLogReader, 'last' | 'readOf'>;
   /** This provisioner's instance id. */
   readonly instance: string;
@@ -21,12 +21,12 @@ export interface RecallOptions {
 /** Events of a node that are looked at, from the newest on: a run has about ten, and many more where it was hard. */
 const mostEvents = 100;
 
-export function recallFrom({ events, instance, log }: RecallOptions): Recall {
+export function createHistoryLoader({ events, instance, log }: HistoryLoaderOptions): HistoryLoader {
   return (identity) => {
     try {
       const items = events.readOf(identity, { order: 'NEWEST_FIRST', at: events.last, max: mostEvents });
       const found = items.flatMap((item) => (item.kind === 'EVENT' ? [Event.decode(item.bytes)] : []));
-      return pastFrom(identity, found.reverse(), instance);
+      return historyFromEvents(identity, found.reverse(), instance);
     } catch (err) {
       // Who asks about a host may do so because something is broken: what is remembered is told all the same.
       log.warn({ err, identity }, 'the event log cannot be asked for the past of a node');

@@ -30,7 +30,7 @@ import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
 import { getHost } from './get-host.js';
 import { listHosts } from './list-hosts.js';
-import type { Recall } from './load-history.js';
+import type { HistoryLoader } from './load-history.js';
 import { provisionHost } from './provision-host.js';
 import { releaseHost } from './release-host.js';
 import { reprovisionHost } from './reprovision-host.js';
@@ -50,7 +50,7 @@ export interface ProvisionerServiceOptions {
   readonly pause: OperatorPause;
   readonly overview: Overview;
   readonly control: OperatorControl;
-  readonly recall: Recall;
+  readonly loadHistory: HistoryLoader;
   readonly log: Logger;
   /** By which callers take turns. */
   readonly clock?: Clock;
@@ -58,7 +58,7 @@ export interface ProvisionerServiceOptions {
 
 /** Serves slipway.provisioner.v1.ProvisionerService. */
 export function provisionerService(options: ProvisionerServiceOptions): ServedService {
-  const { pause, overview, control, recall, log, clock = systemClock } = options;
+  const { pause, overview, control, loadHistory, log, clock = systemClock } = options;
   const turns = new Turns(clock);
   const change = (turn: (by: string, message: string) => Promise<void>) =>
     unary(log, async (request: { message: string }, context: CallContext) => {
@@ -74,7 +74,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
         return listHosts(overview.hosts, request);
       }),
     ),
-    getHost: unary(log, (request: GetHostRequest) => getHost(overview, recall, request)),
+    getHost: unary(log, (request: GetHostRequest) => getHost(overview, loadHistory, request)),
     pause: change((by, message) => pause.pause(by, message)),
     resume: change((by, message) => pause.resume(by, message)),
     provisionHost: unary(log, (request: ProvisionHostRequest, context) =>

@@ -23,7 +23,7 @@ import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.js';
 import { filterSchema, positionSchema } from './event-arguments.js';
 
 /** The most watches at a time. Each costs up to some 100 kB while its consumer does not read. */
-export const mostWatches = 1000;
+export const maxWatches = 1000;
 
 const requestSchema = z.object({ after: positionSchema.optional(), filter: filterSchema });
 
@@ -66,7 +66,7 @@ export class EventWatches {
     const given = { after: start?.$case === 'after' ? start.value : undefined, filter: request.filter };
     const { after, filter } = checked(requestSchema, given);
     const beginning = this.#beginningOf(startOf(start?.$case, after));
-    if (this.#open >= mostWatches) throw tooMany();
+    if (this.#open >= maxWatches) throw tooMany();
     this.#open += 1;
     try {
       await watch({
@@ -122,6 +122,6 @@ function startOf(kind: 'earliest' | 'after' | 'now' | undefined, position: Posit
 }
 
 function tooMany(): RpcError {
-  const message = `${mostWatches} watches are open, which is as many as are served: end some, or watch later`;
+  const message = `${maxWatches} watches are open, which is as many as are served: end some, or watch later`;
   return new RpcError(status.RESOURCE_EXHAUSTED, message, { reason: 'WATCHES_LIMIT' });
 }

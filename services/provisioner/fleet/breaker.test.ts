@@ -70,10 +70,10 @@ describe('the breaker', () => {
     await bench.clock.advance(1_000);
     const probe = bench.probe();
     const other = newRunId();
-    expect([bench.breaker.mayAsk(probe), bench.breaker.mayAsk(other)]).toEqual([true, false]);
+    expect([bench.breaker.allowsCall(probe), bench.breaker.allowsCall(other)]).toEqual([true, false]);
     expect(bench.breaker.failed(other, failure)).toEqual(givenBack);
     expect(bench.breaker.failed(probe, failure)).toEqual(probeFailed);
-    expect(bench.breaker.mayAsk(probe)).toBe(false);
+    expect(bench.breaker.allowsCall(probe)).toBe(false);
   });
 
   it('lets one probe start after a pause, and another after pauses that grow to 10 seconds', async () => {
@@ -173,13 +173,13 @@ describe('the breaker', () => {
               breaker.started(started);
             }
             if (runId === undefined) continue;
-            if (what === 'FAIL' && breaker.mayAsk(runId)) {
+            if (what === 'FAIL' && breaker.allowsCall(runId)) {
               row += 1;
               const outcome = breaker.failed(runId, failure);
               expect(outcome.kind).toBe(row < limit ? 'FAILED' : 'CANCELLED');
               expect('probe' in outcome).toBe(probes.delete(runId));
             }
-            if (what === 'ANSWER' && breaker.mayAsk(runId)) {
+            if (what === 'ANSWER' && breaker.allowsCall(runId)) {
               row = 0;
               breaker.answered();
               probes.clear();

@@ -7,7 +7,7 @@ import type { Random } from '../../../shared/async/random.js';
 import type { RunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
 import type { HelperFailureReason, Outcome } from '../model/outcome.js';
-import { givenBack, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.js';
+import { cancelledByBreaker, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.js';
 
 export interface BreakerOptions {
   /** Failures in a row at which it opens, at least 1. */
@@ -95,7 +95,7 @@ export class Breaker implements HelperBreaker {
     if (this.#open?.probe === runId) this.#open.probe = 'DUE';
   }
 
-  mayAsk(runId: RunId): boolean {
+  allowsCall(runId: RunId): boolean {
     return this.#open === undefined || this.#open.probe === runId;
   }
 
@@ -115,9 +115,9 @@ export class Breaker implements HelperBreaker {
     if (this.#open === undefined) {
       if (this.#failuresInRow < this.#options.limit) return failure;
       this.#opens(failure);
-      return givenBack;
+      return cancelledByBreaker;
     }
-    if (this.#open.probe !== runId) return givenBack;
+    if (this.#open.probe !== runId) return cancelledByBreaker;
     this.#open.probesFailed += 1;
     this.#pause(this.#open);
     return { kind: 'CANCELLED', cause: 'BREAKER', probe: true };

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import { mostUpgradesInRow } from '../run/decision.js';
+import { maxConsecutiveUpgrades } from '../run/decision.js';
 
 /** How long an identity is remembered after it was last counted, and how many are. */
 export interface CountersLimits {
@@ -155,7 +155,7 @@ export class Counters {
   upgraded(identity: Identity, from: string): void {
     const entry = this.#touch(identity);
     const at = this.#clock.monotonic();
-    entry.upgrades = [...this.#upgradesOf(entry).slice(1 - mostUpgradesInRow), { from, at }];
+    entry.upgrades = [...this.#upgradesOf(entry).slice(1 - maxConsecutiveUpgrades), { from, at }];
   }
 
   /** @returns the versions from which its upgrades since it was last provisioned started, oldest first */

@@ -4,7 +4,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { EventSink } from '../model/event.js';
-import { inventoryServesIntervals } from '../model/inventory.js';
+import { inventoryTtlIntervals } from '../model/inventory.js';
 import type { SightedNode } from '../model/node-event.js';
 import { type Counters, loopThreshold, loopWindowMs } from './counters.js';
 import { type DispositionPolicy, loopBackoffMs } from './disposition.js';
@@ -55,7 +55,7 @@ export class Entry {
   backOff(host: Host, ms: number): void {
     const { hosts, freshness } = this.#options;
     // It will be too old by then; those of a whole fleet would fill the memory meanwhile.
-    if (ms >= inventoryServesIntervals * freshness.intervalMs && host.fetched !== undefined) {
+    if (ms >= inventoryTtlIntervals * freshness.intervalMs && host.fetched !== undefined) {
       const { inventory: _, ...kept } = host.fetched;
       host.fetched = kept;
     }

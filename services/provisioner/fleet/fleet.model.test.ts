@@ -118,7 +118,7 @@ class World extends FleetBench {
         break;
       case 'HELPER_ANSWERS': {
         const run = this.runs.open[what.run];
-        if (run !== undefined && this.breaker.mayAsk(run.runId)) this.breaker.answered();
+        if (run !== undefined && this.breaker.allowsCall(run.runId)) this.breaker.answered();
         break;
       }
       case 'IDENTIFY': {
@@ -174,7 +174,7 @@ class World extends FleetBench {
 
   /** Whoever was told that the helper fails gives the worker back. */
   #helperFails(run: FakeRun | undefined): void {
-    if (run === undefined || !this.breaker.mayAsk(run.runId)) return;
+    if (run === undefined || !this.breaker.allowsCall(run.runId)) return;
     run.end(this.breaker.failed(run.runId, { kind: 'FAILED', reason: 'HELPER_EXIT', message: '' }));
     for (const other of this.runs.open) {
       if (other.interruptions.includes('BREAKER')) other.end({ kind: 'CANCELLED', cause: 'BREAKER' });

@@ -5,7 +5,7 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { EventSink, ReleaseCause } from '../model/event.js';
-import type { Arrival, Conflict, Departure, NodeEvent, Sighting } from '../model/node-event.js';
+import type { Conflict, NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.js';
 import type { StartRun } from '../run/run.js';
 import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
 import { type Action, admission, type HostState, meaningOf } from './admission.js';
@@ -37,7 +37,7 @@ export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBac
   readonly startRun: StartRun;
   readonly isStillThere: IsStillThere;
   /** Told of each node that came up configured, unless another that is there has its name. */
-  readonly arrived: (arrival: Arrival) => void;
+  readonly arrived: (arrival: ProvisionedEvent) => void;
   /** Told of each host that is forgotten, as it was. */
   readonly forgetting?: (host: HostView, cause: ReleaseCause) => void;
   readonly sink: EventSink;
@@ -51,7 +51,7 @@ export interface FleetStatus {
   readonly busyWorkers: number;
 }
 
-type HostEvent = Sighting | Departure | Arrival;
+type HostEvent = Sighting | NodeGoneEvent | ProvisionedEvent;
 
 export class Fleet {
   /** For those who only look. */
@@ -66,7 +66,7 @@ export class Fleet {
   readonly #incumbents: Incumbents;
   readonly #counters: Counters;
   readonly #upgradedBoots: UpgradedBoots;
-  readonly #arrived: (arrival: Arrival) => void;
+  readonly #arrived: (arrival: ProvisionedEvent) => void;
   readonly #activationFailures: ActivationFailuresOptions;
   #paused = false;
   #stopping = false;

@@ -34,7 +34,7 @@ describe('a host as others see it', () => {
     await bench.end(provisioned);
     await bench.clock.advance(500);
     const wait = { kind: 'HELPER', since: bench.clock.monotonic() - 200 } as const;
-    bench.runs.last.progress = { step: 'HELPER', wait, trouble: undefined };
+    bench.runs.last.progress = { step: 'HELPER', wait, lastError: undefined };
     expect(bench.fleet.roster.get(a)).toMatchObject({
       state: 'RUNNING',
       since: start + 3_000,

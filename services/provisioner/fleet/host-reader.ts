@@ -131,12 +131,12 @@ export class Roster {
   }
 
   #runView({ runId, fence, progress }: RunView): RunView {
-    const { step, wait, trouble } = progress;
+    const { step, wait, lastError } = progress;
     const shifted = wait && {
       ...wait,
       since: this.#wall(wait.since),
       ...('until' in wait && { until: this.#wall(wait.until) }),
     };
-    return { runId, fence, progress: { step, wait: shifted, trouble } };
+    return { runId, fence, progress: { step, wait: shifted, lastError } };
   }
 }

@@ -2,7 +2,7 @@
 
 import type { Timer } from '../../../shared/async/clock.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
-import type { Arrival, Departure, SightedNode, Sighting } from '../model/node-event.js';
+import type { NodeGoneEvent, ProvisionedEvent, SightedNode, Sighting } from '../model/node-event.js';
 import type { Fetched, RunInProgress } from '../run/run.js';
 import { Boots } from './boots.js';
 
@@ -87,7 +87,7 @@ export function sourceOf(node: SightedNode): string {
 }
 
 /** Stores what an event says of a node, for the next run. The state does not change. */
-export function note(host: Host, event: Sighting | Departure | Arrival, now: number): void {
+export function note(host: Host, event: Sighting | NodeGoneEvent | ProvisionedEvent, now: number): void {
   switch (event.type) {
     case 'SHUTDOWN':
     case 'EXPIRED':

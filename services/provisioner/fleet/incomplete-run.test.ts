@@ -30,7 +30,7 @@ describe('a node that a run configured and could not restart', () => {
     const bench = new FleetBench();
     const runId = await cutOff(bench);
     bench.fleet.handle(sighted('a'));
-    expect(bench.runs.last.task.cutOffRun).toBe(runId);
+    expect(bench.runs.last.task.incompleteRun).toBe(runId);
     await bench.end(provisioned);
     expect(messages(bench).at(-1)).toBe(`run ${runId} had configured it and could not restart it`);
   });
@@ -39,7 +39,7 @@ describe('a node that a run configured and could not restart', () => {
     const bench = new FleetBench();
     const runId = await cutOff(bench);
     bench.fleet.handle(sighted('a', 2));
-    expect(bench.runs.last.task.cutOffRun).toBe(runId);
+    expect(bench.runs.last.task.incompleteRun).toBe(runId);
   });
 
   it('says perhaps where nobody knew whether it was configured', async () => {
@@ -61,7 +61,7 @@ describe('a node that a run configured and could not restart', () => {
     bench.fleet.handle(sighted('a'));
     await bench.end({ kind: 'DEFERRED', by: 'HELPER', message: 'later', retryAfterMs: undefined });
     bench.fleet.handle(sighted('a'));
-    expect(bench.runs.last.task.cutOffRun).toBe(later);
+    expect(bench.runs.last.task.incompleteRun).toBe(later);
   });
 
   it('is no news any more once a run has restarted it', async () => {
@@ -70,7 +70,7 @@ describe('a node that a run configured and could not restart', () => {
     bench.fleet.handle(sighted('a'));
     await bench.end(provisioned);
     bench.fleet.handle(sighted('a', 2));
-    expect(bench.runs.last.task.cutOffRun).toBeUndefined();
+    expect(bench.runs.last.task.incompleteRun).toBeUndefined();
     await bench.end(provisioned);
     expect(messages(bench).at(-1)).toBe('');
   });
@@ -80,7 +80,7 @@ describe('a node that a run configured and could not restart', () => {
     const runId = await cutOff(bench);
     bench.fleet.handle(cameUp('a', 2, runId));
     bench.fleet.handle(sighted('a', 3));
-    expect(bench.runs.last.task.cutOffRun).toBeUndefined();
+    expect(bench.runs.last.task.incompleteRun).toBeUndefined();
   });
 
   it('is not cleared by old news of a boot before, such as another snapshot of what came up of late', async () => {
@@ -91,7 +91,7 @@ describe('a node that a run configured and could not restart', () => {
     const runId = await cutOff(bench, 3);
     bench.fleet.handle(cameUp('a', 2, bench.runs.all[0]?.runId));
     bench.fleet.handle(sighted('a', 3));
-    expect(bench.runs.last.task.cutOffRun).toBe(runId);
+    expect(bench.runs.last.task.incompleteRun).toBe(runId);
   });
 
   it('is told of also where its new configuration is confirmed before the run has ended', async () => {
@@ -111,7 +111,7 @@ describe('a node that a run configured and could not restart', () => {
       await bench.end(restartUnsettled, undefined, 'CONFIGURED');
       await bench.clock.advance(intervalMs);
       bench.fleet.handle(sighted('a', bootNumber));
-      expect(bench.runs.last.task.cutOffRun).toBe(bootNumber === 1 ? runId : undefined);
+      expect(bench.runs.last.task.incompleteRun).toBe(bootNumber === 1 ? runId : undefined);
     }
   });
 });

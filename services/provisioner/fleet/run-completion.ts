@@ -89,11 +89,11 @@ export class Aftermath {
     }
   }
 
-  #rememberCutOff({ identity }: Host, boot: BootId, { runId, outcome, cutOff }: RunResult): void {
+  #rememberCutOff({ identity }: Host, boot: BootId, { runId, outcome, incomplete }: RunResult): void {
     const { counters } = this.#options;
     const isProvisioned = outcome.kind === 'PROVISIONED';
-    if (cutOff !== undefined) {
-      const certain = cutOff === 'CONFIGURED';
+    if (incomplete !== undefined) {
+      const certain = incomplete === 'CONFIGURED';
       counters.cutOff(identity, { runId, certain, boot: isProvisioned ? boot : undefined });
     } else if (isProvisioned) {
       counters.restarted(identity);

@@ -56,7 +56,7 @@ export class Workers {
   async stop(graceMs: number): Promise<void> {
     for (const run of this.#running) {
       run.interrupt('STOPPING');
-      run.hurry(graceMs);
+      run.shortenDeadlines(graceMs);
     }
     await Promise.all([...this.#running].map((run) => run.finished));
   }
@@ -89,7 +89,7 @@ export class Workers {
       node: host.node,
       fetched: host.fetched,
       upgradedFrom: counters.upgradedFrom(host.identity),
-      ...(cutOffRun && { cutOffRun: cutOffRun.runId }),
+      ...(cutOffRun && { incompleteRun: cutOffRun.runId }),
       ...(host.wish?.kind === 'PROVISION' && host.wish.force && { force: true }),
     });
     breaker.started(run.runId);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { dropped, type Fault, refused, status } from '../../../test/support/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/support/harnesses/run-harness.js';
-import { cutOffBy } from './incomplete-run.js';
+import { incompleteStateOf } from './incomplete-run.js';
 
 const done: Fault = { kind: 'LOSE_REPLY', failure: dropped };
 const unanswered: Fault = { kind: 'FAIL', failure: refused };
@@ -22,7 +22,7 @@ describe('a run that configured its node and ends without the restart', () => {
         reason: 'RPC_FAILED',
         message: 'configured, but not restarted: UNAVAILABLE: No connection established',
       },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
     });
   });
 
@@ -34,7 +34,7 @@ describe('a run that configured its node and ends without the restart', () => {
         reason: 'PROVISIONING_ENABLED',
         message: expect.stringMatching(/^configured, but not restarted: /),
       },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
     });
   });
 
@@ -44,7 +44,7 @@ describe('a run that configured its node and ends without the restart', () => {
     bench.node.fault('restart', ...always({ kind: 'FAIL', failure: locked }));
     expect(await bench.run()).toMatchObject({
       outcome: { kind: 'FAILED', reason: 'RPC_FAILED', message: expect.stringContaining('configured, but') },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
       fetched: undefined,
     });
   });
@@ -54,7 +54,7 @@ describe('a run that configured its node and ends without the restart', () => {
     bench.node.fault('restart', refusal('STOPPING'));
     expect(await bench.run()).toMatchObject({
       outcome: { kind: 'DEFERRED', by: 'NODE', message: expect.stringContaining('configured, but') },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
     });
   });
 
@@ -65,7 +65,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
     expect(result).toMatchObject({
       outcome: { kind: 'SUPERSEDED', by: 'FENCE', message: expect.stringContaining('configured, but') },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
       fetched: undefined,
     });
   });
@@ -75,7 +75,7 @@ describe('a run that configured its node and ends without the restart', () => {
     const result = await bench.runAnd('restart', () => bench.node.reboot({ configured: false }));
     expect(result).toMatchObject({
       outcome: { kind: 'SUPERSEDED', by: 'BOOT', message: 'the node has rebooted' },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
     });
   });
 
@@ -85,7 +85,7 @@ describe('a run that configured its node and ends without the restart', () => {
     bench.node.fault('getRunStatus', ...always(unanswered));
     expect(await bench.run()).toMatchObject({
       outcome: { kind: 'PROVISIONED', unsettled: true },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
     });
   });
 
@@ -99,7 +99,7 @@ describe('a run that configured its node and ends without the restart', () => {
         reason: 'RPC_FAILED',
         message: 'perhaps configured, and not restarted: UNAVAILABLE: Connection dropped',
       },
-      cutOff: 'PERHAPS_CONFIGURED',
+      incomplete: 'PERHAPS_CONFIGURED',
     });
   });
 
@@ -110,7 +110,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
     expect(result).toMatchObject({
       outcome: { reason: 'RPC_FAILED', message: 'configured, but not restarted: internal error' },
-      cutOff: 'CONFIGURED',
+      incomplete: 'CONFIGURED',
     });
   });
 });
@@ -127,8 +127,8 @@ describe('a run that leaves nothing behind', () => {
   ])('is one that %s', async (_name, prepare) => {
     const bench = new RunBench();
     prepare(bench);
-    const { outcome, cutOff } = await bench.run();
-    expect(cutOff).toBeUndefined();
+    const { outcome, incomplete } = await bench.run();
+    expect(incomplete).toBeUndefined();
     expect('message' in outcome ? outcome.message : '').not.toContain('restarted');
   });
 
@@ -138,19 +138,19 @@ describe('a run that leaves nothing behind', () => {
     bench.node.onCall = ({ rpc }) => {
       if (rpc === 'getRunStatus') bench.node.reboot({ configured: false });
     };
-    const { outcome, cutOff } = await bench.run();
+    const { outcome, incomplete } = await bench.run();
     expect(outcome).toMatchObject({ reason: 'RESTARTED_UNCONFIGURED' });
-    expect(cutOff).toBeUndefined();
-    expect(cutOffBy(outcome, 'CONFIGURED')).toBeUndefined();
+    expect(incomplete).toBeUndefined();
+    expect(incompleteStateOf(outcome, 'CONFIGURED')).toBeUndefined();
   });
 });
 
 describe('a run after one that was cut off', () => {
   it('warns of it when it begins', async () => {
     const bench = new RunBench();
-    const cutOffRun = newRunId();
-    expect((await bench.run({ cutOffRun })).outcome.kind).toBe('PROVISIONED');
-    expect(bench.warnings).toEqual([expect.stringContaining(cutOffRun)]);
+    const incompleteRun = newRunId();
+    expect((await bench.run({ incompleteRun })).outcome.kind).toBe('PROVISIONED');
+    expect(bench.warnings).toEqual([expect.stringContaining(incompleteRun)]);
   });
 
   it('configures the node again, as a whole, and restarts it', async () => {
@@ -173,7 +173,7 @@ describe('a node that restarts by itself after its run was cut off', () => {
     await bench.clock.advance(3_000_000);
     const { identity } = bench.node;
     const configurationDigest = bench.node.records.get(runId)?.configurationDigest ?? '';
-    bench.confirmations.cameUp({ identity, runId, configurationDigest }, false);
+    bench.confirmations.handleReport({ identity, runId, configurationDigest }, false);
     expect(bench.sink.of('NODE_CONFIRMED')).toEqual([
       {
         type: 'NODE_CONFIRMED',

@@ -4,13 +4,16 @@
 import type { Outcome } from './outcome.js';
 
 /** What a run left on a node that it did not restart; perhaps, where the reply to Configure was lost for good. */
-export type CutOff = 'CONFIGURED' | 'PERHAPS_CONFIGURED';
+export type IncompleteState = 'CONFIGURED' | 'PERHAPS_CONFIGURED';
 
 /**
  * @param configured what the run did to its node; undefined where it came to nothing
  * @returns what the run leaves for a later one to mend
  */
-export function cutOffBy(outcome: Outcome, configured: CutOff | undefined): CutOff | undefined {
+export function incompleteStateOf(
+  outcome: Outcome,
+  configured: IncompleteState | undefined,
+): IncompleteState | undefined {
   if (outcome.kind === 'PROVISIONED' && !outcome.unsettled) return undefined;
   // It did restart.
   if (outcome.kind === 'FAILED' && outcome.reason === 'RESTARTED_UNCONFIGURED') return undefined;
@@ -18,11 +21,11 @@ export function cutOffBy(outcome: Outcome, configured: CutOff | undefined): CutO
 }
 
 /** @returns the outcome, with a message that says how the node was left */
-export function tellCutOff(outcome: Outcome, cutOff: CutOff | undefined): Outcome {
-  if (cutOff === undefined || !('message' in outcome)) return outcome;
+export function annotateIncomplete(outcome: Outcome, incomplete: IncompleteState | undefined): Outcome {
+  if (incomplete === undefined || !('message' in outcome)) return outcome;
   // It may have come up with its configuration.
   if (outcome.kind === 'SUPERSEDED' && outcome.by === 'BOOT') return outcome;
   const left =
-    cutOff === 'CONFIGURED' ? 'configured, but not restarted' : 'perhaps configured, and not restarted';
+    incomplete === 'CONFIGURED' ? 'configured, but not restarted' : 'perhaps configured, and not restarted';
   return { ...outcome, message: `${left}: ${outcome.message}` };
 }

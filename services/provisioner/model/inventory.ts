@@ -1,7 +1,7 @@
 // What the sequence knows of a node after GetInventory.
 
 /** For how many intervals an inventory serves (design, section 6). */
-export const inventoryServesIntervals = 2;
+export const inventoryTtlIntervals = 2;
 
 export interface Inventory {
   readonly version: string;

@@ -33,7 +33,7 @@ export type LogItem = LogEvent | LogGap;
 export type Order = 'OLDEST_FIRST' | 'NEWEST_FIRST';
 
 /** A part of the log that is read at once. */
-export interface Stretch {
+export interface ReadRange {
   readonly order: Order;
   /** Oldest first: number of the event after which it begins. Newest first: that of the first to look at. */
   readonly at: number;
@@ -50,6 +50,6 @@ export interface EventLogReader {
    * The events of one node, and all gaps. Oldest first a gap tells what was removed after `at`; newest first it does
    * not.
    */
-  readOf(identity: string, stretch: Stretch): LogItem[];
+  readOf(identity: string, range: ReadRange): LogItem[];
   onCommitted(listener: () => void): () => void;
 }

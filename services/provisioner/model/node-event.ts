@@ -30,13 +30,13 @@ export interface Sighting {
 }
 
 /** The node is gone. */
-export interface Departure {
+export interface NodeGoneEvent {
   readonly type: 'SHUTDOWN' | 'EXPIRED';
   readonly node: SightedNode;
 }
 
 /** The node came up configured. */
-export interface Arrival {
+export interface ProvisionedEvent {
   readonly type: 'PROVISIONED';
   readonly node: SightedNode;
   /** The run whose configuration it came up with; undefined where it named none. */
@@ -55,4 +55,4 @@ export interface Conflict {
   readonly newcomerBootId: BootId | undefined;
 }
 
-export type NodeEvent = Sighting | Departure | Arrival | Conflict;
+export type NodeEvent = Sighting | NodeGoneEvent | ProvisionedEvent | Conflict;

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import type { StepName } from '../model/event.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
-import { givenBack } from './helper-breaker.js';
+import { cancelledByBreaker } from './helper-breaker.js';
 
 /** How much of the grace is over when a step has to be. The rest is for the steps after it and for the end. */
 const shareOfGrace = { SHUTDOWN: 0.9, UPDATE_RELEASE: 0.9, CONFIGURE: 0.5, RESTART: 0.9 } as const;
@@ -23,7 +23,7 @@ export class Control {
   #needsHelper = true;
   #past = false;
   #settled = false;
-  #hurry: { readonly from: number; readonly graceMs: number } | undefined;
+  #shortenDeadlines: { readonly from: number; readonly graceMs: number } | undefined;
   #timer: Timer | undefined;
   #timerSince = 0;
   #runTimeLeftMs: number;
@@ -57,11 +57,11 @@ export class Control {
   }
 
   /** A run that starts over needs the helper once more. */
-  asksHelper(): void {
+  markHelperNeeded(): void {
     this.#needsHelper = true;
   }
 
-  helperAnswered(): void {
+  markHelperDone(): void {
     this.#needsHelper = false;
   }
 
@@ -73,10 +73,13 @@ export class Control {
   }
 
   /** The service stops in `graceMs`. The shorter of several counts. */
-  hurry(graceMs: number): void {
+  shortenDeadlines(graceMs: number): void {
     const from = this.#clock.monotonic();
-    if (this.#hurry === undefined || from + graceMs < this.#hurry.from + this.#hurry.graceMs) {
-      this.#hurry = { from, graceMs };
+    if (
+      this.#shortenDeadlines === undefined ||
+      from + graceMs < this.#shortenDeadlines.from + this.#shortenDeadlines.graceMs
+    ) {
+      this.#shortenDeadlines = { from, graceMs };
     }
     this.#changed();
   }
@@ -93,8 +96,8 @@ export class Control {
 
   /** Milliseconds until a step has to be over; Infinity where nothing presses. */
   timeLeftMs(step: StepName): number {
-    if (this.#hurry === undefined || !isAwaited(step)) return Number.POSITIVE_INFINITY;
-    const { from, graceMs } = this.#hurry;
+    if (this.#shortenDeadlines === undefined || !isAwaited(step)) return Number.POSITIVE_INFINITY;
+    const { from, graceMs } = this.#shortenDeadlines;
     return Math.max(0, from + graceMs * shareOfGrace[step] - this.#clock.monotonic());
   }
 
@@ -146,5 +149,5 @@ function stopped(cause: Interruption): Outcome {
   if (cause === 'SUPERSEDED') {
     return { kind: 'SUPERSEDED', by: 'BOOT', message: 'another boot of the node was sighted' };
   }
-  return cause === 'BREAKER' ? givenBack : { kind: 'CANCELLED', cause };
+  return cause === 'BREAKER' ? cancelledByBreaker : { kind: 'CANCELLED', cause };
 }

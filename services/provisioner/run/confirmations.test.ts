@@ -26,7 +26,7 @@ function bench(options: { readonly source?: NodeSource; readonly answer?: Promis
     clock,
     events: sink,
     timeoutMs: () => timeoutMs,
-    askNode: (_pending, fence, signal) => {
+    pollConfirmation: (_pending, fence, signal) => {
       asked.push({ fence, signal });
       return options.answer ?? new Promise(() => {});
     },
@@ -53,7 +53,7 @@ describe('a node that came up', () => {
     confirmations.runEnded(runId, provisioned);
     await clock.advance(1_000);
     for (let time = 0; time < 3; time += 1) {
-      confirmations.cameUp({ identity, runId, configurationDigest: digest });
+      confirmations.handleReport({ identity, runId, configurationDigest: digest });
     }
     expect(sink.events).toEqual([{ ...confirmed, runId, afterMs: 1_000 }]);
     expect(confirmations.pending).toBe(0);
@@ -61,7 +61,7 @@ describe('a node that came up', () => {
 
   it('is confirmed also before its run has ended', async () => {
     const { confirmations, sink, runId, clock } = bench();
-    confirmations.cameUp({ identity, runId, configurationDigest: digest.toUpperCase() });
+    confirmations.handleReport({ identity, runId, configurationDigest: digest.toUpperCase() });
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs);
     expect(sink.events).toEqual([{ ...confirmed, runId, afterMs: 0 }]);
@@ -70,9 +70,9 @@ describe('a node that came up', () => {
   it('is not confirmed with another configuration, or as another node', async () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, provisioned);
-    confirmations.cameUp({ identity, runId, configurationDigest: 'cd'.repeat(32) });
-    confirmations.cameUp({ identity, runId, configurationDigest: '' });
-    confirmations.cameUp({ identity: other, runId, configurationDigest: digest });
+    confirmations.handleReport({ identity, runId, configurationDigest: 'cd'.repeat(32) });
+    confirmations.handleReport({ identity, runId, configurationDigest: '' });
+    confirmations.handleReport({ identity: other, runId, configurationDigest: digest });
     expect(sink.events).toEqual([]);
     await clock.advance(timeoutMs);
     expect(sink.types).toEqual(['CONFIRMATION_MISSED']);
@@ -81,14 +81,14 @@ describe('a node that came up', () => {
   it('of a run that nobody here knows is confirmed on its own word, once', () => {
     const { confirmations, sink } = bench();
     const runId = newRunId();
-    confirmations.cameUp({ identity, runId, configurationDigest: digest });
-    confirmations.cameUp({ identity, runId, configurationDigest: digest });
+    confirmations.handleReport({ identity, runId, configurationDigest: digest });
+    confirmations.handleReport({ identity, runId, configurationDigest: digest });
     expect(sink.events).toEqual([{ ...confirmed, runId, onItsOwnWord: true, afterMs: undefined }]);
   });
 
   it('of a run that nobody here knows is not confirmed where it is not believed', () => {
     const { confirmations, sink } = bench();
-    confirmations.cameUp({ identity, runId: newRunId(), configurationDigest: digest }, false);
+    confirmations.handleReport({ identity, runId: newRunId(), configurationDigest: digest }, false);
     expect(sink.events).toEqual([]);
   });
 
@@ -96,7 +96,7 @@ describe('a node that came up', () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
     await clock.advance(1_000);
-    confirmations.cameUp({ identity, runId, configurationDigest: digest });
+    confirmations.handleReport({ identity, runId, configurationDigest: digest });
     expect(sink.types).toEqual(['NODE_CONFIRMED']);
   });
 });
@@ -125,8 +125,8 @@ describe('a node that does not come up', () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs + 60_000);
-    confirmations.cameUp({ identity, runId, configurationDigest: 'cd'.repeat(32) });
-    confirmations.cameUp({ identity, runId, configurationDigest: digest });
+    confirmations.handleReport({ identity, runId, configurationDigest: 'cd'.repeat(32) });
+    confirmations.handleReport({ identity, runId, configurationDigest: digest });
     expect(sink.events.at(-1)).toEqual({ ...confirmed, runId, afterMs: timeoutMs + 60_000 });
     expect(sink.events).toHaveLength(2);
   });
@@ -161,9 +161,9 @@ describe('a node that does not report', () => {
   });
 
   it('is asked after a run that configured it, or may have, and failed: it may restart by itself', async () => {
-    for (const cutOff of ['CONFIGURED', 'PERHAPS_CONFIGURED'] as const) {
+    for (const incomplete of ['CONFIGURED', 'PERHAPS_CONFIGURED'] as const) {
       const { confirmations, runId, sink } = bench({ source: 'PROBED', answer: Promise.resolve(true) });
-      confirmations.runEnded(runId, { provisioned: false, cutOff, fence: 7n });
+      confirmations.runEnded(runId, { provisioned: false, incomplete, fence: 7n });
       await settle();
       expect(sink.types).toEqual(['NODE_CONFIRMED']);
     }
@@ -207,7 +207,7 @@ describe('confirmations', () => {
     const run = new RunBench();
     const { runId } = await run.run();
     const configurationDigest = run.node.records.get(runId)?.configurationDigest ?? '';
-    run.confirmations.cameUp({ identity: run.node.identity, runId, configurationDigest });
+    run.confirmations.handleReport({ identity: run.node.identity, runId, configurationDigest });
     expect(run.sink.of('NODE_CONFIRMED')).toHaveLength(1);
   });
 
@@ -225,13 +225,13 @@ describe('a node of a run of an earlier life', () => {
       clock,
       events: sink,
       timeoutMs: () => timeoutMs,
-      askNode: () => new Promise(() => {}),
+      pollConfirmation: () => new Promise(() => {}),
       pastRuns: { isUnsettled: () => false, find: () => past },
     });
     const runId = newRunId();
     const says = { identity, runId, configurationDigest: digest };
-    confirmations.cameUp(says, false);
-    for (let time = 0; time < 3; time += 1) confirmations.cameUp(says);
+    confirmations.handleReport(says, false);
+    for (let time = 0; time < 3; time += 1) confirmations.handleReport(says);
     return { sink, runId, now: clock.now() };
   }
 
@@ -278,7 +278,7 @@ describe('a rollback', () => {
     expect(confirmations.rolledBack(other, runId)).toBe(false);
     expect(confirmations.rolledBack(identity, newRunId())).toBe(false);
     expect(confirmations.pending).toBe(1);
-    confirmations.cameUp({ identity, runId, configurationDigest: digest });
+    confirmations.handleReport({ identity, runId, configurationDigest: digest });
     expect(confirmations.rolledBack(identity, runId)).toBe(false);
   });
 
@@ -290,7 +290,7 @@ describe('a rollback', () => {
         clock: new FakeClock(),
         events: new RecordingSink(),
         timeoutMs: () => timeoutMs,
-        askNode: async () => false,
+        pollConfirmation: async () => false,
         pastRuns: { find: () => undefined, isUnsettled },
       });
       const runId = newRunId();

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
-import type { CutOff } from '../model/incomplete-run.js';
+import type { IncompleteState } from '../model/incomplete-run.js';
 import type { SightedNode } from '../model/node-event.js';
 import type { PastRun } from '../model/past-run.js';
 
@@ -18,7 +18,7 @@ export interface PendingConfirmation {
 }
 
 /** A node that says it came up configured. */
-export interface CameUp {
+export interface ConfirmationReport {
   readonly identity: Identity;
   readonly runId: RunId;
   /** Hex; empty where the node named none. */
@@ -29,17 +29,21 @@ export interface CameUp {
 export interface EndOfRun {
   readonly provisioned: boolean;
   /** Set where the run configured its node and did not see it restart. */
-  readonly cutOff?: CutOff | undefined;
+  readonly incomplete?: IncompleteState | undefined;
   readonly fence: bigint;
 }
 
 /** Asks a node, which does not report, until it confirms or the signal is aborted. Never rejects. */
-export type AskNode = (pending: PendingConfirmation, fence: bigint, signal: AbortSignal) => Promise<boolean>;
+export type PollConfirmation = (
+  pending: PendingConfirmation,
+  fence: bigint,
+  signal: AbortSignal,
+) => Promise<boolean>;
 
 export interface ConfirmationsOptions {
   readonly clock: Clock;
   readonly events: EventSink;
-  readonly askNode: AskNode;
+  readonly pollConfirmation: PollConfirmation;
   /** How long after the end of its run a confirmation may take, milliseconds; see {@link confirmTimeoutMs}. */
   readonly timeoutMs: () => number;
   /** Runs that this process did not make. */
@@ -110,20 +114,20 @@ export class Confirmations {
   }
 
   /** The time of a run starts. That the node of one that failed does not come up will be no news. */
-  runEnded(runId: RunId, { provisioned, cutOff, fence }: EndOfRun): void {
+  runEnded(runId: RunId, { provisioned, incomplete, fence }: EndOfRun): void {
     const pending = this.#pending.get(runId);
     if (pending === undefined) return;
-    const { clock, timeoutMs, askNode } = this.#options;
+    const { clock, timeoutMs, pollConfirmation } = this.#options;
     const waitMs = timeoutMs();
     pending.endedAt = clock.monotonic();
     pending.until = pending.endedAt + waitMs;
     pending.timer = clock.setTimer(waitMs, () => this.#miss(pending, provisioned, waitMs));
     // One that was configured and not restarted may restart by itself.
-    pending.mayComeUp = provisioned || cutOff !== undefined;
+    pending.mayComeUp = provisioned || incomplete !== undefined;
     if (!pending.mayComeUp || pending.node.source !== 'PROBED') return;
     const asking = new AbortController();
     pending.asking = asking;
-    void askNode(pending, fence, asking.signal).then((confirmed) => {
+    void pollConfirmation(pending, fence, asking.signal).then((confirmed) => {
       if (confirmed && this.#pending.get(runId) === pending) this.#confirm(pending);
     });
   }
@@ -134,7 +138,7 @@ export class Confirmations {
    * @param believed whether the node's word will do, where the run is not known here: it was run by an earlier life of
    *   this process, or by another
    */
-  cameUp({ identity, runId, configurationDigest }: CameUp, believed = true): void {
+  handleReport({ identity, runId, configurationDigest }: ConfirmationReport, believed = true): void {
     if (this.#settled.get(runId) !== undefined) return;
     const expected = this.#pending.get(runId) ?? this.#missed.get(runId);
     if (expected === undefined) {
@@ -179,7 +183,7 @@ export class Confirmations {
   }
 
   /** A run that this process did not make: by another one, or in an earlier life. */
-  #cameUpAfterAll(node: CameUp): void {
+  #cameUpAfterAll(node: ConfirmationReport): void {
     const { clock, pastRuns } = this.#options;
     const past = pastRuns?.find(node.identity, node.runId);
     if (past === undefined) this.#publishConfirmed(node, true);
@@ -195,7 +199,7 @@ export class Confirmations {
     this.#publishConfirmed({ identity: node.identity, runId, configurationDigest }, false, afterMs);
   }
 
-  #publishConfirmed(node: CameUp, onItsOwnWord: boolean, afterMs?: number): void {
+  #publishConfirmed(node: ConfirmationReport, onItsOwnWord: boolean, afterMs?: number): void {
     this.#settled.set(node.runId, true);
     this.#options.events.publish({ type: 'NODE_CONFIRMED', ...node, onItsOwnWord, afterMs });
   }

@@ -96,7 +96,7 @@ export type DecisionFailure = CredentialsRefusal['reason'] | ConfigurationRefusa
 export function decide(reply: HelperReply, context: DecisionContext): Decision {
   const deferral = deferralOf(reply);
   if (deferral !== undefined) return { kind: 'DEFER', ...deferral };
-  if (reply.shutdown) return { kind: 'SHUT_DOWN', message: reasonGiven(reply) };
+  if (reply.shutdown) return { kind: 'SHUT_DOWN', message: helperMessage(reply) };
   const credentials = decideCredentials(reply, context);
   if ('kind' in credentials) return credentials;
   const upgrade = context.features.upgrades ? decideUpgrade(reply.upgrade, context) : none;
@@ -112,14 +112,14 @@ export function decide(reply: HelperReply, context: DecisionContext): Decision {
 }
 
 /** @returns the helper's own words, of which logs and events need no more than some; empty where it gave none */
-export function reasonGiven({ msg }: HelperReply): string {
+export function helperMessage({ msg }: HelperReply): string {
   return clip(msg, longestReasonBytes);
 }
 
 /** What the helper says of asking it later, which beats all else; undefined where it does not want that. */
 export function deferralOf(reply: HelperReply): Deferral | undefined {
   if (!reply.defer) return undefined;
-  const message = reasonGiven(reply) || 'the helper deferred the node';
+  const message = helperMessage(reply) || 'the helper deferred the node';
   return { message, retryAfterMs: reply.retryAfterMs };
 }
 
@@ -182,7 +182,7 @@ const none: UpgradeDecision = { kind: 'NONE' };
 const upgradesInLoop = 3;
 
 /** So many in a row are a loop wherever they started: a node that is never where it should be would go on for ever. */
-export const mostUpgradesInRow = 16;
+export const maxConsecutiveUpgrades = 16;
 
 /**
  * The table of upgrades, in its order, up to the call to the node (design, section 9). An older release is as good a
@@ -212,7 +212,7 @@ export function decideUpgrade(target: string, context: UpgradeContext): UpgradeD
     const why = `the node is at ${node.version} again, from which ${inVain} upgrades in a row have started`;
     return failed('UPGRADE_LOOP', why);
   }
-  if (upgradedFrom.length >= mostUpgradesInRow) {
+  if (upgradedFrom.length >= maxConsecutiveUpgrades) {
     const why = `${upgradedFrom.length} upgrades in a row have not brought the node there`;
     return failed('UPGRADE_LOOP', why);
   }

@@ -12,8 +12,8 @@ export interface HelperFailure {
 }
 
 export interface HelperBreaker {
-  /** Asked right before the helper is. Where it says false the run ends as {@link givenBack}. */
-  mayAsk(runId: RunId): boolean;
+  /** Asked right before the helper is. Where it says false the run ends as {@link cancelledByBreaker}. */
+  allowsCall(runId: RunId): boolean;
   /** The helper gave a usable reply, whatever it said. */
   answered(): void;
   /** @returns how the run ends */
@@ -21,4 +21,4 @@ export interface HelperBreaker {
 }
 
 /** How a run ends that could not ask the helper, or in vain, because the helper fails for every node. */
-export const givenBack: Outcome = { kind: 'CANCELLED', cause: 'BREAKER' };
+export const cancelledByBreaker: Outcome = { kind: 'CANCELLED', cause: 'BREAKER' };

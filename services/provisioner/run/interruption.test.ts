@@ -207,7 +207,7 @@ describe('a service that stops', () => {
     const run = bench.start();
     await bench.clock.advance(1_000);
     const at = bench.clock.monotonic();
-    run.hurry(graceMs);
+    run.shortenDeadlines(graceMs);
     run.interrupt('STOPPING');
     expect((await bench.finish(run)).outcome.kind).toBe('PROVISIONED');
     expect(bench.node.restarts).toBe(1);
@@ -222,7 +222,7 @@ describe('a service that stops', () => {
       const run = bench.start();
       await bench.clock.advance(1_000);
       const at = bench.clock.monotonic();
-      run.hurry(graceMs);
+      run.shortenDeadlines(graceMs);
       const { outcome } = await bench.finish(run);
       expect(outcome).toMatchObject(
         rpc === 'configure'
@@ -239,7 +239,7 @@ describe('a service that stops', () => {
     bench.node.fault('restart', down, down);
     const run = bench.start();
     await bench.clock.advance(700);
-    run.hurry(graceMs);
+    run.shortenDeadlines(graceMs);
     expect((await bench.finish(run)).outcome.kind).toBe('PROVISIONED');
     expect(bench.node.restarts).toBe(1);
     expect(bench.clock.monotonic()).toBeLessThan(1_000);
@@ -247,7 +247,7 @@ describe('a service that stops', () => {
 
   it('attempts Restart even where there is no time', async () => {
     const bench = new RunBench();
-    const { outcome } = await bench.runAnd('configure', (run) => run.hurry(0));
+    const { outcome } = await bench.runAnd('configure', (run) => run.shortenDeadlines(0));
     expect(outcome.kind).toBe('PROVISIONED');
     expect(bench.node.restarts).toBe(1);
   });
@@ -255,7 +255,7 @@ describe('a service that stops', () => {
   it('does not hurry a run that has time', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', { kind: 'FAIL', failure: tooLate });
-    const { outcome } = await bench.runAnd('configure', (run) => run.hurry(3_600_000));
+    const { outcome } = await bench.runAnd('configure', (run) => run.shortenDeadlines(3_600_000));
     expect(outcome.kind).toBe('PROVISIONED');
   });
 });

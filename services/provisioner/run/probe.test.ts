@@ -3,7 +3,7 @@ import { newBootId, newRunId } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
-import { createAskNode, createIncumbentCheck } from './probe.js';
+import { createConfirmationPoller, createIncumbentCheck } from './probe.js';
 
 function sighted(node: FakeNode) {
   return {
@@ -51,7 +51,7 @@ describe('a node that is asked for its confirmation', () => {
   function bench(options: { readonly tokens?: string[]; readonly concurrency?: number } = {}) {
     const clock = new FakeClock();
     const node = new FakeNode(clock);
-    const askNode = createAskNode({
+    const pollConfirmation = createConfirmationPoller({
       dial: node.dial,
       identifyTimeoutMs: 2_000,
       rpcTimeoutMs: 10_000,
@@ -63,11 +63,13 @@ describe('a node that is asked for its confirmation', () => {
     const aborter = new AbortController();
     let answer: boolean | undefined;
     const ask = () => {
-      void askNode({ node: sighted(node), runId, configurationDigest: digest }, 7n, aborter.signal).then(
-        (confirmed) => {
-          answer = confirmed;
-        },
-      );
+      void pollConfirmation(
+        { node: sighted(node), runId, configurationDigest: digest },
+        7n,
+        aborter.signal,
+      ).then((confirmed) => {
+        answer = confirmed;
+      });
     };
     return { clock, node, ask, aborter, answer: () => answer };
   }

@@ -6,7 +6,7 @@ import type { Random } from '../../../shared/async/random.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { Dial, NodeAddress, NodeAgent } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
-import type { AskNode, PendingConfirmation } from './confirmations.js';
+import type { PendingConfirmation, PollConfirmation } from './confirmations.js';
 import { getRunStatus } from './retry/run-status.js';
 import { Session } from './session.js';
 
@@ -30,7 +30,7 @@ export function createIncumbentCheck({
   };
 }
 
-export interface AskNodeOptions extends ProbeOptions {
+export interface ConfirmationPollerOptions extends ProbeOptions {
   readonly rpcTimeoutMs: number;
   readonly tokens: () => readonly Secret[];
   readonly clock: Clock;
@@ -46,10 +46,10 @@ const pauses = { initialMs: 1_000, maxMs: 10_000 };
  * @returns what asks a node for the confirmation of a run, again and again: it must not be in provisioning
  * mode, and say that it came up with that run's configuration (design, section 6)
  */
-export function createAskNode(options: AskNodeOptions): AskNode {
+export function createConfirmationPoller(options: ConfirmationPollerOptions): PollConfirmation {
   const { dial, clock, random, concurrency = 64 } = options;
   let asking = 0;
-  const askOnce: AskNode = async (pending, fence, signal) => {
+  const askOnce: PollConfirmation = async (pending, fence, signal) => {
     asking += 1;
     try {
       // It came up as another boot, with another certificate.
@@ -79,7 +79,7 @@ async function isConfirmed(
   { node, runId, configurationDigest }: PendingConfirmation,
   fence: bigint,
   signal: AbortSignal,
-  { identifyTimeoutMs, rpcTimeoutMs, tokens }: AskNodeOptions,
+  { identifyTimeoutMs, rpcTimeoutMs, tokens }: ConfirmationPollerOptions,
 ): Promise<boolean> {
   const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
   if (found.identity !== node.identity || found.provisioning) return false;

@@ -10,8 +10,8 @@ import type { RunProgress } from './progress.js';
 async function lookingOn(bench: RunBench): Promise<[string, RunProgress][]> {
   const seen: [string, RunProgress][] = [];
   const look = (at: string) => {
-    const { step, wait, trouble } = run.progress;
-    seen.push([at, { step, wait, trouble }]);
+    const { step, wait, lastError } = run.progress;
+    seen.push([at, { step, wait, lastError }]);
   };
   bench.node.onCall = ({ rpc }) => look(rpc);
   const run = bench.start();
@@ -24,7 +24,7 @@ async function lookingOn(bench: RunBench): Promise<[string, RunProgress][]> {
 describe('a run', () => {
   it('says at each call which step it is at and until when it waits for the reply', async () => {
     const seen = await lookingOn(new RunBench());
-    expect(seen[0]).toEqual(['start', { step: undefined, wait: undefined, trouble: undefined }]);
+    expect(seen[0]).toEqual(['start', { step: undefined, wait: undefined, lastError: undefined }]);
     const calls = seen.slice(1, -1).map(([rpc, { step, wait }]) => {
       const limit =
         wait?.kind === 'REPLY' ? [wait.rpc, wait.attempt, wait.tries, wait.until - wait.since] : [];
@@ -36,7 +36,7 @@ describe('a run', () => {
       ['configure', 'CONFIGURE', 'Configure', 1, 5, 10_000],
       ['restart', 'RESTART', 'Restart', 1, 3, 10_000],
     ]);
-    expect(seen.at(-1)).toEqual(['end', { step: 'RESTART', wait: undefined, trouble: undefined }]);
+    expect(seen.at(-1)).toEqual(['end', { step: 'RESTART', wait: undefined, lastError: undefined }]);
   });
 
   it('says that it waits for a place for the helper, and then for the helper', async () => {
@@ -89,10 +89,10 @@ describe('a run', () => {
     await settle();
     await bench.clock.advance(1);
     expect(asked).toEqual(['identify', 'getInventory']);
-    const { step, wait, trouble } = run.progress;
+    const { step, wait, lastError } = run.progress;
     expect(step).toBe('GET_INVENTORY');
     expect(wait).toMatchObject({ kind: 'RETRY', attempt: 2, tries: 5 });
-    expect(trouble).toMatchObject({ code: 'UNAVAILABLE' });
+    expect(lastError).toMatchObject({ code: 'UNAVAILABLE' });
     await bench.finish(run);
   });
 });

@@ -33,7 +33,7 @@ export type RunWait =
   | { readonly kind: 'CREDENTIALS'; readonly why: string; readonly since: number };
 
 /** The last attempt of the step that failed, in words. */
-export interface StepTrouble {
+export interface LastAttemptError {
   /** gRPC status name, or empty where no RPC failed. */
   readonly code: string;
   /** A reason of a failed run, or one that the node gave; empty where there is none. */
@@ -48,7 +48,7 @@ export interface RunProgress {
   /** Undefined where the run waits for nobody. */
   readonly wait: RunWait | undefined;
   /** Of the step that it is at. */
-  readonly trouble: StepTrouble | undefined;
+  readonly lastError: LastAttemptError | undefined;
 }
 
 /** The call by which a step does its work, where it makes one. */
@@ -70,7 +70,7 @@ export class Progress implements RunProgress {
   #attempt = 1;
   #tries = 1;
   #wait: RunWait | undefined;
-  #trouble: StepTrouble | undefined;
+  #lastError: LastAttemptError | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -84,8 +84,8 @@ export class Progress implements RunProgress {
     return this.#wait;
   }
 
-  get trouble(): StepTrouble | undefined {
-    return this.#trouble;
+  get lastError(): LastAttemptError | undefined {
+    return this.#lastError;
   }
 
   enter(step: StepName, tries: number): void {
@@ -93,11 +93,11 @@ export class Progress implements RunProgress {
     this.#attempt = 1;
     this.#tries = tries;
     this.#wait = undefined;
-    this.#trouble = undefined;
+    this.#lastError = undefined;
   }
 
-  failed({ code, reason, message }: StepTrouble): void {
-    this.#trouble = { code, reason, message };
+  failed({ code, reason, message }: LastAttemptError): void {
+    this.#lastError = { code, reason, message };
   }
 
   /** @param rpc default the step's own */
@@ -136,7 +136,7 @@ export class Progress implements RunProgress {
     this.#wait = { kind: 'CREDENTIALS', why, since };
   }
 
-  waitedEnough(): void {
+  clearWait(): void {
     this.#wait = undefined;
   }
 }

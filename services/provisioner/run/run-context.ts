@@ -8,7 +8,7 @@ import type { DenyList } from '../enrolment/deny-list.js';
 import type { SigningSource } from '../enrolment/signing.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
 import type { Helper, HelperReply } from '../model/helper.js';
-import type { CutOff } from '../model/incomplete-run.js';
+import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
@@ -73,7 +73,7 @@ export interface Enrolment {
 }
 
 /** What a run needs of the rest of the service. */
-export interface RunSurroundings {
+export interface RunDependencies {
   readonly settings: RunSettings;
   readonly helper: Helper;
   readonly breaker: HelperBreaker;
@@ -89,7 +89,7 @@ export interface RunSurroundings {
   readonly confirmations: Confirmations;
 }
 
-export interface RunContext extends RunSurroundings {
+export interface RunContext extends RunDependencies {
   readonly task: RunTask;
   readonly agent: NodeAgent;
   readonly session: Session;
@@ -115,7 +115,7 @@ export interface RunContext extends RunSurroundings {
   /** Hex digest of what Configure sends. */
   configurationDigest?: string;
   /** Set where Configure was done, or may have been. */
-  configured?: CutOff;
+  configured?: IncompleteState;
 }
 
 /** How a step ended. */

@@ -4,7 +4,7 @@
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { StepName } from '../model/event.js';
-import type { CutOff } from '../model/incomplete-run.js';
+import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeKey } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
@@ -44,7 +44,7 @@ export interface RunTask {
   /** The versions from which the last upgrades in a row of this node started, oldest first. Default none. */
   readonly upgradedFrom?: readonly string[];
   /** An earlier run that had configured this node and ended without having restarted it. */
-  readonly cutOffRun?: RunId;
+  readonly incompleteRun?: RunId;
   /** Set where an operator wants a fence far ahead of the clock overtaken. */
   readonly force?: boolean;
 }
@@ -56,7 +56,7 @@ export interface RunResult {
   /** What is worth keeping for the next run of the same boot; undefined clears it. */
   readonly fetched: Fetched | undefined;
   /** Set where the run configured its node and did not see it restart. */
-  readonly cutOff?: CutOff | undefined;
+  readonly incomplete?: IncompleteState | undefined;
   /** The last that it came to; undefined where it came to none. */
   readonly lastStep?: StepName | undefined;
   /** Hex SHA-256 of the configuration that was made for the node; undefined where none was. */
@@ -86,7 +86,7 @@ export interface RunInProgress {
    */
   settle(): void;
   /** Shortens a run past the point of no return so that Restart is attempted before `graceMs` is over. */
-  hurry(graceMs: number): void;
+  shortenDeadlines(graceMs: number): void;
 }
 
 /** Starts a run. It publishes its steps; RUN_STARTED and RUN_FINISHED are the fleet's to publish. */

@@ -3,7 +3,7 @@
 
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import { cutOffBy, tellCutOff } from '../model/incomplete-run.js';
+import { annotateIncomplete, incompleteStateOf } from '../model/incomplete-run.js';
 import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
 import { Control } from './cancellation.js';
@@ -12,14 +12,14 @@ import { Progress } from './progress.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
 import {
   type RunContext,
-  type RunSurroundings,
+  type RunDependencies,
   reportFailedAttempt,
   type StepResult,
 } from './run-context.js';
 import { sequence } from './sequence.js';
 import { Session } from './session.js';
 
-export interface RunnerDependencies extends RunSurroundings {
+export interface RunnerDependencies extends RunDependencies {
   readonly dial: Dial;
   readonly fences: Fences;
   /** Gives the provisioning secrets that the site's nodes may hold, newest first; none where it has none. */
@@ -70,8 +70,8 @@ class Run implements RunInProgress {
     this.#control.settle();
   }
 
-  hurry(graceMs: number): void {
-    this.#control.hurry(graceMs);
+  shortenDeadlines(graceMs: number): void {
+    this.#control.shortenDeadlines(graceMs);
   }
 }
 
@@ -85,7 +85,7 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   const startedAt = clock.monotonic();
   // Whoever started the run tells the world of it before its first step does.
   await Promise.resolve();
-  if (task.cutOffRun !== undefined) warnOfCutOff(dependencies, task, session, task.cutOffRun);
+  if (task.incompleteRun !== undefined) warnOfCutOff(dependencies, task, session, task.incompleteRun);
   let agent: NodeAgent | undefined;
   let run: RunContext | undefined;
   let outcome: Outcome;
@@ -100,14 +100,14 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   }
   agent?.close();
   control.close();
-  const cutOff = cutOffBy(outcome, run?.configured);
+  const incomplete = incompleteStateOf(outcome, run?.configured);
   const provisioned = outcome.kind === 'PROVISIONED';
-  confirmations.runEnded(runId, { provisioned, cutOff, fence: session.fence });
+  confirmations.runEnded(runId, { provisioned, incomplete, fence: session.fence });
   const durationMs = clock.monotonic() - startedAt;
   const lastStep = progress.step;
   const configurationDigest = run?.configurationDigest;
-  const told = tellCutOff(outcome, cutOff);
-  return { runId, outcome: told, fetched, cutOff, configurationDigest, durationMs, lastStep };
+  const told = annotateIncomplete(outcome, incomplete);
+  return { runId, outcome: told, fetched, incomplete, configurationDigest, durationMs, lastStep };
 }
 
 function warnOfCutOff({ log }: RunnerDependencies, { node }: RunTask, session: Session, by: RunId): void {

@@ -1,7 +1,7 @@
 // All discovery services together: one watch for each, whether one stands, and a cycle of all of them.
 
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { Watch, type WatchOptions, type WatchStanding } from './watch.js';
+import { Watch, type WatchOptions, type WatchStatus } from './watch.js';
 
 export interface SightingsOptions extends Omit<WatchOptions, 'discovery'> {
   /** host:port of each service. */
@@ -23,18 +23,20 @@ export class Sightings {
 
   /** How many watches stand. */
   get connected(): number {
-    return this.#watches.filter((watch) => watch.whyNot === undefined).length;
+    return this.#watches.filter((watch) => watch.disconnectedReason === undefined).length;
   }
 
   /** How each watch does, in the order of the configuration. */
-  get standings(): readonly WatchStanding[] {
-    return this.#watches.map((watch) => watch.standing);
+  get statuses(): readonly WatchStatus[] {
+    return this.#watches.map((watch) => watch.status);
   }
 
   /** Why no watch stands, a sentence for people; undefined where one does. */
-  get whyNone(): string | undefined {
+  get disconnectedReason(): string | undefined {
     if (this.connected > 0) return undefined;
-    const reasons = this.#watches.map(({ discovery, whyNot }) => `${discovery}: ${whyNot}`);
+    const reasons = this.#watches.map(
+      ({ discovery, disconnectedReason }) => `${discovery}: ${disconnectedReason}`,
+    );
     return `no discovery service is watched (${reasons.join('; ')})`;
   }
 

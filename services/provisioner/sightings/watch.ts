@@ -45,7 +45,7 @@ export interface WatchOptions {
 }
 
 /** How a watch does. */
-export interface WatchStanding {
+export interface WatchStatus {
   readonly discovery: string;
   /** True where it stands and has all that was there. */
   readonly connected: boolean;
@@ -92,12 +92,12 @@ export class Watch {
   }
 
   /** Why the watch does not stand; undefined where it does. */
-  get whyNot(): string | undefined {
+  get disconnectedReason(): string | undefined {
     if (this.#synced) return undefined;
     return this.#lastError === '' ? 'it was not reached yet' : this.#lastError;
   }
 
-  get standing(): WatchStanding {
+  get status(): WatchStatus {
     return {
       discovery: this.discovery,
       connected: this.#synced,

@@ -214,7 +214,7 @@ function standingOf({ state, until, run, since }: HostView, place: number): Host
     case 'RUNNING':
       return {
         state,
-        progress: run?.progress ?? { step: undefined, wait: undefined, trouble: undefined },
+        progress: run?.progress ?? { step: undefined, wait: undefined, lastError: undefined },
       };
     case 'HELD':
     case 'BACKING_OFF':

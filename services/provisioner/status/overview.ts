@@ -33,7 +33,7 @@ export interface OverviewOptions {
   readonly confirmations: Pick<Confirmations, 'pending' | 'waitsFor'>;
   readonly helper: Pick<SiteHelper, 'waiting'>;
   readonly breaker: Pick<Breaker, 'standing'>;
-  readonly sightings: Pick<Sightings, 'standings' | 'whyNone'>;
+  readonly sightings: Pick<Sightings, 'statuses' | 'disconnectedReason'>;
   readonly pause: Pick<OperatorPause, 'note'>;
   readonly readiness: () => Readiness;
   readonly log: () => EventLogStatus;
@@ -83,7 +83,7 @@ export class Overview implements EventSink {
       outcomes,
       confirmations: { pending: confirmations.pending, confirmed, missed },
       breaker: breaker.standing,
-      discoveries: sightings.standings,
+      discoveries: sightings.statuses,
       log: log(),
       credentials: credentials(),
     };
@@ -125,7 +125,7 @@ export class Overview implements EventSink {
       workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
       runsPerSecond: this.#tally.perSecond.runs,
       intervalMs: freshness.intervalMs,
-      discoveryMissing: sightings.whyNone,
+      discoveryMissing: sightings.disconnectedReason,
       queueLimit: bounds.queueLimit,
       queueIsFull: fleet.status.queued >= bounds.queueLimit,
       helper: {

@@ -8,7 +8,7 @@ import type { CredentialSources } from './credentials.js';
 
 export interface ReadinessSources extends Pick<CredentialSources, 'certificate' | 'signer'> {
   readonly stopping: boolean;
-  readonly sightings: Pick<Sightings, 'whyNone'>;
+  readonly sightings: Pick<Sightings, 'disconnectedReason'>;
   readonly eventLog: Pick<EventLog, 'status'>;
   readonly breaker: Pick<Breaker, 'standing'>;
 }
@@ -16,7 +16,7 @@ export interface ReadinessSources extends Pick<CredentialSources, 'certificate' 
 /** A failing event log, helper or signing key leaves the provisioner ready, with a warning in `but`. */
 export function readinessOf(sources: ReadinessSources): Readiness {
   const { stopping, certificate, signer, sightings, eventLog, breaker } = sources;
-  const why = stopping ? 'stopping' : (certificate?.expiryMessage ?? sightings.whyNone);
+  const why = stopping ? 'stopping' : (certificate?.expiryMessage ?? sightings.disconnectedReason);
   if (why !== undefined) return { ready: false, why };
   const { failing, error } = eventLog.status;
   const { open, reason } = breaker.standing;

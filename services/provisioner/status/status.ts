@@ -3,7 +3,7 @@
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { BreakerStanding } from '../fleet/breaker.js';
 import type { FleetStatus } from '../fleet/fleet.js';
-import type { WatchStanding } from '../sightings/watch.js';
+import type { WatchStatus } from '../sightings/watch.js';
 import type { PauseNote } from '../store/pause-store.js';
 import type { CredentialState } from './credentials.js';
 import type { RateName } from './rates.js';
@@ -58,7 +58,7 @@ export interface ProvisionerStatus extends ProvisionerInfo {
   };
   readonly breaker: BreakerStanding;
   /** In the order of the configuration. */
-  readonly discoveries: readonly WatchStanding[];
+  readonly discoveries: readonly WatchStatus[];
   /** Undefined where there is none. */
   readonly log: EventLogStatus | undefined;
   readonly credentials: readonly CredentialState[];

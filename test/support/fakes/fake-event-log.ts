@@ -5,7 +5,7 @@ import type {
   EventLogReader,
   GapCause,
   LogItem,
-  Stretch,
+  ReadRange,
 } from '../../../services/provisioner/model/log-reader.js';
 import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 
@@ -60,7 +60,7 @@ export class FakeEventLog implements EventLogReader {
     return [gap(after + 1, this.#removed, 'RETENTION'), ...items].slice(0, max);
   }
 
-  readOf(identity: string, { order, at, max }: Stretch): LogItem[] {
+  readOf(identity: string, { order, at, max }: ReadRange): LogItem[] {
     const items = this.#items.filter((item) => item.kind === 'GAP' || item.header.identity === identity);
     if (order === 'NEWEST_FIRST') {
       return items

@@ -1,6 +1,6 @@
 // Runs that end when and how a test says, in place of the sequence.
 
-import type { CutOff } from '../../../services/provisioner/model/incomplete-run.js';
+import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
 import type { Interruption, Outcome } from '../../../services/provisioner/model/outcome.js';
 import type { RunProgress } from '../../../services/provisioner/run/progress.js';
 import type {
@@ -15,7 +15,7 @@ import { type BootId, newRunId, type RunId } from '../../../shared/model/identit
 export class FakeRun implements RunInProgress {
   readonly runId: RunId = newRunId();
   readonly fence = 7n;
-  progress: RunProgress = { step: undefined, wait: undefined, trouble: undefined };
+  progress: RunProgress = { step: undefined, wait: undefined, lastError: undefined };
   readonly task: RunTask;
   readonly finished: Promise<RunResult>;
   readonly interruptions: Interruption[] = [];
@@ -40,15 +40,15 @@ export class FakeRun implements RunInProgress {
     this.settled = true;
   }
 
-  hurry(graceMs: number): void {
+  shortenDeadlines(graceMs: number): void {
     this.hurriedMs = graceMs;
   }
 
   /** Ends the run. Its effects are there once promises have settled. */
-  end(outcome: Outcome, fetched?: Fetched, cutOff?: CutOff): void {
+  end(outcome: Outcome, fetched?: Fetched, incomplete?: IncompleteState): void {
     this.ended = true;
     const lastStep = this.progress.step;
-    this.#end({ runId: this.runId, outcome, fetched, cutOff, durationMs: 5, lastStep });
+    this.#end({ runId: this.runId, outcome, fetched, incomplete, durationMs: 5, lastStep });
   }
 }
 

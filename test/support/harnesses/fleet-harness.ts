@@ -3,7 +3,7 @@
 import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
 import { Fleet, type FleetOptions } from '../../../services/provisioner/fleet/fleet.js';
 import { Freshness } from '../../../services/provisioner/fleet/staleness.js';
-import type { CutOff } from '../../../services/provisioner/model/incomplete-run.js';
+import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
 import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
 import type { FailureReason, Outcome } from '../../../services/provisioner/model/outcome.js';
 import type { Fetched } from '../../../services/provisioner/run/run.js';
@@ -49,8 +49,8 @@ export class FleetBench {
   }
 
   /** Ends the run that was started last. */
-  async end(outcome: Outcome, fetched?: Fetched, cutOff?: CutOff): Promise<void> {
-    this.runs.last.end(outcome, fetched, cutOff);
+  async end(outcome: Outcome, fetched?: Fetched, incomplete?: IncompleteState): Promise<void> {
+    this.runs.last.end(outcome, fetched, incomplete);
     await settle();
   }
 

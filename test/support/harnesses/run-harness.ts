@@ -53,7 +53,7 @@ export class RunBench {
   readonly confirmations = new Confirmations({
     clock: this.clock,
     events: this.sink,
-    askNode: async () => false,
+    pollConfirmation: async () => false,
     timeoutMs: () => 120_000,
   });
   readonly startRun: StartRun;

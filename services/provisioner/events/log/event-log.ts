@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { EventHeader, EventLogReader, LogItem, Stretch } from '../../model/log-reader.js';
+import type { EventHeader, EventLogReader, LogItem, ReadRange } from '../../model/log-reader.js';
 import { type LogStore, StoreError } from '../../store/log-store.js';
 import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.js';
 import { headerOf } from './header.js';
@@ -131,7 +131,7 @@ export class EventLog implements EventSink, EventLogReader {
     return readItems(this.#store, { after, max, first: this.#first, last: this.#last });
   }
 
-  readOf(identity: string, stretch: Stretch): LogItem[] {
+  readOf(identity: string, stretch: ReadRange): LogItem[] {
     return readTimeline(this.#store, identity, stretch, { first: this.#oldest, last: this.#last });
   }
 

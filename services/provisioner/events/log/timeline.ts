@@ -1,6 +1,6 @@
 // The events of one node, in either direction, with the gaps between them: what is missing may have been about it.
 
-import type { LogItem, Stretch } from '../../model/log-reader.js';
+import type { LogItem, ReadRange } from '../../model/log-reader.js';
 import type { LogStore } from '../../store/log-store.js';
 import { firstOf, lastOf } from '../../store/record.js';
 
@@ -16,7 +16,7 @@ export interface Bounds {
 export function readTimeline(
   store: TimelineStore,
   identity: string,
-  stretch: Stretch,
+  stretch: ReadRange,
   bounds: Bounds,
 ): LogItem[] {
   return stretch.order === 'OLDEST_FIRST'
@@ -27,7 +27,7 @@ export function readTimeline(
 function forward(
   store: TimelineStore,
   identity: string,
-  { at, max }: Stretch,
+  { at, max }: ReadRange,
   { first, last }: Bounds,
 ): LogItem[] {
   const from = Math.max(at + 1, first);
@@ -46,7 +46,7 @@ function forward(
 function backward(
   store: TimelineStore,
   identity: string,
-  { at, max }: Stretch,
+  { at, max }: ReadRange,
   { first, last }: Bounds,
 ): LogItem[] {
   const from = Math.min(at, last);

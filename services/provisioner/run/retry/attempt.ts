@@ -59,7 +59,7 @@ export async function attemptOnce<T>(
     if (!aborter.signal.aborted) throw error;
     return isOver() ? { kind: 'CUT' } : { kind: 'FAILED', failure: cutShort };
   } finally {
-    progress.waitedEnough();
+    progress.clearWait();
     off();
     hurry?.cancel();
   }

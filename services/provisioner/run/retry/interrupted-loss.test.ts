@@ -125,7 +125,7 @@ describe('a service that stops while a node is shut down', () => {
     await bench.clock.advance(1_000);
     const at = bench.clock.monotonic();
     run.interrupt('STOPPING');
-    run.hurry(ms);
+    run.shortenDeadlines(ms);
     const { outcome } = await bench.finish(run);
     return { outcome, tookMs: bench.clock.monotonic() - at };
   };
@@ -211,7 +211,7 @@ describe('a run that is interrupted while the reply to UpdateRelease is lost', (
     await bench.clock.advance(1_000);
     const at = bench.clock.monotonic();
     run.interrupt('STOPPING');
-    run.hurry(graceMs);
+    run.shortenDeadlines(graceMs);
     expect((await bench.finish(run)).outcome).toEqual(upgraded);
     expect(bench.clock.monotonic() - at).toBeLessThan(graceMs);
   });

@@ -2,14 +2,14 @@
 
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
 import { deferralOf } from '../decision.js';
-import { givenBack } from '../helper-breaker.js';
+import { cancelledByBreaker } from '../helper-breaker.js';
 import { failStep, known, type RunContext, type StepResult } from '../run-context.js';
 
 export async function askHelper(run: RunContext): Promise<StepResult> {
   const { control, clock, progress, breaker } = run;
   const { runId } = run.session;
-  if (!breaker.mayAsk(runId)) return { kind: 'ENDED', outcome: givenBack };
-  control.asksHelper();
+  if (!breaker.allowsCall(runId)) return { kind: 'ENDED', outcome: cancelledByBreaker };
+  control.markHelperNeeded();
   const startedAt = clock.monotonic();
   const aborter = new AbortController();
   const off = control.onChange(() => {
@@ -36,10 +36,10 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
     return { kind: 'ENDED', outcome: control.end };
   } finally {
     control.resumeTimeout();
-    progress.waitedEnough();
+    progress.clearWait();
     off();
   }
-  control.helperAnswered();
+  control.markHelperDone();
   breaker.answered();
   return decided(run.reply);
 }

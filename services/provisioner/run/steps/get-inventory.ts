@@ -1,13 +1,13 @@
 // GetInventory: facts about the node, for the helper. What an earlier run fetched from the same boot serves
 // as long as it is young.
 
-import { inventoryServesIntervals } from '../../model/inventory.js';
+import { inventoryTtlIntervals } from '../../model/inventory.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { keep, type RunContext, type StepResult } from '../run-context.js';
 
 export async function getInventory(run: RunContext, tries: number): Promise<StepResult> {
   const held = run.fetched?.inventory;
-  const servesMs = inventoryServesIntervals * run.intervalMs();
+  const servesMs = inventoryTtlIntervals * run.intervalMs();
   if (held !== undefined && run.clock.monotonic() - held.fetchedAt < servesMs) {
     run.inventory = held.value;
     return { kind: 'SKIPPED' };

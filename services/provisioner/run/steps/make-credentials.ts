@@ -73,7 +73,7 @@ async function usableIssuer(run: RunContext): Promise<ServerTokenIssuer | undefi
       await wait(run, askAgainMs);
     }
   } finally {
-    progress.waitedEnough();
+    progress.clearWait();
     control.resumeTimeout();
   }
 }

@@ -1,14 +1,14 @@
 // Shutdown: the helper does not want the node. A node that refuses is warned about and left alone.
 
 import type { Outcome } from '../../model/outcome.js';
-import { reasonGiven } from '../decision.js';
+import { helperMessage } from '../decision.js';
 import { settleShutdown } from '../retry/reconcile.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { describe } from '../retry/retry-policy.js';
 import { known, type RunContext, type StepResult } from '../run-context.js';
 
 export async function shutDown(run: RunContext, tries: number): Promise<StepResult> {
-  const message = reasonGiven(known(run.reply, 'the helper’s reply'));
+  const message = helperMessage(known(run.reply, 'the helper’s reply'));
   if (message === '') warn(run, 'the helper wants the node shut down and gives no reason');
   const outcome: Outcome = { kind: 'SHUT_DOWN', message };
   const result = await callNode(run, {

@@ -1,20 +1,20 @@
 // What a host waits for while a run works on it: the node, the helper, a place for it, or what signs.
 
-import type { RunProgress, RunWait, StepTrouble } from '../../run/progress.js';
+import type { LastAttemptError, RunProgress, RunWait } from '../../run/progress.js';
 import { colon, count, helpOn, say, span, todo } from './format.js';
 import type { Wait, WaitContext } from './wait.js';
 
 /** @param progress with its times in Unix milliseconds */
 export function runWaits(progress: RunProgress, circumstances: WaitContext): Wait[] {
-  const { wait, step, trouble } = progress;
+  const { wait, step, lastError } = progress;
   if (wait === undefined || step === undefined) return [];
   const waited = span(circumstances.now - wait.since);
   switch (wait.kind) {
     case 'REPLY':
-      return [{ cause: 'NODE', until: wait.until, message: replyMessage(wait, step, waited, trouble) }];
+      return [{ cause: 'NODE', until: wait.until, message: replyMessage(wait, step, waited, lastError) }];
     case 'RETRY': {
       const next = `${step} is tried again, attempt ${wait.attempt} of ${wait.tries}`;
-      return [{ cause: 'NODE', until: wait.until, message: say(next, troubleMessage(trouble)) }];
+      return [{ cause: 'NODE', until: wait.until, message: say(next, troubleMessage(lastError)) }];
     }
     case 'HELPER_SLOT': {
       const { slots, waiting } = circumstances.helper;
@@ -43,20 +43,20 @@ function replyMessage(
   { rpc, attempt, tries }: Extract<RunWait, { kind: 'REPLY' }>,
   step: string,
   waited: string,
-  trouble: StepTrouble | undefined,
+  lastError: LastAttemptError | undefined,
 ): string {
   const what =
     rpc === 'GetRunStatus'
       ? `The node is asked what became of ${step}, the reply to which was lost (GetRunStatus, called ${waited} ago)`
       : `The node has to answer ${rpc}, called ${waited} ago, attempt ${attempt} of ${tries}`;
-  return say(what, troubleMessage(trouble));
+  return say(what, troubleMessage(lastError));
 }
 
 const unanswered: readonly string[] = ['UNAVAILABLE', 'DEADLINE_EXCEEDED'];
 
-function troubleMessage(trouble: StepTrouble | undefined): string {
-  if (trouble === undefined) return '';
-  const { code, reason, message } = trouble;
+function troubleMessage(lastError: LastAttemptError | undefined): string {
+  if (lastError === undefined) return '';
+  const { code, reason, message } = lastError;
   // The message of a call begins with its code.
   const what = reason === '' ? message : `${reason}${colon(message)}`;
   const help = helpOn(reason !== '' ? reason : unanswered.includes(code) ? 'UNREACHABLE' : 'RPC_FAILED');

@@ -84,12 +84,12 @@ describe('a host that a run works on', () => {
     since: now - 3_000,
     until: now + 7_000,
   } as const;
-  const trouble = { code: 'UNAVAILABLE', reason: '', message: 'UNAVAILABLE: connection dropped' };
+  const lastError = { code: 'UNAVAILABLE', reason: '', message: 'UNAVAILABLE: connection dropped' };
   const running = (progress: Extract<HostSituation, { state: 'RUNNING' }>['progress'], under = {}) =>
     waits({ standing: { state: 'RUNNING', progress }, under });
 
   it('waits for the node: which call, which attempt, since when, what went wrong before', () => {
-    const [wait] = running({ step: 'CONFIGURE', wait: call, trouble });
+    const [wait] = running({ step: 'CONFIGURE', wait: call, lastError });
     expect(wait).toMatchObject({ cause: 'NODE', until: now + 7_000 });
     expect(wait?.message).toMatch(
       /^The node has to answer Configure, called 3s ago, attempt 2 of 5\. Before that it failed: UNAVAILABLE: connection dropped\. What to do: See that the agent runs/,
@@ -98,19 +98,19 @@ describe('a host that a run works on', () => {
 
   it('waits for the next attempt', () => {
     const wait = { kind: 'RETRY', attempt: 3, tries: 5, since: now, until: now + 1_500 } as const;
-    const [said] = running({ step: 'GET_INVENTORY', wait, trouble });
+    const [said] = running({ step: 'GET_INVENTORY', wait, lastError });
     expect(said).toMatchObject({ cause: 'NODE', until: now + 1_500 });
     expect(said?.message).toMatch(/^GET_INVENTORY is tried again, attempt 3 of 5\. Before that/);
   });
 
   it('waits for the node’s account of a call whose reply was lost', () => {
-    const [wait] = running({ step: 'RESTART', wait: { ...call, rpc: 'GetRunStatus' }, trouble });
+    const [wait] = running({ step: 'RESTART', wait: { ...call, rpc: 'GetRunStatus' }, lastError });
     expect(wait?.message).toMatch(/asked what became of RESTART, the reply to which was lost/);
   });
 
   it('is told what the node itself gave as the reason', () => {
     const stubborn = { code: 'UNAUTHENTICATED', reason: 'PROOF_INVALID', message: 'proof does not match' };
-    expect(said(running({ step: 'GET_JWT', wait: call, trouble: stubborn }))).toContain(
+    expect(said(running({ step: 'GET_JWT', wait: call, lastError: stubborn }))).toContain(
       adviceByReason.PROOF_INVALID,
     );
   });
@@ -119,7 +119,7 @@ describe('a host that a run works on', () => {
     const [wait] = running({
       step: 'HELPER',
       wait: { kind: 'HELPER_SLOT', since: now - 90_000 },
-      trouble: undefined,
+      lastError: undefined,
     });
     expect(wait).toMatchObject({ cause: 'HELPER_SLOT', until: undefined });
     expect(wait?.message).toBe(
@@ -132,7 +132,7 @@ describe('a host that a run works on', () => {
     const [wait] = running({
       step: 'HELPER',
       wait: { kind: 'HELPER', since: now - 4_000 },
-      trouble: undefined,
+      lastError: undefined,
     });
     expect(wait).toMatchObject({ cause: 'HELPER', until: now + 6_000 });
   });
@@ -142,15 +142,15 @@ describe('a host that a run works on', () => {
     const [wait] = running({
       step: 'CREDENTIALS',
       wait: { kind: 'CREDENTIALS', why, since: now - 4_000 },
-      trouble: undefined,
+      lastError: undefined,
     });
     expect(wait).toMatchObject({ cause: 'CREDENTIALS', until: undefined });
     expect(wait?.message).toContain(why);
   });
 
   it('waits for nothing while the provisioner is at it', () => {
-    expect(running({ step: 'CREDENTIALS', wait: undefined, trouble: undefined })).toEqual([]);
-    expect(running({ step: undefined, wait: undefined, trouble: undefined }, { pause })).toEqual([]);
+    expect(running({ step: 'CREDENTIALS', wait: undefined, lastError: undefined })).toEqual([]);
+    expect(running({ step: undefined, wait: undefined, lastError: undefined }, { pause })).toEqual([]);
   });
 });
 
