@@ -16,7 +16,7 @@ test('lists files without their content', () => {
     reason: '',
     message: '',
     inputJson: '{}',
-    trial: { verdict: { kind: 'REPLY', reply, text: '' }, exitCode: 0, stderr: '', durationMs: 1 },
+    helperRun: { verdict: { kind: 'REPLY', reply, text: '' }, exitCode: 0, stderr: '', durationMs: 1 },
     reply,
     serverClaimsJson: '',
     currentVersion: '',

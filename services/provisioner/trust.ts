@@ -118,8 +118,8 @@ async function openSigning(
   const files = new SigningFiles({ key, token }, options);
   // The key is looked at also by itself, so that a token that cannot be used does not hide what is wrong with it.
   const states = await Promise.all([
-    new SigningFiles({ key, token: undefined }, options).look(),
-    files.look(),
+    new SigningFiles({ key, token: undefined }, options).load(),
+    files.load(),
   ]);
   const problems = new Map<string, Problem>();
   for (const state of states) {

@@ -27,7 +27,7 @@ import { createMeters, showState } from './metrics.js';
 import type { Dial } from './model/node-agent.js';
 import type { ProvisionedEvent } from './model/node-event.js';
 import { createDialer, createFirstContact, type DialerOptions } from './node-client/dialer.js';
-import { Room } from './operator/dry-run/byte-budget.js';
+import { ByteBudget } from './operator/dry-run/byte-budget.js';
 import { LastInputs } from './operator/dry-run/last-inputs.js';
 import { OperatorControl } from './operator/operator-control.js';
 import { Confirmations, confirmTimeoutMs } from './run/confirmations.js';
@@ -155,7 +155,7 @@ export function createProvisioner(
       },
       features: config.features,
     },
-    helper: inputs.watching(helper),
+    helper: inputs.recording(helper),
     breaker,
     dial,
     fences,
@@ -237,7 +237,7 @@ export function createProvisioner(
     ...timeouts,
     wishes: fleet.wishes,
     roster: fleet.roster,
-    account: (identity) => overview.hosts.of(identity)?.host,
+    getHost: (identity) => overview.hosts.of(identity)?.host,
     dial,
     firstContact: createFirstContact(dialing),
     networks: dialing.networks,
@@ -247,8 +247,8 @@ export function createProvisioner(
     clock,
     random,
     dryRuns: {
-      trials: helper,
-      room: new Room(),
+      helper,
+      budget: new ByteBudget(),
       inputs,
       upgradedFrom: (identity) => fleet.roster.upgradedFrom(identity),
       features: config.features,

@@ -8,7 +8,7 @@ import {
   createFirstContact,
   type DialerOptions,
 } from '../../services/provisioner/node-client/dialer.js';
-import type { Place } from '../../services/provisioner/operator/identify-node.js';
+import type { NodeLocation } from '../../services/provisioner/operator/identify-node.js';
 import { reprovision } from '../../services/provisioner/operator/reprovision.js';
 import { Fences } from '../../services/provisioner/run/fences.js';
 import { systemClock } from '../../shared/async/clock.js';
@@ -43,7 +43,11 @@ async function configuredNode() {
   return { sighted, isBack };
 }
 
-function put(identity: Identity, place: Place, firstContact: FirstContact = createFirstContact(dialing)) {
+function put(
+  identity: Identity,
+  place: NodeLocation,
+  firstContact: FirstContact = createFirstContact(dialing),
+) {
   return reprovision(
     {
       dial: createDialer(dialing),

@@ -6,10 +6,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { z } from 'zod';
-import { judge } from '../../services/provisioner/helper/interpret-result.js';
+import { interpretHelperResult } from '../../services/provisioner/helper/interpret-result.js';
 import { CoprocessPool } from '../../services/provisioner/helper/spawner/persistent/pool.js';
 import { PipePool } from '../../services/provisioner/helper/spawner/pipes.js';
-import type { Loss, ProgramReport, Setup } from '../../services/provisioner/helper/spawner/protocol.js';
+import type {
+  ProcessLoss,
+  ProgramReport,
+  Setup,
+} from '../../services/provisioner/helper/spawner/protocol.js';
 import { HelperError } from '../../services/provisioner/model/helper.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
@@ -33,7 +37,7 @@ interface Answered {
 /** A pool over a script, and what it says of its processes. */
 async function poolOver(body: string, clock: FakeClock, pipes = new PipePool(() => {})) {
   const started: number[] = [];
-  const losses: Array<Loss | undefined> = [];
+  const losses: Array<ProcessLoss | undefined> = [];
   const setup: Setup = {
     mode: 'persistent',
     command: [await bench.script(body)],
@@ -82,7 +86,7 @@ test('what a program writes within 2 ms of its answer is no answer to what it is
     async () => losses,
     ({ length }) => length === 1,
   );
-  expect(losses).toMatchObject([{ cause: { how: 'OUT_OF_TURN' }, asked: false, answered: 1 }]);
+  expect(losses).toMatchObject([{ cause: { how: 'PROTOCOL_ERROR' }, asked: false, answered: 1 }]);
   expect(started).toHaveLength(1);
   await clock.advance(1);
   expect(await next).toMatchObject({ output: 'answer', report: { end: answered } });
@@ -206,7 +210,7 @@ test('what may be an answer means the same as in exec mode', async () => {
 function inExecMode(stdout: string) {
   const end = { how: 'EXITED', code: 0, signal: null } as const;
   try {
-    return judge({ end, stdout: Buffer.from(stdout), stderr: '', timeoutMs: 1_000 });
+    return interpretHelperResult({ end, stdout: Buffer.from(stdout), stderr: '', timeoutMs: 1_000 });
   } catch (error) {
     if (error instanceof HelperError) return { reason: error.reason };
     throw error;

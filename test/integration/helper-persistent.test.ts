@@ -157,7 +157,7 @@ describe('a helper that answers line by line', () => {
     const helper = await persistent(counting);
     const { pid } = await counted(helper);
     const never = new AbortController().signal;
-    const trial = await helper.tryOut(Buffer.from('{\n  "identity": "n1"\r\n}\n'), never);
+    const trial = await helper.dryRun(Buffer.from('{\n  "identity": "n1"\r\n}\n'), never);
     expect(trial).toMatchObject({
       verdict: { kind: 'REPLY', text: `{"msg":"${pid} 2"}` },
       exitCode: undefined,
@@ -354,7 +354,7 @@ describe('a helper that says for which node its answer is', () => {
   test('is tried out like one that is asked about a node', async () => {
     const helper = await persistentNode(`answer({ identity: 'n1' });`);
     const never = new AbortController().signal;
-    const { verdict } = await helper.tryOut(Buffer.from('{"identity":"n2"}'), never, 'n2' as Identity);
+    const { verdict } = await helper.dryRun(Buffer.from('{"identity":"n2"}'), never, 'n2' as Identity);
     expect(verdict).toMatchObject({ kind: 'FAILED', reason: 'HELPER_INVALID' });
     await nothingIsLeft();
     expect(await ask(helper, named('n1'))).toMatchObject({ msg: '' });

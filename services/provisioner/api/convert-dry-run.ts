@@ -16,15 +16,15 @@ const noExitCode = -1;
 
 /** The answer to TestHelper. What private key the helper gave is left out; that it gave one is said. */
 export function toTestHelperResponse(run: DryRun): TestHelperResponse {
-  const { trial, reply } = run;
+  const { helperRun, reply } = run;
   return {
     outcome: Outcome[run.outcome],
     reason: run.reason,
     message: run.message,
     inputJson: run.inputJson,
-    duration: toDuration(trial.durationMs),
-    exitCode: trial.exitCode ?? noExitCode,
-    stderr: trial.stderr,
+    duration: toDuration(helperRun.durationMs),
+    exitCode: helperRun.exitCode ?? noExitCode,
+    stderr: helperRun.stderr,
     reply: reply && toReply(reply),
     serverClaimsJson: run.serverClaimsJson,
     currentVersion: run.currentVersion,

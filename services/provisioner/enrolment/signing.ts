@@ -103,7 +103,7 @@ export class SigningFiles implements SigningSource {
   /** Looks at the files. A change for the worse is warned about once, one for the better told. */
   async current(): Promise<SigningState> {
     // Those who ask while somebody looks wait for the same look.
-    this.#looking ??= this.look().finally(() => {
+    this.#looking ??= this.load().finally(() => {
       this.#looking = undefined;
     });
     const state = await this.#looking;
@@ -120,7 +120,7 @@ export class SigningFiles implements SigningSource {
   }
 
   /** Looks at the files, reads them where they have changed, and says nothing of them. */
-  async look(): Promise<SigningState> {
+  async load(): Promise<SigningState> {
     const { key: keyPath, token: tokenPath } = this.#paths;
     const now = this.#options.clock.now() / 1000;
     // Taken before they are read: what is written meanwhile is seen by the next look.

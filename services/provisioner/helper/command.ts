@@ -38,7 +38,10 @@ function split(text: string): string[] {
  * @param path the value of PATH
  * @returns a sentence, or undefined where nothing speaks against it
  */
-export async function startProblem(program: string, path: string | undefined): Promise<string | undefined> {
+export async function findStartProblem(
+  program: string,
+  path: string | undefined,
+): Promise<string | undefined> {
   if (program.includes('/')) return fileProblem(program);
   const folders = (path ?? '').split(':');
   let problem: string | undefined;

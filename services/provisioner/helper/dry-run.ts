@@ -6,7 +6,7 @@ import type { HelperReply } from '../model/helper.js';
 import type { HelperFailureReason } from '../model/outcome.js';
 
 /** What came of one trial. */
-export interface HelperTrial {
+export interface HelperDryRun {
   readonly verdict: /** `text` is what it wrote. */
     | { readonly kind: 'REPLY'; readonly reply: HelperReply; readonly text: string }
     | { readonly kind: 'FAILED'; readonly reason: HelperFailureReason; readonly message: string };
@@ -19,7 +19,7 @@ export interface HelperTrial {
 }
 
 /** Tries the site's helper out. */
-export interface HelperTrials {
+export interface HelperDryRunner {
   /**
    * Runs the helper on an input, which it is given as it is. Trials wait for a slot as nodes do, and one goes on at a
    * time: however many there are, they take no more than one slot from the nodes.
@@ -27,5 +27,5 @@ export interface HelperTrials {
    * @param asked the node that the input is about, where it says so
    * @throws the signal's reason where it was aborted
    */
-  tryOut(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperTrial>;
+  dryRun(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperDryRun>;
 }

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../shared/model/identity.js';
-import { type HelperRun, judge } from './interpret-result.js';
+import { type HelperRun, interpretHelperResult } from './interpret-result.js';
 
 const good = '{"msg":"fine"}';
 
 function judged(end: HelperRun['end'], stdout = '', stderr = ''): unknown {
   try {
-    return judge({ end, stdout: Buffer.from(stdout), stderr, timeoutMs: 10_000 });
+    return interpretHelperResult({ end, stdout: Buffer.from(stdout), stderr, timeoutMs: 10_000 });
   } catch (error) {
     return error;
   }
@@ -44,7 +44,7 @@ test('no byte is HELPER_EMPTY, with what the helper said on stderr; a blank line
 test('bytes that are no UTF-8 become replacement characters', () => {
   const stdout = Buffer.concat([Buffer.from('{"msg":"'), Buffer.from([0xe9, 0xff]), Buffer.from('"}')]);
   const end = { how: 'EXITED', code: 0, signal: null } as const;
-  expect(judge({ end, stdout, stderr: '', timeoutMs: 1 }).msg).toBe('\ufffd\ufffd');
+  expect(interpretHelperResult({ end, stdout, stderr: '', timeoutMs: 1 }).msg).toBe('\ufffd\ufffd');
 });
 
 const hint = 'helper_mode: persistent needs a program that answers line by line';
@@ -94,8 +94,8 @@ test('a long-lived program that is late is HELPER_TIMEOUT, with a hint where it 
 });
 
 test('a long-lived program that answers out of turn is HELPER_INVALID', () => {
-  for (const fault of ['MORE_THAN_A_LINE', 'BEFORE_IT_HAD_READ'] as const) {
-    expect(judged({ how: 'OUT_OF_TURN', fault }, good)).toMatchObject({
+  for (const fault of ['MULTIPLE_LINES', 'INPUT_NOT_READ'] as const) {
+    expect(judged({ how: 'PROTOCOL_ERROR', fault }, good)).toMatchObject({
       reason: 'HELPER_INVALID',
       message: expect.stringContaining('helper_mode: persistent'),
     });
@@ -105,8 +105,8 @@ test('a long-lived program that answers out of turn is HELPER_INVALID', () => {
 test('only a line can be for another node than the one asked about', () => {
   const asked = 'n1' as Identity;
   const run = { stdout: Buffer.from('{"identity":"n2","msg":"fine"}'), stderr: '', timeoutMs: 1, asked };
-  expect(judge({ ...run, end: { how: 'EXITED', code: 0, signal: null } }).msg).toBe('fine');
-  expect(() => judge({ ...run, end: { how: 'ANSWERED' } })).toThrow(
+  expect(interpretHelperResult({ ...run, end: { how: 'EXITED', code: 0, signal: null } }).msg).toBe('fine');
+  expect(() => interpretHelperResult({ ...run, end: { how: 'ANSWERED' } })).toThrow(
     'identity: the answer is for n2, and n1 was asked about',
   );
 });

@@ -4,7 +4,7 @@
 import { formatDuration } from '../../../shared/config/durations.js';
 import { HelperError, type HelperReply } from '../model/helper.js';
 import { JsonError } from './json.js';
-import { OtherNodeError, parseReply, type ReplyOptions } from './reply.js';
+import { parseReply, type ReplyOptions, WrongNodeError } from './reply.js';
 import { describeEnd } from './spawner/persistent/loss.js';
 import type { ProgramEnd } from './spawner/protocol.js';
 
@@ -24,7 +24,7 @@ export interface HelperRun extends ReplyOptions {
 }
 
 /** @throws HelperError */
-export function judge(run: HelperRun): HelperReply {
+export function interpretHelperResult(run: HelperRun): HelperReply {
   const { end, stdout, filesEnabled } = run;
   switch (end.how) {
     case 'TIMED_OUT':
@@ -47,7 +47,7 @@ export function judge(run: HelperRun): HelperReply {
       return parseLine(stdout.toString(), run);
     case 'UNANSWERED':
       throw new HelperError('HELPER_EXIT', `${unanswered(end, stdout.length)}${saying(run.stderr)}`);
-    case 'OUT_OF_TURN':
+    case 'PROTOCOL_ERROR':
       throw new HelperError('HELPER_INVALID', outOfTurn[end.fault]);
   }
 }
@@ -70,14 +70,14 @@ function unanswered({ cause, answered }: ProgramEnd & { how: 'UNANSWERED' }, byt
 }
 
 const outOfTurn = {
-  MORE_THAN_A_LINE:
+  MULTIPLE_LINES:
     'the helper answered with more than one line; with helper_mode: persistent an answer is one line',
-  BEFORE_IT_HAD_READ: `the helper answered before it had read what it was asked; ${hint}`,
+  INPUT_NOT_READ: `the helper answered before it had read what it was asked; ${hint}`,
 } as const;
 
 /** Whether an answer was for another node: whoever gave it is out of step. */
-export function isForAnother(error: unknown): boolean {
-  return error instanceof HelperError && error.cause instanceof OtherNodeError;
+export function isWrongNodeError(error: unknown): boolean {
+  return error instanceof HelperError && error.cause instanceof WrongNodeError;
 }
 
 /** @throws HelperError */

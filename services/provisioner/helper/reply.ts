@@ -22,7 +22,7 @@ import { JsonError, parseJson } from './json.js';
 import { readFiles } from './reply-files.js';
 
 /** The helper answered about another node than the one that it was asked about. */
-export class OtherNodeError extends FieldError {
+export class WrongNodeError extends FieldError {
   constructor(path: string, named: string, asked: Identity) {
     const shown = parseIdentity(named) ?? 'what is no name of a node';
     super(`${path}: the answer is for ${shown}, and ${asked} was asked about`);
@@ -61,7 +61,7 @@ export function parseReply(text: string, { asked, filesEnabled = false }: ReplyO
 function checkIdentity(field: Field | undefined, asked: Identity): void {
   const named = stringField(field);
   if (field === undefined || named === undefined || parseIdentity(named) === asked) return;
-  throw new OtherNodeError(field.path, named, asked);
+  throw new WrongNodeError(field.path, named, asked);
 }
 
 function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): HelperReply {

@@ -160,7 +160,7 @@ test('the helper sees the environment of the service, less what is for the servi
 
 test('a trial gives the helper its input as it is, and tells all that came of it', async () => {
   const { helper, clock, observed, program } = setUp();
-  const trial = helper.tryOut(Buffer.from('{ "identity" : "n1" }'), never);
+  const trial = helper.dryRun(Buffer.from('{ "identity" : "n1" }'), never);
   const helperProgram = await program(1);
   expect(helperProgram.input).toBe('{ "identity" : "n1" }');
   await clock.advance(30);
@@ -177,7 +177,7 @@ test('a trial gives the helper its input as it is, and tells all that came of it
 
 test('a helper that lives on is given each input as one line, and what it answers has no exit code', async () => {
   const { helper, program } = setUp(1, 'persistent');
-  const trial = helper.tryOut(Buffer.from('{\n  "identity": "n\u2028"\r\n}'), never);
+  const trial = helper.dryRun(Buffer.from('{\n  "identity": "n\u2028"\r\n}'), never);
   const helperProgram = await program(1);
   expect(helperProgram.input).toBe('{   "identity": "n\\u2028" }\n');
   helperProgram.end({ how: 'ANSWERED' }, '{"msg":"hello"}');
@@ -202,7 +202,7 @@ test.each([
     asking.end({ how: 'ANSWERED' }, line);
     await asked;
     expect([asking.fits, observed[0]?.reason]).toEqual([fits, why]);
-    const trial = helper.tryOut(Buffer.from('{}'), never, input.identity);
+    const trial = helper.dryRun(Buffer.from('{}'), never, input.identity);
     const trying = await program(2);
     trying.end({ how: 'ANSWERED' }, line);
     const { verdict } = await trial;
@@ -230,7 +230,7 @@ test.each([
   [{ how: 'NOT_STARTED', code: 'ENOENT' }, '', 'HELPER_NOT_FOUND', undefined],
 ] as const)('a trial tells how a helper failed: %o', async (end, stdout, reason, exitCode) => {
   const { helper, program } = setUp();
-  const trial = helper.tryOut(Buffer.from('{}'), never);
+  const trial = helper.dryRun(Buffer.from('{}'), never);
   (await program(1)).end(end, stdout, 'oh');
   const { verdict, ...told } = await trial;
   expect(verdict).toMatchObject({ kind: 'FAILED', reason });
@@ -239,7 +239,7 @@ test.each([
 
 test('however many trials there are, one goes on at a time and nodes have the other slots', async () => {
   const { helper, program, runner } = setUp(2);
-  const trials = [1, 2, 3].map(() => helper.tryOut(Buffer.from('{}'), never));
+  const trials = [1, 2, 3].map(() => helper.dryRun(Buffer.from('{}'), never));
   await program(1);
   const reply = helper.ask(input, never);
   (await program(2)).end(exited, '{"configuration":{"a":"b"}}');
@@ -252,12 +252,12 @@ test('however many trials there are, one goes on at a time and nodes have the ot
 test('a trial that nobody waits for any more is killed, and gives its slots back', async () => {
   const { helper, program } = setUp();
   const aborter = new AbortController();
-  const trial = helper.tryOut(Buffer.from('{}'), aborter.signal);
+  const trial = helper.dryRun(Buffer.from('{}'), aborter.signal);
   const helperProgram = await program(1);
   aborter.abort(new Error('gone'));
   await expect(trial).rejects.toThrow('gone');
   expect(helperProgram.signal.aborted).toBe(true);
-  const next = helper.tryOut(Buffer.from('{}'), never);
+  const next = helper.dryRun(Buffer.from('{}'), never);
   (await program(2)).end(exited, '{}');
   expect((await next).exitCode).toBe(0);
 });

@@ -13,14 +13,14 @@ import {
   type HelperReply,
 } from '../model/helper.js';
 import type { HelperFailureReason } from '../model/outcome.js';
-import { type HelperCommand, startProblem } from './command.js';
-import type { HelperTrial, HelperTrials } from './dry-run.js';
+import { findStartProblem, type HelperCommand } from './command.js';
+import type { HelperDryRun, HelperDryRunner } from './dry-run.js';
 import { encodeInput } from './input.js';
-import { isForAnother, judge, maxOutputBytes } from './interpret-result.js';
+import { interpretHelperResult, isWrongNodeError, maxOutputBytes } from './interpret-result.js';
 import { type ProgramRunner, Spawner } from './spawner/client.js';
 import { type ProgramResult, SpawnerLostError } from './spawner/connection.js';
 import { asLine } from './spawner/persistent/line.js';
-import { describeLoss, isInOrder } from './spawner/persistent/loss.js';
+import { describeLoss, isCleanExit } from './spawner/persistent/loss.js';
 import type { HelperMode } from './spawner/protocol.js';
 
 /** One helper that ran to its end, or one answer of it, for metrics. Those that were aborted are not observed. */
@@ -69,11 +69,11 @@ export function createHelper(options: SiteHelperOptions): SiteHelper {
     clock,
     onGone: (loss) => {
       const { stderr } = loss;
-      log[isInOrder(loss) ? 'info' : 'warn']({ ...(stderr !== '' && { stderr }) }, describeLoss(loss));
+      log[isCleanExit(loss) ? 'info' : 'warn']({ ...(stderr !== '' && { stderr }) }, describeLoss(loss));
     },
     onLost: (error) => log.error(`${error.message}; another is started for the next helper`),
   });
-  void startProblem(command[0], env.PATH).then((problem) => {
+  void findStartProblem(command[0], env.PATH).then((problem) => {
     if (problem !== undefined) log.error(`${problem}; nodes fail until it can be started`);
   });
   return new SiteHelper(options, env, runner);
@@ -88,7 +88,7 @@ export function helperEnvironment(env: NodeJS.ProcessEnv): Record<string, string
   return kept;
 }
 
-export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
+export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
   readonly #options: SiteHelperOptions;
   readonly #env: Readonly<Record<string, string>>;
   readonly #runner: ProgramRunner;
@@ -124,7 +124,7 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
     }
   }
 
-  async tryOut(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperTrial> {
+  async dryRun(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperDryRun> {
     const endTrial = await this.#trials.acquire(signal);
     try {
       const release = await this.#slots.acquire(signal);
@@ -176,11 +176,11 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
     log.warn({ identity }, 'ignoring the files that the helper returned; set features.files to send them');
   }
 
-  async #try(input: Buffer, signal: AbortSignal, asked: Identity | undefined): Promise<HelperTrial> {
+  async #try(input: Buffer, signal: AbortSignal, asked: Identity | undefined): Promise<HelperDryRun> {
     const { clock } = this.#options;
     const startedAt = clock.monotonic();
     let result: ProgramResult | undefined;
-    let verdict: HelperTrial['verdict'];
+    let verdict: HelperDryRun['verdict'];
     try {
       const judged = await this.#run(input.toString(), signal, asked);
       result = judged.result;
@@ -225,7 +225,7 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
       return { result, verdict: { reply } };
     } catch (error) {
       if (!(error instanceof HelperError)) throw error;
-      fits = !isForAnother(error);
+      fits = !isWrongNodeError(error);
       return { result, verdict: { error } };
     } finally {
       result.release?.(fits);
@@ -239,14 +239,14 @@ export class SiteHelper implements Helper, HelperTrials, AsyncDisposable {
       case 'KILLED':
         throw new HelperError('HELPER_EXIT', 'the helper was killed because the service is stopping');
       case 'NOT_STARTED': {
-        const problem = await startProblem(command[0], this.#env.PATH);
+        const problem = await findStartProblem(command[0], this.#env.PATH);
         throw new HelperError(
           'HELPER_NOT_FOUND',
           problem ?? `helper ${command[0]} could not be started (${end.code})`,
         );
       }
       default:
-        return judge({ end, stdout, stderr, timeoutMs, asked, filesEnabled });
+        return interpretHelperResult({ end, stdout, stderr, timeoutMs, asked, filesEnabled });
     }
   }
 }

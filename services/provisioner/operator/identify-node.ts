@@ -16,7 +16,7 @@ import {
 import { describe, failedBy, showsAnotherCertificate } from '../run/retry/retry-policy.js';
 import { ControlError } from './control-error.js';
 
-export interface MeetingOptions {
+export interface IdentifyOptions {
   readonly dial: Dial;
   readonly firstContact: FirstContact;
   /** Networks that may be dialled. */
@@ -27,14 +27,14 @@ export interface MeetingOptions {
 }
 
 /** Where a node is to be met. */
-export type Place =
+export type NodeLocation =
   /** Host and port, as an operator wrote them. Whoever answers there as the node is it, whatever certificate it has. */
   | { readonly kind: 'GIVEN'; readonly address: string }
   /** On that certificate and no other. */
   | { readonly kind: 'KNOWN'; readonly node: NodeAddress };
 
 /** A node that has answered as the one that is meant. */
-export interface Met {
+export interface IdentifiedNode {
   readonly agent: NodeAgent;
   readonly found: NodeDescription;
   /** IP address and port. */
@@ -48,12 +48,12 @@ export interface Met {
  *
  * @throws ControlError where it is not met, and what `act` throws
  */
-export async function atNode<T>(
-  options: MeetingOptions,
+export async function withIdentifiedNode<T>(
+  options: IdentifyOptions,
   identity: Identity,
-  place: Place,
+  place: NodeLocation,
   signal: AbortSignal,
-  act: (met: Met) => Promise<T> | T,
+  act: (met: IdentifiedNode) => Promise<T> | T,
 ): Promise<T> {
   const address = place.kind === 'KNOWN' ? place.node.address : await resolve(options, place.address, signal);
   let contact: Contact | undefined;
@@ -94,7 +94,7 @@ function notMet(address: string, error: NodeCallError): ControlError {
 }
 
 async function resolve(
-  { networks, lookup, clock, identifyTimeoutMs }: MeetingOptions,
+  { networks, lookup, clock, identifyTimeoutMs }: IdentifyOptions,
   address: string,
   signal: AbortSignal,
 ): Promise<string> {

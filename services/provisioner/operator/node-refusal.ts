@@ -8,7 +8,7 @@ import { describe } from '../run/retry/retry-policy.js';
 import { ControlError } from './control-error.js';
 
 /** @param outcome what a run would make of it */
-export function refusalOf(identity: Identity, failure: CallFailure, outcome?: Outcome): ControlError {
+export function toControlError(identity: Identity, failure: CallFailure, outcome?: Outcome): ControlError {
   if (outcome?.kind === 'FAILED' && outcome.reason === 'FENCE_AHEAD') {
     return new ControlError('CONTENDED', 'FENCE_AHEAD', outcome.message);
   }

@@ -6,14 +6,14 @@ import type { Released } from '../fleet/operator-requests.js';
 import type { HostSummary } from '../status/host-queries.js';
 import { ControlError } from './control-error.js';
 import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
-import type { Place } from './identify-node.js';
-import { type ProvisionOptions, type ProvisionOrder, provision } from './provision.js';
-import { type Reprovisioned, type ReprovisionOptions, reprovision } from './reprovision.js';
+import type { NodeLocation } from './identify-node.js';
+import { type ProvisionOptions, type ProvisionRequest, provision } from './provision.js';
+import { type ReprovisionOptions, type ReprovisionResult, reprovision } from './reprovision.js';
 
 export interface ControlOptions extends ProvisionOptions, ReprovisionOptions {
   readonly dryRuns: DryRunOptions;
   /** What is known of a host, or was last; undefined where nothing is. */
-  readonly account: (identity: Identity) => HostSummary | undefined;
+  readonly getHost: (identity: Identity) => HostSummary | undefined;
 }
 
 /** What is wanted and not done is told by a ControlError. */
@@ -29,9 +29,9 @@ export class OperatorControl {
    *
    * @throws ControlError; the signal's reason
    */
-  async provision(order: ProvisionOrder, signal: AbortSignal): Promise<HostSummary | undefined> {
+  async provision(order: ProvisionRequest, signal: AbortSignal): Promise<HostSummary | undefined> {
     await provision(this.#options, order, signal);
-    return this.#options.account(order.identity);
+    return this.#options.getHost(order.identity);
   }
 
   /**
@@ -40,9 +40,9 @@ export class OperatorControl {
    * @param address host and port; empty where the node is known
    * @throws ControlError; the signal's reason
    */
-  reprovision(identity: Identity, address: string, signal: AbortSignal): Promise<Reprovisioned> {
-    const { account, wishes } = this.#options;
-    const host = account(identity);
+  reprovision(identity: Identity, address: string, signal: AbortSignal): Promise<ReprovisionResult> {
+    const { getHost, wishes } = this.#options;
+    const host = getHost(identity);
     if (host?.state === 'RUNNING') {
       throw new ControlError(
         'NOT_NOW',
@@ -77,7 +77,7 @@ export class OperatorControl {
   }
 }
 
-function placeOf(identity: Identity, address: string, host: HostSummary | undefined): Place {
+function placeOf(identity: Identity, address: string, host: HostSummary | undefined): NodeLocation {
   if (address !== '') return { kind: 'GIVEN', address };
   if (host !== undefined && host.address !== '') return { kind: 'KNOWN', node: host };
   const message = `it is not known where ${identity} is: give its address`;

@@ -2,14 +2,14 @@ import { describe, expect, test } from 'vitest';
 import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
 import { FleetBench, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
 import { sighted } from '../../../test/support/node-events.js';
-import { type ProvisionOrder, provision } from './provision.js';
+import { type ProvisionRequest, provision } from './provision.js';
 
 const address = '192.0.2.1:7430';
 
 class Bench extends FleetBench {
   readonly node = new FakeNode(this.clock);
 
-  order(over: Partial<ProvisionOrder> = {}): Promise<void> {
+  order(over: Partial<ProvisionRequest> = {}): Promise<void> {
     const options = {
       wishes: this.fleet.wishes,
       roster: this.fleet.roster,

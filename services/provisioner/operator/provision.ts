@@ -6,14 +6,14 @@ import type { Roster } from '../fleet/host-reader.js';
 import type { Obstacle, Wishes } from '../fleet/operator-requests.js';
 import type { SightedNode } from '../model/node-event.js';
 import { ControlError } from './control-error.js';
-import { atNode, type MeetingOptions, type Met } from './identify-node.js';
+import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
 
-export interface ProvisionOptions extends MeetingOptions {
+export interface ProvisionOptions extends IdentifyOptions {
   readonly wishes: Wishes;
   readonly roster: Roster;
 }
 
-export interface ProvisionOrder {
+export interface ProvisionRequest {
   readonly identity: Identity;
   /** Host and port, as an operator wrote them; empty where they gave none. */
   readonly address: string;
@@ -27,7 +27,7 @@ export interface ProvisionOrder {
  */
 export async function provision(
   options: ProvisionOptions,
-  order: ProvisionOrder,
+  order: ProvisionRequest,
   signal: AbortSignal,
 ): Promise<void> {
   const { wishes, roster } = options;
@@ -36,7 +36,7 @@ export async function provision(
   const host = roster.get(identity);
   if (host?.state === 'RUNNING') return;
   if (address !== '') {
-    const met = await atNode(options, identity, { kind: 'GIVEN', address }, signal, (found) =>
+    const met = await withIdentifiedNode(options, identity, { kind: 'GIVEN', address }, signal, (found) =>
       sightedBy(found, host?.node),
     );
     refuse(wishes.provision({ identity, force, met, placed: true }), identity);
@@ -47,15 +47,24 @@ export async function provision(
     const message = `${identity} is not known: give its address, or wait until it is sighted`;
     throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);
   }
-  const met = await atNode(options, identity, { kind: 'KNOWN', node: host.node }, signal, ({ found }) => {
-    checkMode(identity, found.provisioning);
-    return { ...host.node, bootId: found.bootId };
-  });
+  const met = await withIdentifiedNode(
+    options,
+    identity,
+    { kind: 'KNOWN', node: host.node },
+    signal,
+    ({ found }) => {
+      checkMode(identity, found.provisioning);
+      return { ...host.node, bootId: found.bootId };
+    },
+  );
   refuse(wishes.provision({ identity, force, met }), identity);
 }
 
 /** @param known what was known of it before */
-function sightedBy({ found, address, certificateSha256 }: Met, known: SightedNode | undefined): SightedNode {
+function sightedBy(
+  { found, address, certificateSha256 }: IdentifiedNode,
+  known: SightedNode | undefined,
+): SightedNode {
   const { identity, bootId, provisioning } = found;
   checkMode(identity, provisioning);
   // Whether an unknown node reports nobody can tell: it is asked whether it came up.

@@ -8,19 +8,19 @@ import { describe, isTransient, showsAnotherCertificate } from '../run/retry/ret
 import { getRunStatus } from '../run/retry/run-status.js';
 import type { Session } from '../run/session.js';
 import { ControlError } from './control-error.js';
-import type { MeetingOptions, Met } from './identify-node.js';
+import type { IdentifiedNode, IdentifyOptions } from './identify-node.js';
 
 export interface LostReply {
-  readonly options: MeetingOptions & { readonly rpcTimeoutMs: number; readonly random: Random };
+  readonly options: IdentifyOptions & { readonly rpcTimeoutMs: number; readonly random: Random };
   readonly session: Session;
-  readonly met: Met;
+  readonly met: IdentifiedNode;
   /** How the call failed. */
   readonly failure: CallFailure;
   /** How often the node is asked. */
   readonly tries: number;
 }
 
-export type Settled =
+export type ReconcileResult =
   | { readonly kind: 'ACCEPTED'; readonly message: string }
   /** Another try is safe. */
   | { readonly kind: 'NOT_DONE' }
@@ -30,7 +30,7 @@ export type Settled =
 const pauses = { initialMs: 500, maxMs: 5_000 };
 
 /** @throws ControlError where nobody knows; the signal's reason */
-export async function settleLost(lost: LostReply, signal: AbortSignal): Promise<Settled> {
+export async function reconcileReprovision(lost: LostReply, signal: AbortSignal): Promise<ReconcileResult> {
   const { options, session, met, tries } = lost;
   const { clock, random, rpcTimeoutMs } = options;
   for (let attempt = 1; ; attempt += 1) {
@@ -55,7 +55,7 @@ function hasBooted(failure: CallFailure): boolean {
 }
 
 /** Another boot answers: in provisioning mode, as it was asked, or not. */
-async function lookAgain(lost: LostReply, last: CallFailure, signal: AbortSignal): Promise<Settled> {
+async function lookAgain(lost: LostReply, last: CallFailure, signal: AbortSignal): Promise<ReconcileResult> {
   const { options, met } = lost;
   let agent: NodeAgent | undefined;
   try {

@@ -12,10 +12,10 @@ import {
 } from '../../../test/support/fakes/fake-node-agent.js';
 import { Fences } from '../run/fences.js';
 import { ControlError } from './control-error.js';
-import type { Place } from './identify-node.js';
-import { type Reprovisioned, reprovision } from './reprovision.js';
+import type { NodeLocation } from './identify-node.js';
+import { type ReprovisionResult, reprovision } from './reprovision.js';
 
-const given: Place = { kind: 'GIVEN', address: '192.0.2.1:7430' };
+const given: NodeLocation = { kind: 'GIVEN', address: '192.0.2.1:7430' };
 
 class Bench {
   readonly clock = new FakeClock();
@@ -26,7 +26,10 @@ class Bench {
     this.node.provisioning = false;
   }
 
-  async run(place: Place = given, identity = this.node.identity as string): Promise<Reprovisioned> {
+  async run(
+    place: NodeLocation = given,
+    identity = this.node.identity as string,
+  ): Promise<ReprovisionResult> {
     const { clock, node } = this;
     const call = reprovision(
       {

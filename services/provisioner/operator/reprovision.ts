@@ -11,11 +11,16 @@ import type { Fences } from '../run/fences.js';
 import { judge, mayHaveHadEffect } from '../run/retry/retry-policy.js';
 import { Session } from '../run/session.js';
 import { ControlError } from './control-error.js';
-import { atNode, type MeetingOptions, type Met, type Place } from './identify-node.js';
-import { refusalOf } from './node-refusal.js';
-import { type LostReply, settleLost } from './reconcile-reprovision.js';
+import {
+  type IdentifiedNode,
+  type IdentifyOptions,
+  type NodeLocation,
+  withIdentifiedNode,
+} from './identify-node.js';
+import { toControlError } from './node-refusal.js';
+import { type LostReply, reconcileReprovision } from './reconcile-reprovision.js';
 
-export interface ReprovisionOptions extends MeetingOptions {
+export interface ReprovisionOptions extends IdentifyOptions {
   readonly tokens: () => readonly Secret[];
   readonly fences: Fences;
   readonly random: Random;
@@ -24,7 +29,7 @@ export interface ReprovisionOptions extends MeetingOptions {
 }
 
 /** A node that goes back into provisioning mode. */
-export interface Reprovisioned {
+export interface ReprovisionResult {
   readonly runId: RunId;
   /** A sentence for people. */
   readonly message: string;
@@ -46,13 +51,13 @@ const bootedMeanwhile = Symbol('bootedMeanwhile');
 export async function reprovision(
   options: ReprovisionOptions,
   identity: Identity,
-  place: Place,
+  place: NodeLocation,
   signal: AbortSignal,
-): Promise<Reprovisioned> {
+): Promise<ReprovisionResult> {
   const { fences, tokens } = options;
   const session = new Session(newRunId(), fences.next(), tokens());
   const meet = () =>
-    atNode(options, identity, place, signal, async (met) => {
+    withIdentifiedNode(options, identity, place, signal, async (met) => {
       if (met.found.provisioning) {
         const message = `${identity} is in provisioning mode already`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);
@@ -68,12 +73,12 @@ export async function reprovision(
   return { runId: session.runId, ...answer };
 }
 
-type Accepted = Omit<Reprovisioned, 'runId'>;
+type Accepted = Omit<ReprovisionResult, 'runId'>;
 
 async function ask(
   options: ReprovisionOptions,
   session: Session,
-  met: Met,
+  met: IdentifiedNode,
   signal: AbortSignal,
 ): Promise<Accepted | typeof bootedMeanwhile> {
   const { clock, random, rpcTimeoutMs } = options;
@@ -91,7 +96,7 @@ async function ask(
     });
     if (mayHaveHadEffect(answer)) {
       const lost: LostReply = { options, session, met, failure: answer, tries };
-      const settled = await settleLost(lost, signal);
+      const settled = await reconcileReprovision(lost, signal);
       if (settled.kind === 'ACCEPTED') return { message: settled.message, restartingInMs: undefined };
       if (settled.kind === 'BOOTED') return bootedMeanwhile;
     }
@@ -105,12 +110,12 @@ async function ask(
       case 'REBOOTED':
         return bootedMeanwhile;
       case 'RETRY':
-        if (attempt >= tries) throw refusalOf(met.found.identity, answer);
+        if (attempt >= tries) throw toControlError(met.found.identity, answer);
         await sleep(clock, Math.max(verdict.waitMs, backoffMs(attempt, pauses, random)), signal);
         continue;
       case 'START_OVER':
       case 'END':
-        throw refusalOf(met.found.identity, answer, verdict.outcome);
+        throw toControlError(met.found.identity, answer, verdict.outcome);
     }
   }
 }

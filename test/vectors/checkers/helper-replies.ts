@@ -2,7 +2,10 @@
 // signed for the node.
 
 import { z } from 'zod';
-import { type HelperRun, judge } from '../../../services/provisioner/helper/interpret-result.js';
+import {
+  type HelperRun,
+  interpretHelperResult,
+} from '../../../services/provisioner/helper/interpret-result.js';
 import { HelperError, type HelperReply } from '../../../services/provisioner/model/helper.js';
 import type { EncryptedKey } from '../../../services/provisioner/run/configuration.js';
 import {
@@ -77,7 +80,7 @@ async function check(vector: Vector, { context }: z.output<typeof fileShape>): P
 async function answer(vector: Vector, context: Context): Promise<Expected> {
   let reply: HelperReply;
   try {
-    reply = judge(toRun(vector));
+    reply = interpretHelperResult(toRun(vector));
   } catch (error) {
     if (error instanceof HelperError) return { outcome: 'failed', reason: error.reason };
     throw error;

@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import { type ProgramResult, SpawnerConnection, SpawnerLostError } from './connection.js';
-import type { Loss, Setup } from './protocol.js';
+import type { ProcessLoss, Setup } from './protocol.js';
 
 /** Runs the same program again and again, with another input each time. */
 export interface ProgramRunner {
@@ -28,7 +28,7 @@ export interface SpawnerOptions {
   /** Called when a spawner died without being told to. */
   readonly onLost: (error: SpawnerLostError) => void;
   /** Called when a long-lived program is gone that no run was failed by. */
-  readonly onGone: (loss: Loss) => void;
+  readonly onGone: (loss: ProcessLoss) => void;
 }
 
 /** Starts a spawner at once, while the service is still small. */

@@ -11,7 +11,7 @@ import {
   decodeFromSpawner,
   encodeMessage,
   type FromSpawner,
-  type Loss,
+  type ProcessLoss,
   type ProgramReport,
   type Setup,
   type ToSpawner,
@@ -41,7 +41,7 @@ interface Running {
 export class SpawnerConnection {
   readonly #child: ChildProcess;
   readonly #channel: Duplex;
-  readonly #onGone: (loss: Loss) => void;
+  readonly #onGone: (loss: ProcessLoss) => void;
   readonly #running = new Map<number, Running>();
   /** The leaders of what the spawner has running. */
   readonly #groups = new Set<number>();
@@ -52,7 +52,7 @@ export class SpawnerConnection {
   readonly ended: Promise<SpawnerLostError>;
 
   /** @param onGone called when a long-lived program is gone that no run was failed by */
-  constructor(setup: Setup, onGone: (loss: Loss) => void) {
+  constructor(setup: Setup, onGone: (loss: ProcessLoss) => void) {
     this.#onGone = onGone;
     this.#child = launch(setup.env);
     // The fourth of stdio is a pipe both ways; see launch().

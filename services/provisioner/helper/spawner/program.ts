@@ -5,21 +5,21 @@ import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { type Launched, launch } from './launch.js';
 import type { PipePool, ProgramPipes } from './pipes.js';
 import { killGroup } from './process-group.js';
-import { type ProgramEnd, type Setup, stderrKept } from './protocol.js';
-import type { Groups, Program, ProgramEvents, ProgramSource } from './source.js';
+import { maxStderrBytes, type ProgramEnd, type Setup } from './protocol.js';
+import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from './source.js';
 import { Tail } from './tail.js';
 
 /** How long the pipes of a killed group may stay open, in the hands of a process that left the group. */
 const closeMs = 500;
 
 /** A process for each input. */
-export class FreshPrograms implements ProgramSource {
+export class ExecProgramSource implements ProgramSource {
   readonly #setup: Setup;
   readonly #pipes: PipePool;
   readonly #clock: Clock;
-  readonly #groups: Groups;
+  readonly #groups: ProcessGroupListener;
 
-  constructor(setup: Setup, pipes: PipePool, clock: Clock, groups: Groups) {
+  constructor(setup: Setup, pipes: PipePool, clock: Clock, groups: ProcessGroupListener) {
     this.#setup = setup;
     this.#pipes = pipes;
     this.#clock = clock;
@@ -45,7 +45,7 @@ export async function startProgram(
   input: Buffer,
   pipes: ProgramPipes | undefined,
   clock: Clock,
-  groups: Groups,
+  groups: ProcessGroupListener,
   events: ProgramEvents,
 ): Promise<Program> {
   const launched = await launch(setup, pipes);
@@ -56,9 +56,9 @@ export async function startProgram(
 class Running implements Program {
   readonly #launched: Launched;
   readonly #clock: Clock;
-  readonly #groups: Groups;
+  readonly #groups: ProcessGroupListener;
   readonly #events: ProgramEvents;
-  readonly #stderr = new Tail(stderrKept);
+  readonly #stderr = new Tail(maxStderrBytes);
   /** Ends the program at its time limit, and later the wait for its pipes. */
   #timer: Timer;
   #outputBytes = 0;
@@ -72,7 +72,7 @@ class Running implements Program {
     setup: Setup,
     input: Buffer,
     clock: Clock,
-    groups: Groups,
+    groups: ProcessGroupListener,
     events: ProgramEvents,
   ) {
     this.#launched = launched;

@@ -7,7 +7,7 @@ import { encodeFrame, type Frame } from './frames.js';
 export type HelperMode = 'exec' | 'persistent';
 
 /** Bytes of stderr that are kept, from its end. */
-export const stderrKept = 2_048;
+export const maxStderrBytes = 2_048;
 
 /** What stays the same for every helper that the spawner starts. */
 export interface Setup {
@@ -48,7 +48,7 @@ export type ProgramEnd =
   /** A long-lived program is gone and has not answered. */
   | { readonly how: 'UNANSWERED'; readonly cause: Exit | Closed; readonly answered: number }
   /** What a long-lived program wrote cannot be taken for the answer to this input. */
-  | { readonly how: 'OUT_OF_TURN'; readonly fault: 'MORE_THAN_A_LINE' | 'BEFORE_IT_HAD_READ' };
+  | { readonly how: 'PROTOCOL_ERROR'; readonly fault: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' };
 
 export interface ProgramReport {
   readonly end: ProgramEnd;
@@ -58,9 +58,9 @@ export interface ProgramReport {
 }
 
 /** Why a long-lived program is gone, where no run failed by it. */
-export interface Loss {
-  /** OUT_OF_TURN: it wrote when it was not asked. */
-  readonly cause: Exit | Closed | { readonly how: 'OUT_OF_TURN' };
+export interface ProcessLoss {
+  /** PROTOCOL_ERROR: it wrote when it was not asked. */
+  readonly cause: Exit | Closed | { readonly how: 'PROTOCOL_ERROR' };
   /** It had been given an input, which another process is given now. */
   readonly asked: boolean;
   /** How many inputs it had answered. */
@@ -79,7 +79,7 @@ export type ToSpawner =
 export type FromSpawner =
   /** There is a process group that nobody but the spawner would end. */
   | { readonly type: 'STARTED'; readonly pid: number }
-  | { readonly type: 'GONE'; readonly pid: number; readonly loss: Loss | undefined }
+  | { readonly type: 'GONE'; readonly pid: number; readonly loss: ProcessLoss | undefined }
   | { readonly type: 'OUTPUT'; readonly id: number; readonly chunk: Buffer }
   | { readonly type: 'ENDED'; readonly id: number; readonly report: ProgramReport };
 

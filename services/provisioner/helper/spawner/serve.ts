@@ -7,9 +7,9 @@ import { FrameReader } from './frames.js';
 import { notStarted } from './launch.js';
 import { CoprocessPool } from './persistent/pool.js';
 import type { PipePool } from './pipes.js';
-import { FreshPrograms } from './program.js';
+import { ExecProgramSource } from './program.js';
 import { decodeToSpawner, encodeMessage, type FromSpawner, type Setup, type ToSpawner } from './protocol.js';
-import type { Groups, Program, ProgramSource } from './source.js';
+import type { ProcessGroupListener, Program, ProgramSource } from './source.js';
 
 /** Resolves when the service has closed the channel and every program has ended. */
 export async function serve(channel: Duplex, pool: PipePool, clock: Clock): Promise<void> {
@@ -74,13 +74,13 @@ class Programs {
   }
 
   #sourceOf(setup: Setup): ProgramSource {
-    const groups: Groups = {
+    const groups: ProcessGroupListener = {
       started: (pid) => this.#send({ type: 'STARTED', pid }),
       gone: (pid, loss) => this.#send({ type: 'GONE', pid, loss }),
     };
     switch (setup.mode) {
       case 'exec':
-        return new FreshPrograms(setup, this.#pool, this.#clock, groups);
+        return new ExecProgramSource(setup, this.#pool, this.#clock, groups);
       case 'persistent':
         return new CoprocessPool(setup, this.#pool, this.#clock, groups);
     }

@@ -1,6 +1,6 @@
 // What the spawner runs and how it is told of it, whether each input has a process of its own or not.
 
-import type { Loss, ProgramReport } from './protocol.js';
+import type { ProcessLoss, ProgramReport } from './protocol.js';
 
 export interface ProgramEvents {
   output(chunk: Buffer): void;
@@ -23,10 +23,10 @@ export interface Program {
 }
 
 /** Learns which process groups there are, so that none outlives the spawner. */
-export interface Groups {
+export interface ProcessGroupListener {
   started(leader: number): void;
   /** @param loss why a long-lived program is gone that no run was failed by */
-  gone(leader: number, loss?: Loss): void;
+  gone(leader: number, loss?: ProcessLoss): void;
 }
 
 /** Puts the program to work. */

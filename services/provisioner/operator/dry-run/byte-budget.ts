@@ -9,7 +9,7 @@ const mostBytes = 16 << 20;
 /** What a dry run takes beside its input: bytes. */
 const eachBytes = 1 << 10;
 
-export class Room {
+export class ByteBudget {
   readonly #most: number;
   #taken = 0;
 
@@ -23,7 +23,7 @@ export class Room {
    * @param bytes of the input
    * @throws ControlError where there is none; what the work throws
    */
-  async hold<T>(bytes: number, work: () => Promise<T>): Promise<T> {
+  async reserve<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     const size = bytes + eachBytes;
     if (this.#taken > 0 && this.#taken + size > this.#most) {
       const message = 'too many trials of the helper wait for their turn: try again when some are done';

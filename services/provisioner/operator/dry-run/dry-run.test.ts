@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import type { Identity } from '../../../../shared/model/identity.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { HelperTrial } from '../../helper/dry-run.js';
+import type { HelperDryRun } from '../../helper/dry-run.js';
 import { encodeInput } from '../../helper/input.js';
 import { parseReply } from '../../helper/reply.js';
 import type { HelperInput } from '../../model/helper.js';
 import { ControlError } from '../control-error.js';
-import { Room } from './byte-budget.js';
+import { ByteBudget } from './byte-budget.js';
 import { type DryRunInput, type DryRunOptions, dryRun } from './dry-run.js';
 import { InputError } from './input.js';
 
@@ -35,21 +35,21 @@ class Bench {
   upgradedFrom: readonly string[] = [];
 
   async run(
-    reply: object | HelperTrial['verdict'],
+    reply: object | HelperDryRun['verdict'],
     input: DryRunInput = { kind: 'HOST', identity },
     over: Partial<DryRunOptions> = {},
   ) {
     const text = JSON.stringify(reply);
-    const verdict: HelperTrial['verdict'] =
+    const verdict: HelperDryRun['verdict'] =
       'kind' in reply ? reply : { kind: 'REPLY', reply: parseReply(text, { filesEnabled: true }), text };
     const options: DryRunOptions = {
-      trials: {
-        tryOut: async (bytes) => {
+      helper: {
+        dryRun: async (bytes) => {
           this.given.push(bytes.toString());
           return { verdict, exitCode: 0, stderr: 'looked', durationMs: 12 };
         },
       },
-      room: new Room(),
+      budget: new ByteBudget(),
       inputs: { of: (wanted) => (wanted === identity ? known : undefined) },
       upgradedFrom: () => this.upgradedFrom,
       features: { jwt: true, ed25519: true, pki: false, upgrades: true },
@@ -168,21 +168,21 @@ test('a helper that fails is a run that fails', async () => {
     message: 'exited with code 3',
     reply: undefined,
     serverClaimsJson: '',
-    trial: { stderr: 'looked', durationMs: 12 },
+    helperRun: { stderr: 'looked', durationMs: 12 },
   });
 });
 
 test('there is room for so many inputs that wait; the next one runs nothing and is refused', async () => {
   const bench = new Bench();
   const ends: (() => void)[] = [];
-  const trials: DryRunOptions['trials'] = {
-    tryOut: async () => {
+  const helper: DryRunOptions['helper'] = {
+    dryRun: async () => {
       await new Promise<void>((resolve) => ends.push(resolve));
       const verdict = { kind: 'FAILED', reason: 'HELPER_EMPTY', message: 'it wrote nothing' } as const;
       return { verdict, exitCode: 0, stderr: '', durationMs: 1 };
     },
   };
-  const over = { trials, room: new Room(10_000) };
+  const over = { helper, budget: new ByteBudget(10_000) };
   const large: DryRunInput = { kind: 'GIVEN', json: `{"x":"${'x'.repeat(6_000)}"}` };
   const first = bench.run({}, large, over);
   // Not even read: to read many of them takes its time, too.

@@ -6,23 +6,23 @@ import { type Identity, parseIdentity } from '../../../../shared/model/identity.
 import { newX25519Pair } from '../../../../shared/trust/key-transfer.js';
 import { unsignedServerClaims } from '../../../../shared/trust/server-token.js';
 import type { SigningSource } from '../../enrolment/signing.js';
-import type { HelperTrial, HelperTrials } from '../../helper/dry-run.js';
+import type { HelperDryRun, HelperDryRunner } from '../../helper/dry-run.js';
 import { encodeInput } from '../../helper/input.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { DecisionContext } from '../../run/decision.js';
 import type { RunFeatures } from '../../run/run-context.js';
 import { encryptFor } from '../../run/steps/make-credentials.js';
 import { ControlError } from '../control-error.js';
-import type { Room } from './byte-budget.js';
+import type { ByteBudget } from './byte-budget.js';
 import { type DescribedNode, readInput } from './input.js';
 import type { LastInputs } from './last-inputs.js';
-import { type Foretold, foretell } from './predict-outcome.js';
-import { oddities } from './reply-warnings.js';
+import { type PredictedOutcome, predictOutcome } from './predict-outcome.js';
+import { replyWarnings } from './reply-warnings.js';
 
 export interface DryRunOptions {
-  readonly trials: HelperTrials;
+  readonly helper: HelperDryRunner;
   /** For what is given to the helper. */
-  readonly room: Room;
+  readonly budget: ByteBudget;
   readonly inputs: Pick<LastInputs, 'of'>;
   /** The versions from which the last upgrades in a row of a node started. */
   readonly upgradedFrom: (identity: Identity) => readonly string[];
@@ -41,9 +41,9 @@ export type DryRunInput =
   /** What it was last asked about this node. */
   { readonly kind: 'HOST'; readonly identity: Identity } | { readonly kind: 'GIVEN'; readonly json: string };
 
-export interface DryRun extends Pick<Foretold, 'outcome' | 'reason' | 'message'> {
+export interface DryRun extends Pick<PredictedOutcome, 'outcome' | 'reason' | 'message'> {
   readonly inputJson: string;
-  readonly trial: HelperTrial;
+  readonly helperRun: HelperDryRun;
   /** undefined where it was not usable. */
   readonly reply: HelperReply | undefined;
   /** JSON; empty where no server token would be made. */
@@ -66,7 +66,9 @@ export async function dryRun(
 ): Promise<DryRun> {
   const resolved =
     input.kind === 'GIVEN' ? { inputJson: input.json } : inputOf(options.inputs, input.identity);
-  return options.room.hold(Buffer.byteLength(resolved.inputJson), () => dryRunOn(resolved, options, signal));
+  return options.budget.reserve(Buffer.byteLength(resolved.inputJson), () =>
+    dryRunOn(resolved, options, signal),
+  );
 }
 
 interface ResolvedInput {
@@ -82,9 +84,9 @@ async function dryRunOn(
 ): Promise<DryRun> {
   const node = readInput(inputJson);
   const asked = parseIdentity(node.identity);
-  const trial = await options.trials.tryOut(Buffer.from(inputJson), signal, asked);
-  const common = { inputJson, trial, currentVersion: node.version };
-  const { verdict } = trial;
+  const helperRun = await options.helper.dryRun(Buffer.from(inputJson), signal, asked);
+  const common = { inputJson, helperRun, currentVersion: node.version };
+  const { verdict } = helperRun;
   if (verdict.kind === 'FAILED') {
     const { reason, message } = verdict;
     return {
@@ -98,11 +100,11 @@ async function dryRunOn(
     };
   }
   const { reply, text } = verdict;
-  const { outcome, reason, message, serverClaims, upgradeRefused } = foretell(reply, {
+  const { outcome, reason, message, serverClaims, upgradeRefused } = predictOutcome(reply, {
     ...contextOf(options, node),
     nodeSupportsFiles,
   });
-  const warnings = oddities(text, reply, { ...options, ...node });
+  const warnings = replyWarnings(text, reply, { ...options, ...node });
   if (upgradeRefused !== undefined) warnings.push(`upgrade: would be left out: ${upgradeRefused}`);
   let serverClaimsJson = '';
   if (serverClaims !== undefined) {

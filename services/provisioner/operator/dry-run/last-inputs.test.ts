@@ -22,7 +22,7 @@ function about(identity: string, factsJson = '{}'): HelperInput {
 }
 
 async function asked(inputs: LastInputs, ...questions: readonly HelperInput[]): Promise<string[]> {
-  const helper = inputs.watching(new FakeHelper());
+  const helper = inputs.recording(new FakeHelper());
   for (const question of questions) await helper.ask(question, new AbortController().signal);
   return ['a', 'b', 'c'].flatMap((identity) => inputs.of(identity as Identity)?.inventory.factsJson ?? []);
 }

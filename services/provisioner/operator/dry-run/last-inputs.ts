@@ -27,7 +27,7 @@ export class LastInputs {
   }
 
   /** @returns the helper, of which each question is remembered */
-  watching(helper: Helper): Helper {
+  recording(helper: Helper): Helper {
     return {
       ask: (input, signal, options) => {
         this.#inputs.set(input.identity, input);

@@ -7,7 +7,7 @@ import type { HelperReply } from '../../model/helper.js';
 import type { FailureReason, OutcomeKind, UpgradeFailureReason } from '../../model/outcome.js';
 import { type DecisionContext, decide } from '../../run/decision.js';
 
-export interface Foretold {
+export interface PredictedOutcome {
   readonly outcome: OutcomeKind;
   /** Empty but for FAILED and UPGRADE_FAILED. */
   readonly reason: FailureReason | UpgradeFailureReason | '';
@@ -20,7 +20,7 @@ export interface Foretold {
 }
 
 /** Says what would follow. */
-export function foretell(reply: HelperReply, context: DecisionContext): Foretold {
+export function predictOutcome(reply: HelperReply, context: DecisionContext): PredictedOutcome {
   const decision = decide(reply, context);
   switch (decision.kind) {
     case 'DEFER': {

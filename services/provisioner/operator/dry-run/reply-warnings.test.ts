@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { parseReply } from '../../helper/reply.js';
-import { oddities } from './reply-warnings.js';
+import { replyWarnings } from './reply-warnings.js';
 
 const features = { jwt: true, ed25519: true, pki: true, upgrades: true };
 
-function odd(reply: object | string, over: Partial<Parameters<typeof oddities>[2]> = {}): string[] {
+function odd(reply: object | string, over: Partial<Parameters<typeof replyWarnings>[2]> = {}): string[] {
   const text = typeof reply === 'string' ? reply : JSON.stringify(reply);
-  return oddities(text, parseReply(text), { features, provisioningByDefault: false, ...over });
+  return replyWarnings(text, parseReply(text), { features, provisioningByDefault: false, ...over });
 }
 
 test('a reply with every key there is has nothing odd about it', () => {
@@ -95,7 +95,7 @@ test('there is an end to what is told', () => {
 
 test('warns that files are ignored if features.files is off', () => {
   const text = '{"files":7,"configuration":{"a":"b"}}';
-  expect(oddities(text, parseReply(text), { features, provisioningByDefault: false })).toEqual([
+  expect(replyWarnings(text, parseReply(text), { features, provisioningByDefault: false })).toEqual([
     expect.stringContaining('features.files'),
   ]);
 });
@@ -108,6 +108,6 @@ test.each([
   (configuration, count) => {
     const text = JSON.stringify({ configuration, files: [{ path: 'a', content: '' }] });
     const reply = parseReply(text, { filesEnabled: true });
-    expect(oddities(text, reply, { features, provisioningByDefault: true })).toHaveLength(count);
+    expect(replyWarnings(text, reply, { features, provisioningByDefault: true })).toHaveLength(count);
   },
 );

@@ -35,7 +35,7 @@ const fixedObjects: ReadonlyMap<string, readonly string[]> = new Map([
   ['server_claims.permissions', ['submission', 'streams', 'governor', 'service_host']],
 ]);
 
-export interface Circumstances {
+export interface WarningContext {
   readonly features: RunFeatures;
   /** Whether the node is in provisioning mode unless its configuration says otherwise. */
   readonly provisioningByDefault: boolean;
@@ -46,7 +46,7 @@ export interface Circumstances {
  * @param reply what was understood
  * @returns sentences for people, each beginning with the path of a key; never values
  */
-export function oddities(text: string, reply: HelperReply, circumstances: Circumstances): string[] {
+export function replyWarnings(text: string, reply: HelperReply, circumstances: WarningContext): string[] {
   const root = parseJson(text);
   const keys = root.type === 'object' ? oddKeys('', '', root.members) : [];
   const found = [...keys, ...idleWishes(reply, circumstances.features), ...refusals(reply, circumstances)];
@@ -91,6 +91,6 @@ function idleWishes(reply: HelperReply, features: RunFeatures): string[] {
 }
 
 /** Of a reply with which the node would be configured. */
-function refusals(reply: HelperReply, { provisioningByDefault }: Circumstances): string[] {
+function refusals(reply: HelperReply, { provisioningByDefault }: WarningContext): string[] {
   return reply.defer || reply.shutdown ? [] : refusedByAgents(reply, provisioningByDefault);
 }

@@ -7,11 +7,11 @@ import { killGroup } from '../process-group.js';
 import {
   type Closed,
   type Exit,
-  type Loss,
+  maxStderrBytes,
+  type ProcessLoss,
   type ProgramEnd,
   type ProgramReport,
   type Setup,
-  stderrKept,
 } from '../protocol.js';
 import { Tail } from '../tail.js';
 import { Answer } from './answer.js';
@@ -26,7 +26,7 @@ const leaveMs = 1_000;
 type Cause =
   | Exit
   | Closed
-  | { readonly how: 'OUT_OF_TURN'; readonly fault?: 'MORE_THAN_A_LINE' | 'BEFORE_IT_HAD_READ' }
+  | { readonly how: 'PROTOCOL_ERROR'; readonly fault?: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' }
   | { readonly how: 'TOO_LARGE' | 'TIMED_OUT' | 'KILLED' };
 
 /** What came of one question. */
@@ -46,11 +46,11 @@ export class Coprocess {
   readonly #launched: Launched;
   readonly #setup: Setup;
   readonly #clock: Clock;
-  readonly #onGone: (loss: Loss | undefined) => void;
+  readonly #onGone: (loss: ProcessLoss | undefined) => void;
   #answered = 0;
   #answeredAt = Number.NEGATIVE_INFINITY;
   /** Of what it wrote since its last answer. */
-  #stderr = new Tail(stderrKept);
+  #stderr = new Tail(maxStderrBytes);
   #question: Question | undefined;
   #isLeaving = false;
   #exit: Exit | undefined;
@@ -61,7 +61,12 @@ export class Coprocess {
   #timer: Timer | undefined;
 
   /** @param onGone called once, when nothing is left of it */
-  constructor(launched: Launched, setup: Setup, clock: Clock, onGone: (loss: Loss | undefined) => void) {
+  constructor(
+    launched: Launched,
+    setup: Setup,
+    clock: Clock,
+    onGone: (loss: ProcessLoss | undefined) => void,
+  ) {
     this.#launched = launched;
     this.#setup = setup;
     this.#clock = clock;
@@ -127,7 +132,7 @@ export class Coprocess {
     if (this.#cause !== undefined) return;
     const question = this.#question;
     if (question === undefined) {
-      this.#end({ how: 'OUT_OF_TURN' });
+      this.#end({ how: 'PROTOCOL_ERROR' });
       return;
     }
     const { answer } = question;
@@ -144,7 +149,7 @@ export class Coprocess {
     if (!answer.isComplete) return;
     if (this.#launched.stdin.writableLength > 0) {
       // The rest of the question would be read as the next one.
-      this.#end({ how: 'OUT_OF_TURN', fault: 'BEFORE_IT_HAD_READ' });
+      this.#end({ how: 'PROTOCOL_ERROR', fault: 'INPUT_NOT_READ' });
     } else {
       // What it wrote besides, to stdout or stderr, may be there as well and belongs to this answer.
       void turn().then(() => this.#answer(question));
@@ -154,16 +159,16 @@ export class Coprocess {
   #answer(question: Question): void {
     if (this.#question !== question || this.#cause !== undefined) return;
     if (question.answer.mayBeTwo) {
-      this.#end({ how: 'OUT_OF_TURN', fault: 'MORE_THAN_A_LINE' });
+      this.#end({ how: 'PROTOCOL_ERROR', fault: 'MULTIPLE_LINES' });
       return;
     }
     this.#question = undefined;
     this.#answered += 1;
     this.#answeredAt = this.#clock.monotonic();
     const report = this.#report({ how: 'ANSWERED' });
-    this.#stderr = new Tail(stderrKept);
+    this.#stderr = new Tail(maxStderrBytes);
     this.resume();
-    if (!question.answer.isAlone) this.#end({ how: 'OUT_OF_TURN' });
+    if (!question.answer.isAlone) this.#end({ how: 'PROTOCOL_ERROR' });
     question.resolve({ report, mayNotHaveHeard: false });
   }
 
@@ -223,7 +228,7 @@ export class Coprocess {
     this.#question = undefined;
     const mayNotHaveHeard = isByItself && this.#answered > 0 && question?.answer.hasBegun === false;
     const isNobodysFailure = question === undefined || mayNotHaveHeard;
-    const isLoss = !this.#isLeaving && (isByItself || cause.how === 'OUT_OF_TURN') && isNobodysFailure;
+    const isLoss = !this.#isLeaving && (isByItself || cause.how === 'PROTOCOL_ERROR') && isNobodysFailure;
     const stderr = this.#stderr.toString();
     this.#onGone(
       isLoss ? { cause, asked: question !== undefined, answered: this.#answered, stderr } : undefined,
@@ -243,8 +248,8 @@ function endOf(cause: Cause, answered: number): ProgramEnd {
       return { how: 'UNANSWERED', cause, answered };
     case 'TIMED_OUT':
       return { how: 'TIMED_OUT', answered };
-    case 'OUT_OF_TURN':
-      return { how: 'OUT_OF_TURN', fault: cause.fault ?? 'MORE_THAN_A_LINE' };
+    case 'PROTOCOL_ERROR':
+      return { how: 'PROTOCOL_ERROR', fault: cause.fault ?? 'MULTIPLE_LINES' };
     case 'TOO_LARGE':
     case 'KILLED':
       return { how: cause.how };

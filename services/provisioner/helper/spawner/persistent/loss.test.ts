@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import type { Loss } from '../protocol.js';
-import { describeLoss, isInOrder } from './loss.js';
+import type { ProcessLoss } from '../protocol.js';
+import { describeLoss, isCleanExit } from './loss.js';
 
 const exited = (code: number | null, signal: string | null = null) =>
   ({ how: 'EXITED', code, signal }) as const;
-const outOfTurn = { how: 'OUT_OF_TURN' } as const;
+const outOfTurn = { how: 'PROTOCOL_ERROR' } as const;
 
-test.each<[Loss['cause'], boolean, number, string]>([
+test.each<[ProcessLoss['cause'], boolean, number, string]>([
   [
     exited(0),
     false,
@@ -37,7 +37,8 @@ test.each<[Loss['cause'], boolean, number, string]>([
 });
 
 test('only a program that ends with code 0 is in order', () => {
-  const isFine = (cause: Loss['cause']) => isInOrder({ cause, asked: false, answered: 1, stderr: '' });
+  const isFine = (cause: ProcessLoss['cause']) =>
+    isCleanExit({ cause, asked: false, answered: 1, stderr: '' });
   expect([exited(0), exited(1), exited(null, 'SIGTERM'), outOfTurn].map(isFine)).toEqual([
     true,
     false,

@@ -5,9 +5,9 @@ import { type Clock, sleep } from '../../../../../shared/async/clock.js';
 import { launch } from '../launch.js';
 import type { PipePool } from '../pipes.js';
 import type { Setup } from '../protocol.js';
-import type { Groups, Program, ProgramEvents, ProgramSource } from '../source.js';
+import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from '../source.js';
 import { Coprocess } from './coprocess.js';
-import { Asking, type Coprocesses } from './request.js';
+import { type CoprocessProvider, PersistentRequest } from './request.js';
 import { turn } from './turn.js';
 
 /**
@@ -16,11 +16,11 @@ import { turn } from './turn.js';
  */
 const restMs = 2;
 
-export class CoprocessPool implements ProgramSource, Coprocesses {
+export class CoprocessPool implements ProgramSource, CoprocessProvider {
   readonly #setup: Setup;
   readonly #pipes: PipePool;
   readonly #clock: Clock;
-  readonly #groups: Groups;
+  readonly #groups: ProcessGroupListener;
   readonly #all = new Set<Coprocess>();
   /** The one that has rested for longest first. */
   readonly #resting: Coprocess[] = [];
@@ -29,7 +29,7 @@ export class CoprocessPool implements ProgramSource, Coprocesses {
   #isClosed = false;
   #onEmpty: () => void = () => {};
 
-  constructor(setup: Setup, pipes: PipePool, clock: Clock, groups: Groups) {
+  constructor(setup: Setup, pipes: PipePool, clock: Clock, groups: ProcessGroupListener) {
     this.#setup = setup;
     this.#pipes = pipes;
     this.#clock = clock;
@@ -37,7 +37,7 @@ export class CoprocessPool implements ProgramSource, Coprocesses {
   }
 
   async start(input: Buffer, events: ProgramEvents): Promise<Program> {
-    return new Asking(this, input, this.#setup.timeoutMs, this.#clock, events);
+    return new PersistentRequest(this, input, this.#setup.timeoutMs, this.#clock, events);
   }
 
   async take(): Promise<Coprocess> {

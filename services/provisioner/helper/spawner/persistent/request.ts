@@ -8,7 +8,7 @@ import type { Program, ProgramEvents } from '../source.js';
 import type { Coprocess } from './coprocess.js';
 
 /** Where long-lived programs come from. */
-export interface Coprocesses {
+export interface CoprocessProvider {
   /**
    * Gives one that is ready, started where there is none.
    *
@@ -21,8 +21,8 @@ export interface Coprocesses {
   putBack(coprocess: Coprocess): void;
 }
 
-export class Asking implements Program {
-  readonly #coprocesses: Coprocesses;
+export class PersistentRequest implements Program {
+  readonly #coprocesses: CoprocessProvider;
   readonly #line: Buffer;
   readonly #events: ProgramEvents;
   #coprocess: Coprocess | undefined;
@@ -31,7 +31,7 @@ export class Asking implements Program {
   #stop: 'TIMED_OUT' | 'KILLED' | undefined;
 
   constructor(
-    coprocesses: Coprocesses,
+    coprocesses: CoprocessProvider,
     line: Buffer,
     timeoutMs: number,
     clock: Clock,
