@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
 import { readTextFile, TextFileError } from '../../shared/files/text-file.js';
-import { warnWhereAllMayRead } from '../../shared/files/world-readable.js';
+import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import { pemCertificates } from '../../shared/tls/certificate-chain.js';
 import { type ProvisioningClaims, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { Secret } from '../../shared/trust/secret.js';
@@ -41,7 +41,7 @@ export async function readCredentials(
     const date = new Date(claims.expiresAt * 1000).toISOString();
     warn(`jwt_file: the token expired at ${date}; replace it and restart the agent`);
   }
-  await warnWhereAllMayRead('jwt_file', config.jwt_file, { warn });
+  await warnIfWorldReadable('jwt_file', config.jwt_file, { warn });
   return { token, claims, caPem };
 }
 

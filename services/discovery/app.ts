@@ -3,16 +3,16 @@
 import { readFile } from 'node:fs/promises';
 import { systemClock } from '../../shared/async/clock.js';
 import { systemLookup } from '../../shared/net/lookup.js';
-import { loopUse } from '../../shared/process/loop-use.js';
+import { eventLoopMeter } from '../../shared/process/event-loop-meter.js';
 import type { App } from '../../shared/process/run-process.js';
-import { Phases } from '../../shared/process/shutdown.js';
+import { ShutdownPhases } from '../../shared/process/shutdown.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
-import { type Addresses, Doors } from './api/listeners.js';
+import { type Addresses, Listeners } from './api/listeners.js';
 import type { DiscoveryConfig } from './config.js';
-import { Discovery, type Surroundings } from './discovery.js';
+import { type Dependencies, Discovery } from './discovery.js';
 import { openFiles } from './files.js';
-import { showCredentialExpiry } from './metrics.js';
+import { registerExpiryMetric } from './metrics.js';
 import { GrpcProber } from './probes/identify.js';
 
 /** A discovery service that runs. */
@@ -29,13 +29,13 @@ export interface DiscoveryApp extends App, AsyncDisposable {
 export async function createApp(
   config: DiscoveryConfig,
   log: Logger,
-  overrides: Partial<Surroundings> = {},
+  overrides: Partial<Dependencies> = {},
 ): Promise<DiscoveryApp> {
   const { clock = systemClock, readText = (path) => readFile(path, 'utf8') } = overrides;
   const files = await openFiles(config, { clock, log, readText });
   const { tls, tokens } = files;
-  const use = loopUse();
-  const surroundings: Surroundings = {
+  const measureLoop = eventLoopMeter();
+  const dependencies: Dependencies = {
     clock,
     lookup: systemLookup,
     readText,
@@ -45,30 +45,30 @@ export async function createApp(
       timeoutMs: config.probe_timeout,
     }),
     tokens,
-    busyMs: () => use().activeMs,
+    busyMs: () => measureLoop().activeMs,
     ...overrides,
   };
   const metrics = new Metrics({ site: config.site, service: 'discovery' });
-  showCredentialExpiry(metrics, () => tls && (tls.files.current.expiresAt - clock.now()) / 1000);
-  const discovery = new Discovery(config, surroundings, metrics, log);
-  const doors = new Doors(config, tls, metrics, log);
+  registerExpiryMetric(metrics, () => tls && (tls.files.current.expiresAt - clock.now()) / 1000);
+  const discovery = new Discovery(config, dependencies, metrics, log);
+  const listeners = new Listeners(config, tls, metrics, log);
   try {
-    await doors.open(discovery, surroundings);
+    await listeners.open(discovery, dependencies);
     await discovery.start();
   } catch (error) {
     discovery.stop();
-    await doors.close(0);
+    await listeners.close(0);
     files.close();
     throw error;
   }
-  const phases = new Phases()
-    .add('not ready', () => doors.setServing(false))
+  const phases = new ShutdownPhases()
+    .add('not ready', () => listeners.setServing(false))
     .add('cycles', () => discovery.stop())
-    .add('listeners', (leftMs) => doors.close(leftMs))
+    .add('listeners', (leftMs) => listeners.close(leftMs))
     .add('certificates', () => files.close());
-  doors.setServing(true);
+  listeners.setServing(true);
   const stop = async () => {
     await phases.run(config.shutdown_grace, log);
   };
-  return { addresses: doors.addresses, stop, [Symbol.asyncDispose]: stop };
+  return { addresses: listeners.addresses, stop, [Symbol.asyncDispose]: stop };
 }

@@ -20,16 +20,16 @@ import { type ReadText, Targets } from './probes/targets.js';
 import { Ticker } from './probes/ticker.js';
 import { Registry } from './registry/registry.js';
 import { SightingSlots } from './registry/sighting-slots.js';
-import { type BusyTime, Load } from './reports/capacity-estimator.js';
+import { type BusyTime, CapacityEstimator } from './reports/capacity-estimator.js';
 import { Intake } from './reports/intake.js';
-import { type RefusalSummary, Refusals } from './reports/refusals.js';
-import { Pace } from './reports/report-rate-limiter.js';
-import { originOf, SourceRates } from './reports/source-rates.js';
+import { RefusalLog, type RefusalSummary } from './reports/refusals.js';
+import { ReportRateLimiter } from './reports/report-rate-limiter.js';
+import { originOf, SourceRateLimiter } from './reports/source-rates.js';
 import { ReportTrust } from './reports/trust.js';
 import { EventLog } from './watch/event-log.js';
 
 /** What discovery reaches the world through. */
-export interface Surroundings {
+export interface Dependencies {
   readonly clock: Clock;
   readonly lookup: Lookup;
   readonly readText: ReadText;
@@ -55,18 +55,18 @@ export class Discovery {
   readonly intake: Intake;
   readonly cycles: Cycles;
   readonly metrics: DiscoveryMetrics;
-  readonly #refusals: Refusals;
-  readonly #load: Load;
+  readonly #refusals: RefusalLog;
+  readonly #estimator: CapacityEstimator;
   readonly #ticker: Ticker;
   readonly #stopped = new AbortController();
 
-  constructor(config: DiscoveryConfig, surroundings: Surroundings, metrics: Metrics, log: Logger) {
-    const { clock, prober, readText, tokens } = surroundings;
+  constructor(config: DiscoveryConfig, dependencies: Dependencies, metrics: Metrics, log: Logger) {
+    const { clock, prober, readText, tokens } = dependencies;
     const { signal } = this.#stopped;
-    this.#load = new Load(surroundings.busyMs);
+    this.#estimator = new CapacityEstimator(dependencies.busyMs);
     // Every probe under way listens to it, and takes its listener off again: that is no leak.
     setMaxListeners(0, signal);
-    const lookup = cachedLookup(surroundings.lookup, clock);
+    const lookup = cachedLookup(dependencies.lookup, clock);
     const nodeNetworks = config.node_networks.map(parseCidr);
     const slots = new SightingSlots(Math.min(Math.ceil(config.interval / partMs), mostParts));
     this.events = new EventLog(v4(), config.event_ring);
@@ -78,13 +78,13 @@ export class Discovery {
       slots,
       prober,
       limiter: new Semaphore(config.probe_concurrency * incumbentsPerTarget),
-      tellEveryMs: config.interval,
+      conflictIntervalMs: config.interval,
       signal,
-      tell: (event) => {
+      emit: (event) => {
         this.events.append(event);
         logEvent(log, event);
       },
-      passed: ({ identity, address, bootId }, newcomer) =>
+      onTakeover: ({ identity, address, bootId }, newcomer) =>
         log.info(
           {
             identity,
@@ -103,16 +103,16 @@ export class Discovery {
       certificateNeeded: config.tls.mode === 'required',
       tokens,
     });
-    this.#refusals = new Refusals(clock, (summaries) => logRefusals(log, summaries));
+    this.#refusals = new RefusalLog(clock, (summaries) => logRefusals(log, summaries));
     this.intake = new Intake({
       registry: this.registry,
-      pace: new Pace(
+      rateLimiter: new ReportRateLimiter(
         clock,
         { reportIntervalMs: config.report_interval, maxReportsPerSecond: config.max_reports_per_second },
-        this.#load,
+        this.#estimator,
       ),
-      load: this.#load,
-      sourceRates: new SourceRates(clock, config.max_reports_per_source),
+      estimator: this.#estimator,
+      sourceLimiter: new SourceRateLimiter(clock, config.max_reports_per_source),
       trustAdvertisedHost: config.trust_advertised_host,
       nodeNetworks,
       lookup,
@@ -139,8 +139,8 @@ export class Discovery {
       completed: () => this.metrics.cycleCompleted(),
     });
     this.#ticker = new Ticker(clock, secondMs, 1, () => {
-      this.#load.tick();
-      this.registry.tick(this.#load.crowded);
+      this.#estimator.tick();
+      this.registry.tick(this.#estimator.overloaded);
       this.#refusals.tick();
     });
   }
@@ -159,7 +159,7 @@ export class Discovery {
   /** A node's connection was closed because more came than could be served. */
   turnedAway(): void {
     this.metrics.nodeTurnedAway();
-    this.#load.turnedAway();
+    this.#estimator.recordShed();
   }
 
   /** Ends cycles and probes. */

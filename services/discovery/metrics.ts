@@ -23,7 +23,7 @@ export interface DiscoveryMetrics {
 }
 
 /** Makes the metric that shows when certificates end. */
-export function showCredentialExpiry(metrics: Metrics, certificate: CertificateExpiry): void {
+export function registerExpiryMetric(metrics: Metrics, certificate: CertificateExpiry): void {
   metrics.gauge({
     name: 'credential_expiry_seconds',
     help: 'Seconds until a credential expires, below 0 once it has; +Inf where there is none.',

@@ -3,7 +3,7 @@
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { type Random, systemRandom } from '../../shared/async/random.js';
 import type { App } from '../../shared/process/run-process.js';
-import { Phases } from '../../shared/process/shutdown.js';
+import { ShutdownPhases } from '../../shared/process/shutdown.js';
 import { StartError } from '../../shared/process/start-error.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { type Monitor, type Readiness, startMonitor } from '../../shared/telemetry/monitor.js';
@@ -152,7 +152,7 @@ function asApp(parts: {
   readonly log: Logger;
 }): MockNodeApp {
   const { swarm, personas, listeners, faultConfig, registries, monitor, booting, log } = parts;
-  const stopping = new Phases()
+  const stopping = new ShutdownPhases()
     .add('nodes', async () => {
       faultConfig.close();
       await swarm.end(shutdownReportGraceMs);

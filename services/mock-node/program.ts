@@ -2,7 +2,7 @@
 // have shut down.
 
 import { hostname } from 'node:os';
-import { warnOfFewFiles } from '../../shared/process/nofile.js';
+import { warnIfFileLimitLow } from '../../shared/process/nofile.js';
 import { runProcess } from '../../shared/process/run-process.js';
 import { createLogger } from '../../shared/telemetry/logger.js';
 import { productVersion } from '../../shared/telemetry/version.js';
@@ -25,7 +25,7 @@ export async function runMockNode(process: NodeJS.Process): Promise<void> {
   });
   log.info({ version: productVersion(), node: process.version }, 'starting');
   for (const warning of warningsOf(config)) log.warn(warning);
-  if (config.addressing === 'PORTS') warnOfFewFiles(2 * config.identities.length + 100, log);
+  if (config.addressing === 'PORTS') warnIfFileLimitLow(2 * config.identities.length + 100, log);
   let readFaults = async () => {};
   if (config.faultFile !== undefined) process.on('SIGHUP', () => void readFaults());
   const start = async () => {

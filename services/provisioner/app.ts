@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import type { App } from '../../shared/process/run-process.js';
-import { Phases } from '../../shared/process/shutdown.js';
+import { ShutdownPhases } from '../../shared/process/shutdown.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
@@ -58,7 +58,7 @@ export async function createApp(
     overrides,
   );
 
-  const phases = new Phases(clock)
+  const phases = new ShutdownPhases(clock)
     .add('runs', (leftMs) => provisioner.stopRuns(leftMs * runsShare))
     .add('discovery, helpers and confirmations', () => provisioner.close())
     .add('api', (leftMs) => server?.stop(leftMs))

@@ -4,7 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
-import { warnWhereAllMayRead } from '../../shared/files/world-readable.js';
+import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import type { Secret } from '../../shared/trust/secret.js';
@@ -56,9 +56,9 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
   }
   signing?.watch();
   const file = config.token_file;
-  if (file !== undefined) await warnWhereAllMayRead('token_file', file, options.log);
+  if (file !== undefined) await warnIfWorldReadable('token_file', file, options.log);
   const key = config.jwt_signing_key;
-  if (signing && key !== undefined) await warnWhereAllMayRead('jwt_signing_key', key, options.log);
+  if (signing && key !== undefined) await warnIfWorldReadable('jwt_signing_key', key, options.log);
   const tokenFile = file === undefined ? undefined : new TokenFile(file, config.tokens, options);
   return {
     tls,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { Turns } from './time-slicer.js';
+import { TimeSlicer } from './time-slicer.js';
 
 /** Turns whose moments are the test's. */
 function setUp() {
@@ -8,10 +8,10 @@ function setUp() {
   const clock = new FakeClock();
   clock.monotonic = () => now;
   const deferred: (() => void)[] = [];
-  const turns = new Turns(clock, (callback) => deferred.push(callback));
+  const slicer = new TimeSlicer(clock, (callback) => deferred.push(callback));
   const done: string[] = [];
   const work = (name: string, ms = 0) => {
-    void turns.take(() => {
+    void slicer.run(() => {
       done.push(name);
       now += ms;
     });
@@ -20,7 +20,7 @@ function setUp() {
     deferred.shift()?.();
     return done.splice(0);
   };
-  return { turns, work, turn, deferred };
+  return { slicer, work, turn, deferred };
 }
 
 test('what takes no time is done in one turn, first come, first served', () => {
@@ -41,8 +41,8 @@ test('once the share of a turn is used up, the rest waits for the next one', () 
 });
 
 test('what throws is told so, and the next has its turn all the same', async () => {
-  const { turns, work, turn } = setUp();
-  const failed = turns.take(() => {
+  const { slicer, work, turn } = setUp();
+  const failed = slicer.run(() => {
     throw new Error('disk');
   });
   work('b');

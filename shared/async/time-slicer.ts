@@ -10,7 +10,7 @@ type Defer = (callback: () => void) => void;
 const shareMs = 2;
 
 /** One for all who ask for the same kind of thing. */
-export class Turns {
+export class TimeSlicer {
   readonly #clock: Clock;
   readonly #defer: Defer;
   #waiting: (() => void)[] = [];
@@ -26,7 +26,7 @@ export class Turns {
    *
    * @throws what the work throws
    */
-  take<T>(work: () => T): Promise<T> {
+  run<T>(work: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.push(() => {
         try {
@@ -44,12 +44,12 @@ export class Turns {
     this.#deferred = true;
     this.#defer(() => {
       this.#deferred = false;
-      this.#run();
+      this.#runSlice();
       this.#next();
     });
   }
 
-  #run(): void {
+  #runSlice(): void {
     const end = this.#clock.monotonic() + shareMs;
     const waiting = this.#waiting;
     let done = 0;

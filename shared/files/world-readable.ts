@@ -4,7 +4,7 @@
 import { stat } from 'node:fs/promises';
 
 /** @param setting names the file, in the warning; one that is not there is passed over */
-export async function warnWhereAllMayRead(
+export async function warnIfWorldReadable(
   setting: string,
   path: string,
   log: { warn(message: string): void },

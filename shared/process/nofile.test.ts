@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { loggerTo } from '../telemetry/logger.js';
-import { openFilesLimit, warnOfFewFiles } from './nofile.js';
+import { openFilesLimit, warnIfFileLimitLow } from './nofile.js';
 
 const limits = (soft: string) => `Limit                     Soft Limit           Hard Limit           Units
 Max processes             95975                95975                processes
@@ -22,11 +22,11 @@ describe('openFilesLimit', () => {
   });
 });
 
-describe('warnOfFewFiles', () => {
+describe('warnIfFileLimitLow', () => {
   function warnings(minimum: number, text: string): string[] {
     const lines: string[] = [];
     const log = loggerTo({ write: (line) => lines.push(line) }, { service: 'x', site: 'lab', level: 'info' });
-    warnOfFewFiles(minimum, log, () => text);
+    warnIfFileLimitLow(minimum, log, () => text);
     return lines.map((line) => JSON.parse(line).msg);
   }
 

@@ -15,7 +15,11 @@ export function openFilesLimit(limits: string): number | undefined {
 }
 
 /** Warns where this process may open fewer files than it is likely to need. */
-export function warnOfFewFiles(minimum: number, log: Logger, readLimits: () => string = systemLimits): void {
+export function warnIfFileLimitLow(
+  minimum: number,
+  log: Logger,
+  readLimits: () => string = systemLimits,
+): void {
   const limit = openFilesLimit(readLimits());
   if (limit === undefined || limit >= minimum) return;
   log.warn(

@@ -9,7 +9,7 @@ import { productVersion } from '../telemetry/version.js';
 import { useGroups } from '../tls/groups.js';
 import { parseCommand } from './arguments.js';
 import { limitHeapGrowth } from './heap.js';
-import { warnOfFewFiles } from './nofile.js';
+import { warnIfFileLimitLow } from './nofile.js';
 import { type App, runProcess } from './run-process.js';
 
 /** Of a service's configuration, what holds for its whole process. */
@@ -57,7 +57,7 @@ export async function runService<Config extends ProcessConfig>(
       log.info({ version: productVersion(), node: process.version }, 'starting');
       for (const warning of warnings) log.warn(warning);
       useGroups(config.tls?.groups ?? []);
-      if (service.nofile !== undefined) warnOfFewFiles(service.nofile(config), log);
+      if (service.nofile !== undefined) warnIfFileLimitLow(service.nofile(config), log);
       const start = () => withVariableOrigins(process.env, () => service.start(config, log));
       await runProcess({ log, start }, process);
     }

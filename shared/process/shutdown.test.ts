@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
 import { sleep } from '../async/clock.js';
 import { silentLogger } from '../telemetry/logger.js';
-import { Phases } from './shutdown.js';
+import { ShutdownPhases } from './shutdown.js';
 
 const log = silentLogger();
 
 test('phases run one after the other, each with the time that is left', async () => {
   const clock = new FakeClock();
   const seen: [string, number][] = [];
-  const phases = new Phases(clock)
+  const phases = new ShutdownPhases(clock)
     .add('watches', async (leftMs) => {
       seen.push(['watches', leftMs]);
       await sleep(clock, 3000);
@@ -29,7 +29,7 @@ test('phases run one after the other, each with the time that is left', async ()
 
 test('a phase that fails does not keep the next from running', async () => {
   const ran: string[] = [];
-  const failed = await new Phases(new FakeClock())
+  const failed = await new ShutdownPhases(new FakeClock())
     .add('rejects', () => Promise.reject(new Error('disk is full')))
     .add('throws', () => {
       throw new Error('bug');
@@ -45,7 +45,7 @@ test('a phase that fails does not keep the next from running', async () => {
 test('a phase that takes too long is left, and the next still has half a second', async () => {
   const clock = new FakeClock();
   let left = 0;
-  const done = new Phases(clock)
+  const done = new ShutdownPhases(clock)
     .add('streams', () => new Promise<void>(() => {}))
     .add('flush', (leftMs) => {
       left = leftMs;
@@ -58,7 +58,7 @@ test('a phase that takes too long is left, and the next still has half a second'
 
 test('a second call joins the first', async () => {
   let times = 0;
-  const phases = new Phases(new FakeClock()).add('once', () => {
+  const phases = new ShutdownPhases(new FakeClock()).add('once', () => {
     times++;
   });
   await Promise.all([phases.run(1000, log), phases.run(1000, log)]);

@@ -10,7 +10,7 @@ export type Phase = (leftMs: number) => void | Promise<void>;
 /** What a phase has at least, however long those before it took: milliseconds. */
 const leastMs = 500;
 
-export class Phases {
+export class ShutdownPhases {
   readonly #clock: Clock;
   readonly #phases: { readonly name: string; readonly run: Phase }[] = [];
   #running: Promise<readonly string[]> | undefined;

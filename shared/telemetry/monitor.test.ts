@@ -40,7 +40,7 @@ describe('startMonitor', () => {
     expect(await get(monitor, '/readyz')).toMatchObject({ status: 503, text: 'watching no discovery\n' });
     readiness = { ready: true };
     expect(await get(monitor, '/readyz?verbose')).toMatchObject({ status: 200, text: 'ok\n' });
-    readiness = { ready: true, but: 'the log is not written' };
+    readiness = { ready: true, warning: 'the log is not written' };
     expect(await get(monitor, '/readyz')).toMatchObject({
       status: 200,
       text: 'ok, but the log is not written\n',

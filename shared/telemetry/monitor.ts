@@ -9,7 +9,7 @@ import type { Metrics } from './metrics.js';
 
 /** Whether a service does its job; `why` it does not, and what is wrong although it does, is told to people. */
 export type Readiness =
-  | { readonly ready: true; readonly but?: string | undefined }
+  | { readonly ready: true; readonly warning?: string | undefined }
   | { readonly ready: false; readonly why: string };
 
 export interface MonitorOptions {
@@ -65,7 +65,7 @@ async function replyTo(request: IncomingMessage, { metrics, ready }: MonitorOpti
     case '/readyz': {
       const readiness = ready();
       if (!readiness.ready) return { status: 503, text: readiness.why };
-      return { status: 200, text: readiness.but === undefined ? 'ok' : `ok, but ${readiness.but}` };
+      return { status: 200, text: readiness.warning === undefined ? 'ok' : `ok, but ${readiness.warning}` };
     }
     case '/metrics':
       return { status: 200, text: await metrics.registry.metrics(), type: metrics.registry.contentType };

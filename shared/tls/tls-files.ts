@@ -4,7 +4,7 @@
 import { readFile } from 'node:fs/promises';
 import type { Clock, Timer } from '../async/clock.js';
 import { ConfigError, type Problem } from '../config-error.js';
-import { warnWhereAllMayRead } from '../files/world-readable.js';
+import { warnIfWorldReadable } from '../files/world-readable.js';
 import type { Logger } from '../telemetry/logger.js';
 import type { Usage } from './certificate-facts.js';
 import { checkTlsTexts, problemOf, type TlsMaterial, type TlsText, type TlsTexts } from './tls-material.js';
@@ -67,7 +67,7 @@ export class TlsFiles {
   static async open(paths: TlsPaths, options: TlsFilesOptions): Promise<TlsFiles> {
     const texts = await readTexts(paths);
     const material = checkTlsTexts(texts, options.clock.now(), options.usages ?? []);
-    await warnWhereAllMayRead('tls.key', paths.key, options.log);
+    await warnIfWorldReadable('tls.key', paths.key, options.log);
     return new TlsFiles(paths, options, texts, material);
   }
 

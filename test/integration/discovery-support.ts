@@ -12,7 +12,7 @@ import {
 import { onTestFinished } from 'vitest';
 import { createApp, type DiscoveryApp } from '../../services/discovery/app.js';
 import { discoverySchema } from '../../services/discovery/config.js';
-import type { Surroundings } from '../../services/discovery/discovery.js';
+import type { Dependencies } from '../../services/discovery/discovery.js';
 import {
   NodeDiscoveryServiceClient,
   NodeEventType,
@@ -44,7 +44,7 @@ const loopback = { trust_advertised_host: true, node_networks: ['127.0.0.0/8'] }
 export async function startDiscovery(
   settings: Readonly<Record<string, unknown>> = {},
   log: Logger = silentLogger(),
-  overrides: Partial<Surroundings> = {},
+  overrides: Partial<Dependencies> = {},
 ): Promise<DiscoveryApp> {
   const config = discoverySchema.parse({
     listen: '127.0.0.1:0',

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
 import { agentSchema } from '../../services/agent/config.js';
 import { discoverySchema } from '../../services/discovery/config.js';
-import { discoveryMetrics, showCredentialExpiry } from '../../services/discovery/metrics.js';
+import { discoveryMetrics, registerExpiryMetric } from '../../services/discovery/metrics.js';
 import { usage } from '../../services/mock-node/flags.js';
 import { provisionerSchema } from '../../services/provisioner/config.js';
 import { durationMs } from '../../shared/config/durations.js';
@@ -115,7 +115,7 @@ async function provisionerMetrics(): Promise<Metric[]> {
 function discoveryServiceMetrics(): Promise<Metric[]> {
   const metrics = new Metrics({ site: 'manual', service: 'discovery' });
   discoveryMetrics(metrics, { liveCount: 0, configuredCount: 0 });
-  showCredentialExpiry(metrics, () => undefined);
+  registerExpiryMetric(metrics, () => undefined);
   return slipwayMetrics(metrics);
 }
 

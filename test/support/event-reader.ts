@@ -5,7 +5,7 @@ import { type EventFilter, everyEvent } from '../../services/provisioner/events/
 import { RecentPassages } from '../../services/provisioner/events/watch/slice-cache.js';
 import { beginningOf, type Position, type Start } from '../../services/provisioner/events/watch/start.js';
 import { type WatchItem, watch } from '../../services/provisioner/events/watch/watch.js';
-import { Turns } from '../../shared/async/time-slicer.js';
+import { TimeSlicer } from '../../shared/async/time-slicer.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FakeClock } from './fakes/fake-clock.js';
 import type { FakeEventLog } from './fakes/fake-event-log.js';
@@ -16,13 +16,13 @@ export class Watching {
   readonly clock = new FakeClock();
   readonly passages: RecentPassages;
   readonly commits: Commits;
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
 
   constructor(log: FakeEventLog) {
     this.log = log;
     this.passages = new RecentPassages(log);
     this.commits = new Commits(log, this.clock);
-    this.turns = new Turns(this.clock);
+    this.turns = new TimeSlicer(this.clock);
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { ownProgram } from '../../../shared/process/own-program.js';
+import { nodeArgsFor } from '../../../shared/process/node-args.js';
 import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.js';
 import { killGroup } from './process-group.js';
 
@@ -19,7 +19,7 @@ export async function readFactsJson(
   settings: FactsSettings,
   warn: (message: string) => void,
 ): Promise<string> {
-  const command = [process.execPath, ...ownProgram(import.meta.url, './collect-facts')] as const;
+  const command = [process.execPath, ...nodeArgsFor(import.meta.url, './collect-facts')] as const;
   const facts = await collectFacts(command, collectTimeoutMs, warn);
   facts.set('labels', new Map(Object.entries(settings.labels)));
   if (settings.facts_dir !== undefined) mergeFacts(facts, readCustomFacts(settings.facts_dir, warn));

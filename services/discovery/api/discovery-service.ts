@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
-import { Turns } from '../../../shared/async/time-slicer.js';
+import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import {
   type DiscoverResponse,
   type ListNodesRequest,
@@ -53,7 +53,7 @@ export const discoveryServiceDefinition = {
 export function discoveryService(options: DiscoveryServiceOptions) {
   const { log, events, cycles } = options;
   const encoded = new EncodedEvents(events.epoch);
-  const turns = new Turns(options.clock);
+  const slicer = new TimeSlicer(options.clock);
   return {
     watchNodes: serverStream<WatchNodesRequest, Buffer>(log, async (request, { signal }, write) => {
       options.watching(1);
@@ -66,7 +66,7 @@ export function discoveryService(options: DiscoveryServiceOptions) {
       }
     }),
     listNodes: unary(log, (request: ListNodesRequest, { signal }) =>
-      turns.take(() => {
+      slicer.run(() => {
         signal.throwIfAborted();
         return listNodes(options.registry, request);
       }),
@@ -86,15 +86,15 @@ function watchNodes(
   return watch({
     clock,
     log: events,
-    present: registry,
+    snapshotSource: registry,
     filter: filterArgument(request.filter),
     resume: positionArgument(request.resume),
     signal,
     send: (item) => {
       switch (item.kind) {
-        case 'HAPPENED':
+        case 'EVENT':
           return write(encoded.get(item.revision, item.event));
-        case 'PRESENT':
+        case 'SNAPSHOT':
           return write(encodeEvent(epoch, item.revision, item.event));
         case 'SYNCED':
           return write(encodeSynced({ epoch, revision: item.revision }, intervalMs));

@@ -14,7 +14,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { type Monitor, type Readiness, startMonitor } from '../../../shared/telemetry/monitor.js';
 import type { DiscoveryConfig } from '../config.js';
-import type { Discovery, Surroundings } from '../discovery.js';
+import type { Dependencies, Discovery } from '../discovery.js';
 import { originOf } from '../reports/source-rates.js';
 import { discoveryAccess, registryAccess } from './access.js';
 import { discoveryService, discoveryServiceDefinition } from './discovery-service.js';
@@ -44,7 +44,7 @@ const connectionsAtOnce = { min: 48, max: 256 } as const;
 /** What is kept of the time to stop, to end in good order: milliseconds. */
 const reserveMs = 500;
 
-export class Doors {
+export class Listeners {
   readonly #config: DiscoveryConfig;
   readonly #tls: Tls | undefined;
   readonly #metrics: Metrics;
@@ -63,7 +63,7 @@ export class Doors {
   }
 
   /** @throws ListenError; what was opened before it stays open */
-  async open(discovery: Discovery, { clock }: Pick<Surroundings, 'clock'>): Promise<void> {
+  async open(discovery: Discovery, { clock }: Pick<Dependencies, 'clock'>): Promise<void> {
     const log = this.#log;
     const { metrics, registry, events, cycles, intake, trust } = discovery;
     const { listen, listen_nodes, interval, monitor_host, monitor_port } = this.#config;

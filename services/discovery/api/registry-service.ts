@@ -36,7 +36,7 @@ async function report(
   { metadata, peerHost }: CallContext,
 ): Promise<ReportResponse> {
   const { intake, trust } = options;
-  const turnedAway = intake.turnAway(peerHost);
+  const turnedAway = intake.checkSourceRate(peerHost);
   if (turnedAway !== undefined) throw refuse(options, peerHost, turnedAway);
   const oversized = oversizedParts(request);
   if (oversized.length > 0) throw invalid(options, peerHost, oversized);
@@ -45,7 +45,7 @@ async function report(
   if (trusted.kind === 'REFUSED') throw refuse(options, peerHost, trusted);
   const parsed = parseReport(request.report, trusted.certificateSha256);
   if (!parsed.ok) throw invalid(options, peerHost, parsed.violations);
-  const outcome = await intake.take(parsed.report, peerHost);
+  const outcome = await intake.submit(parsed.report, peerHost);
   if (outcome.kind === 'REFUSED') throw refuse(options, peerHost, outcome);
   options.taken(parsed.report.type);
   const { leaseMs, nextReportMs } = outcome.reply;

@@ -11,14 +11,14 @@ export interface Sighting {
 }
 
 /** The boot is gone: it said so, or was not heard of for as long as its lease. */
-export interface Departure {
+export interface NodeGoneEvent {
   readonly type: 'SHUTDOWN' | 'EXPIRED';
   readonly time: number;
   readonly node: Node;
 }
 
 /** The node came up configured. */
-export interface Arrival extends Configured {
+export interface ProvisionedEvent extends Configured {
   readonly type: 'PROVISIONED';
   readonly time: number;
   readonly node: Node;
@@ -33,4 +33,4 @@ export interface Conflict {
   readonly newcomer: Node;
 }
 
-export type NodeEvent = Sighting | Departure | Arrival | Conflict;
+export type NodeEvent = Sighting | NodeGoneEvent | ProvisionedEvent | Conflict;

@@ -9,7 +9,7 @@ import type { Answer, Prober } from '../model/prober.js';
 import type { Registry } from '../registry/registry.js';
 
 export interface TargetProbesOptions {
-  readonly registry: Pick<Registry, 'take' | 'probedElsewise'>;
+  readonly registry: Pick<Registry, 'submit' | 'removeProbedLease'>;
   readonly prober: Prober;
   readonly limiter: Semaphore;
   readonly nodeNetworks: readonly Cidr[];
@@ -66,10 +66,10 @@ export class TargetProbes {
     const { registry, intervalMs } = this.#options;
     const { identity, bootId, version, certificateSha256 } = node;
     if (!node.provisioning) {
-      registry.probedElsewise(identity, node, address);
+      registry.removeProbedLease(identity, node, address);
       return;
     }
-    registry.take({
+    registry.submit({
       source: 'PROBED',
       type: 'ALIVE',
       eventId: '',

@@ -20,53 +20,53 @@ export type Claim =
    * Another boot says that it stops, or the same from elsewhere; or it speaks while the next boot of a node that
    * stopped is waited for: that changes nothing.
    */
-  | { readonly kind: 'ASIDE'; readonly lease: Lease }
+  | { readonly kind: 'IGNORED'; readonly lease: Lease }
   | Refused;
 
 /** What a speaker shows before its address is known. */
-export type Speaker = Pick<
+export type Claimant = Pick<
   Announcement,
   'source' | 'type' | 'bootId' | 'certificateSha256' | 'sequence' | 'digest'
 > & { readonly address: string };
 
 /** @param lease undefined where the identity has none */
-export function claimOf(lease: Lease | undefined, speaker: Speaker): Claim {
+export function claimOf(lease: Lease | undefined, claimant: Claimant): Claim {
   if (lease === undefined) return { kind: 'FREE' };
-  if (isSameBoot(lease, speaker)) return claimOfBoot(lease, speaker);
+  if (isSameBoot(lease, claimant)) return claimOfBoot(lease, claimant);
   if (lease.phase === 'GONE') {
-    return speaker.type === 'SHUTDOWN' || isKeptFrom(lease, speaker)
-      ? { kind: 'ASIDE', lease }
+    return claimant.type === 'SHUTDOWN' || isKeptFrom(lease, claimant)
+      ? { kind: 'IGNORED', lease }
       : { kind: 'FREE' };
   }
-  if (lease.bootId === speaker.bootId) return { kind: 'IMPOSTOR', lease };
-  if (speaker.type === 'SHUTDOWN') return { kind: 'ASIDE', lease };
+  if (lease.bootId === claimant.bootId) return { kind: 'IMPOSTOR', lease };
+  if (claimant.type === 'SHUTDOWN') return { kind: 'IGNORED', lease };
   const { replaced } = lease;
-  const wasReplaced = replaced !== undefined && isSameBoot(replaced, speaker);
+  const wasReplaced = replaced !== undefined && isSameBoot(replaced, claimant);
   // The probe that found the speaker asked at the incumbent's own address; before it was replaced, if it was.
-  if (!isReport(speaker) && lease.address === speaker.address && !wasReplaced) return { kind: 'FREE' };
-  if (wasReplaced && isReport(speaker) && speaker.sequence <= replaced.sequence) {
+  if (!isReport(claimant) && lease.address === claimant.address && !wasReplaced) return { kind: 'FREE' };
+  if (wasReplaced && isReport(claimant) && claimant.sequence <= replaced.sequence) {
     return stale(replaced.sequence);
   }
   return { kind: 'CONTEST', lease };
 }
 
-function claimOfBoot(lease: Lease, speaker: Speaker): Claim {
-  const repeat = isReport(speaker) ? sequenceClaim(lease, speaker) : undefined;
+function claimOfBoot(lease: Lease, claimant: Claimant): Claim {
+  const repeat = isReport(claimant) ? sequenceClaim(lease, claimant) : undefined;
   if (repeat !== undefined) return repeat;
   // A node that answered a probe and then said that it stops is not brought back by that answer.
-  if (lease.phase === 'GONE') return isReport(speaker) ? { kind: 'FREE' } : { kind: 'ASIDE', lease };
-  if (lease.address === speaker.address) return { kind: 'HOLDER', lease };
-  return { kind: speaker.type === 'SHUTDOWN' ? 'ASIDE' : 'CONTEST', lease };
+  if (lease.phase === 'GONE') return isReport(claimant) ? { kind: 'FREE' } : { kind: 'IGNORED', lease };
+  if (lease.address === claimant.address) return { kind: 'HOLDER', lease };
+  return { kind: claimant.type === 'SHUTDOWN' ? 'IGNORED' : 'CONTEST', lease };
 }
 
 /** @returns undefined where the report is new */
 export function sequenceClaim(
   last: { readonly sequence: bigint; readonly digest: string; readonly reply: Reply },
-  speaker: Pick<Speaker, 'sequence' | 'digest'>,
+  claimant: Pick<Claimant, 'sequence' | 'digest'>,
 ): Extract<Claim, { kind: 'REPEAT' | 'REFUSED' }> | undefined {
-  if (speaker.sequence > last.sequence) return undefined;
-  if (speaker.sequence < last.sequence) return stale(last.sequence);
-  if (speaker.digest === last.digest) return { kind: 'REPEAT', reply: last.reply };
+  if (claimant.sequence > last.sequence) return undefined;
+  if (claimant.sequence < last.sequence) return stale(last.sequence);
+  if (claimant.digest === last.digest) return { kind: 'REPEAT', reply: last.reply };
   return {
     kind: 'REFUSED',
     reason: 'SEQUENCE_REUSED',
@@ -93,10 +93,10 @@ function stale(last: bigint): Refused {
  * The next boot of a node that said that it stops is expected where it was: somebody elsewhere, who has nothing to
  * do but to wait for a restart, does not come before it.
  */
-export function isKeptFrom({ returnsTo }: Lease, { address }: Pick<Speaker, 'address'>): boolean {
+export function isKeptFrom({ returnsTo }: Lease, { address }: Pick<Claimant, 'address'>): boolean {
   return returnsTo !== '' && returnsTo !== address;
 }
 
-function isReport(speaker: Speaker): boolean {
-  return speaker.source === 'REPORTED';
+function isReport(claimant: Claimant): boolean {
+  return claimant.source === 'REPORTED';
 }

@@ -127,13 +127,13 @@ describe('another boot of an identity', () => {
     const { bench, newcomer } = contested();
     bench.report(newcomer, 'STARTUP', { sequence: 7n });
     await settle();
-    const standing = (sequence: bigint) => {
+    const precheck = (sequence: bigint) => {
       newcomer.sequence = sequence;
-      return bench.registry.standing({ ...announcement(newcomer, 'STARTUP'), port: 7430, host: '' });
+      return bench.registry.precheck({ ...announcement(newcomer, 'STARTUP'), port: 7430, host: '' });
     };
-    expect(standing(7n)).toMatchObject({ kind: 'ACCEPTED' });
-    expect(standing(6n)).toMatchObject({ reason: 'SEQUENCE_STALE' });
-    expect(standing(8n)).toMatchObject({ kind: 'NEW' });
+    expect(precheck(7n)).toMatchObject({ kind: 'ACCEPTED' });
+    expect(precheck(6n)).toMatchObject({ reason: 'SEQUENCE_STALE' });
+    expect(precheck(8n)).toMatchObject({ kind: 'NEW' });
     expect(bench.prober.probed).toHaveLength(1);
   });
 });
@@ -250,8 +250,8 @@ describe('a static target', () => {
     const bench = new RegistryBench();
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
     const before = bench.boot('a.example', here);
-    bench.registry.take(announcement(before, 'ALIVE', probed));
-    bench.registry.take(announcement(bench.boot('a.example', here), 'ALIVE', probed));
+    bench.registry.submit(announcement(before, 'ALIVE', probed));
+    bench.registry.submit(announcement(bench.boot('a.example', here), 'ALIVE', probed));
     await settle();
     expect(bench.told()).toEqual(['SIGHTED a.example at 10.0.0.1', 'SIGHTED a.example at 10.0.0.1']);
     expect(bench.prober.probed).toEqual([]);
@@ -260,7 +260,7 @@ describe('a static target', () => {
   it('that is another address of a node that is there is no conflict', async () => {
     const { bench, incumbent } = contested();
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
-    bench.registry.take(announcement({ ...incumbent, address: there }, 'ALIVE', probed));
+    bench.registry.submit(announcement({ ...incumbent, address: there }, 'ALIVE', probed));
     await settle();
     expect(bench.told()).toEqual([]);
     expect([...bench.registry.live()][0]?.address).toBe(here);
@@ -270,9 +270,9 @@ describe('a static target', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', here);
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
-    bench.registry.take(announcement(node, 'ALIVE', probed));
+    bench.registry.submit(announcement(node, 'ALIVE', probed));
     bench.report(node, 'ALIVE', { sequence: 1n });
-    bench.registry.take(announcement(node, 'ALIVE', probed));
+    bench.registry.submit(announcement(node, 'ALIVE', probed));
     expect([...bench.registry.live()][0]).toMatchObject({ source: 'REPORTED' });
     expect(bench.registry.reporting).toBe(1);
   });
@@ -281,11 +281,11 @@ describe('a static target', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', here);
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
-    bench.registry.take(announcement(node, 'ALIVE', probed));
-    bench.registry.probedElsewise(node.identity, node, here);
-    bench.registry.take(announcement(node, 'ALIVE', probed));
+    bench.registry.submit(announcement(node, 'ALIVE', probed));
+    bench.registry.removeProbedLease(node.identity, node, here);
+    bench.registry.submit(announcement(node, 'ALIVE', probed));
     const next = bench.boot('a.example', here);
-    bench.registry.probedElsewise(next.identity, next, here);
+    bench.registry.removeProbedLease(next.identity, next, here);
     expect(bench.told()).toEqual([
       'SIGHTED a.example at 10.0.0.1',
       'SHUTDOWN a.example at 10.0.0.1',

@@ -9,7 +9,7 @@ import type { Announcement, Outcome } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
 import type { Prober } from '../model/prober.js';
 import { preferred } from './candidate.js';
-import { isKeptFrom, type Speaker, sequenceClaim } from './claim.js';
+import { type Claimant, isKeptFrom, sequenceClaim } from './claim.js';
 import type { Lease } from './lease.js';
 import { Newcomers } from './newcomers.js';
 
@@ -26,16 +26,16 @@ export interface ContestResults {
   stood(incumbent: Lease, newcomer: Announcement, tell: boolean): void;
 }
 
-export interface ContestOptions {
+export interface ConflictResolverOptions {
   readonly clock: Clock;
   readonly prober: Prober;
   readonly limiter: Semaphore;
   readonly signal: AbortSignal;
   /** How often one newcomer is told of as a conflict, at most: milliseconds. */
-  readonly tellEveryMs: number;
+  readonly conflictIntervalMs: number;
   /** Told where the newcomer at another address has the lease, since the incumbent, which did not say that it stops,
    * does not answer. */
-  readonly passed?: (incumbent: Lease, newcomer: Announcement) => void;
+  readonly onTakeover?: (incumbent: Lease, newcomer: Announcement) => void;
 }
 
 /** Pause after a probe that the incumbent answered, and after one that it did not: milliseconds. */
@@ -51,25 +51,25 @@ interface Contest {
   readonly newcomers: Newcomers;
 }
 
-export class Contests {
-  readonly #options: ContestOptions;
+export class ConflictResolver {
+  readonly #options: ConflictResolverOptions;
   readonly #results: ContestResults;
   readonly #contests = new Map<Identity, Contest>();
   /** Those that wait for the end of their pause. */
   readonly #waiting = new Set<Contest>();
   #forgetAt: number;
 
-  constructor(options: ContestOptions, results: ContestResults) {
+  constructor(options: ConflictResolverOptions, results: ContestResults) {
     this.#options = options;
     this.#results = results;
-    this.#forgetAt = options.clock.monotonic() + options.tellEveryMs;
+    this.#forgetAt = options.clock.monotonic() + options.conflictIntervalMs;
   }
 
   /** @returns what is due to a report of a newcomer that does not follow its last; undefined where it does */
-  known(identity: Identity, speaker: Speaker): Outcome | undefined {
-    const last = this.#contests.get(identity)?.newcomers.last(speaker);
+  known(identity: Identity, claimant: Claimant): Outcome | undefined {
+    const last = this.#contests.get(identity)?.newcomers.last(claimant);
     if (last?.source !== 'REPORTED') return undefined;
-    const claim = sequenceClaim(last, speaker);
+    const claim = sequenceClaim(last, claimant);
     return claim?.kind === 'REPEAT' ? { kind: 'ACCEPTED', reply: claim.reply } : claim;
   }
 
@@ -167,7 +167,7 @@ export class Contests {
       );
     } else {
       const moves = candidate.type !== 'SHUTDOWN' && candidate.address !== asked.address;
-      if (moves) this.#options.passed?.(lease, candidate);
+      if (moves) this.#options.onTakeover?.(lease, candidate);
       this.#win(contest, candidate, lease);
     }
   }
@@ -181,8 +181,8 @@ export class Contests {
   }
 
   #mayTell({ newcomers }: Contest, candidate: Announcement): boolean {
-    const { clock, tellEveryMs } = this.#options;
-    return newcomers.mayTell(candidate, clock.monotonic(), tellEveryMs);
+    const { clock, conflictIntervalMs } = this.#options;
+    return newcomers.mayTell(candidate, clock.monotonic(), conflictIntervalMs);
   }
 
   #contestOf(identity: Identity): Contest {
@@ -197,10 +197,10 @@ export class Contests {
 
   /** Contests in which nothing has happened for a while are over. */
   #forget(now: number): void {
-    const { tellEveryMs } = this.#options;
-    this.#forgetAt = now + tellEveryMs;
+    const { conflictIntervalMs } = this.#options;
+    this.#forgetAt = now + conflictIntervalMs;
     for (const contest of this.#contests.values()) {
-      if (contest.state === 'IDLE' && contest.notBefore + 2 * tellEveryMs < now) {
+      if (contest.state === 'IDLE' && contest.notBefore + 2 * conflictIntervalMs < now) {
         this.#contests.delete(contest.identity);
       }
     }

@@ -26,7 +26,7 @@ function setUp() {
 /** What the intruder says; his agent at his address answers for it. */
 function intrude(bench: RegistryBench, boot: Boot, type: Announcement['type'], sequence = highest) {
   bench.prober.place(elsewhere, boot);
-  return bench.registry.take(announcement({ ...boot, address: elsewhere, sequence }, type));
+  return bench.registry.submit(announcement({ ...boot, address: elsewhere, sequence }, type));
 }
 
 function holder(bench: RegistryBench) {
@@ -66,11 +66,11 @@ describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
   it('that the node signed and that never arrived changes nothing from elsewhere', async () => {
     const { bench, node } = setUp();
     const captured = announcement({ ...node, sequence: 2n }, type);
-    bench.registry.take({ ...captured, address: elsewhere, origin: elsewhere });
+    bench.registry.submit({ ...captured, address: elsewhere, origin: elsewhere });
     await bench.pass(20_000);
     expect(bench.told()).toEqual([conflict]);
     expect(holder(bench)).toEqual({ address: home, certificate: 'c1' });
-    expect(bench.registry.take(captured).kind).toBe('ACCEPTED');
+    expect(bench.registry.submit(captured).kind).toBe('ACCEPTED');
   });
 
   it('that an old boot of it signed changes nothing', async () => {
@@ -105,9 +105,9 @@ describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
 it('a report that was taken gets the same reply from elsewhere, and changes nothing', async () => {
   const { bench, node } = setUp();
   const captured = announcement({ ...node, sequence: 2n }, 'ALIVE');
-  const reply = bench.registry.take(captured);
+  const reply = bench.registry.submit(captured);
   const again = { ...captured, address: elsewhere, reply: { leaseMs: 1, nextReportMs: 1 } };
-  expect(bench.registry.take(again)).toEqual(reply);
+  expect(bench.registry.submit(again)).toEqual(reply);
   await settle();
   expect(bench.told()).toEqual([]);
   expect(bench.prober.probed).toEqual([]);
@@ -160,7 +160,7 @@ describe('an intruder who speaks all the time', () => {
     intrude(bench, { ...next, certificateSha256: 'c6' }, 'ALIVE');
     next.sequence++;
     const report = { ...announcement(next, 'ALIVE'), port: 7430, host: '' };
-    expect(bench.registry.standing(report)).toMatchObject({ kind: 'NEW' });
+    expect(bench.registry.precheck(report)).toMatchObject({ kind: 'NEW' });
   });
 });
 
@@ -212,7 +212,7 @@ describe('a node at a static target', () => {
   it('is bound to the certificate that it answered with', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', home, 'c1');
-    bench.registry.take(announcement(node, 'ALIVE', probed));
+    bench.registry.submit(announcement(node, 'ALIVE', probed));
     bench.told();
     const outcome = intrude(bench, { ...node, certificateSha256: 'c6' }, 'ALIVE');
     expect(outcome).toMatchObject({ reason: 'CERTIFICATE_MISMATCH' });
@@ -224,8 +224,8 @@ describe('a node at a static target', () => {
 
   it('that answers with another certificate and another boot was rebooted', async () => {
     const bench = new RegistryBench();
-    bench.registry.take(announcement(bench.boot('a.example', home, 'c1'), 'ALIVE', probed));
-    bench.registry.take(announcement(bench.boot('a.example', home, 'c2'), 'ALIVE', probed));
+    bench.registry.submit(announcement(bench.boot('a.example', home, 'c1'), 'ALIVE', probed));
+    bench.registry.submit(announcement(bench.boot('a.example', home, 'c2'), 'ALIVE', probed));
     expect(holder(bench)).toEqual({ address: home, certificate: 'c2' });
     expect(bench.prober.probed).toEqual([]);
   });
@@ -233,7 +233,7 @@ describe('a node at a static target', () => {
   it('that answers with another certificate for the same boot is refused while the first still answers', async () => {
     const { bench, node } = setUp();
     const relayed = { ...node, address: elsewhere, certificateSha256: 'c6' };
-    expect(bench.registry.take(announcement(relayed, 'ALIVE', probed))).toMatchObject({
+    expect(bench.registry.submit(announcement(relayed, 'ALIVE', probed))).toMatchObject({
       reason: 'CERTIFICATE_MISMATCH',
     });
     await settle();
@@ -246,7 +246,7 @@ describe('a node at a static target', () => {
     const next = bench.boot('a.example', home, 'c2');
     bench.report(next, 'STARTUP');
     await settle();
-    bench.registry.take(announcement(node, 'ALIVE', probed));
+    bench.registry.submit(announcement(node, 'ALIVE', probed));
     await bench.pass(10_000);
     expect(holder(bench)).toEqual({ address: home, certificate: 'c2' });
   });
@@ -276,13 +276,13 @@ it('whatever an intruder says, a node that answers at its address keeps its leas
         else if ('captured' in next) {
           const sequence = node.sequence + BigInt(next.ahead);
           if (sequence < 1n) continue;
-          bench.registry.take(announcement({ ...node, address: elsewhere, sequence }, next.captured));
+          bench.registry.submit(announcement({ ...node, address: elsewhere, sequence }, next.captured));
         } else {
           const { boot, certificate, sequence, from, type } = next;
           const bootId = { ITS: node.bootId, MINE: mine, NEW: newBootId() }[boot];
           const intruder = { ...node, bootId, certificateSha256: certificate, address: from, sequence };
           const asTarget = next.probed && from !== home;
-          bench.registry.take(
+          bench.registry.submit(
             announcement(intruder, type, asTarget ? { source: 'PROBED', type: 'ALIVE' } : {}),
           );
         }

@@ -4,7 +4,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Announcement } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
-import type { Arrival, Departure, NodeEvent, Sighting } from '../model/node-event.js';
+import type { NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.js';
 import { announcedNode, type Lease, nodeOf } from './lease.js';
 import type { ProvisionedNodes } from './provisioned.js';
 import type { Transition } from './transition.js';
@@ -12,18 +12,18 @@ import type { Transition } from './transition.js';
 export class LeaseEvents {
   readonly #clock: Clock;
   readonly #provisioned: ProvisionedNodes;
-  readonly #tell: (event: NodeEvent) => void;
+  readonly #emit: (event: NodeEvent) => void;
 
   /** @param tell told of each event, in order */
-  constructor(clock: Clock, provisioned: ProvisionedNodes, tell: (event: NodeEvent) => void) {
+  constructor(clock: Clock, provisioned: ProvisionedNodes, emit: (event: NodeEvent) => void) {
     this.#clock = clock;
     this.#provisioned = provisioned;
-    this.#tell = tell;
+    this.#emit = emit;
   }
 
   /** Tells of an event that may come any number of times. */
-  tell(type: (Sighting | Departure)['type'], lease: Lease): void {
-    this.#tell({ type, time: this.#clock.now(), node: nodeOf(lease) });
+  emit(type: (Sighting | NodeGoneEvent)['type'], lease: Lease): void {
+    this.#emit({ type, time: this.#clock.now(), node: nodeOf(lease) });
   }
 
   /** Tells of an event, unless its boot has had it. */
@@ -31,11 +31,11 @@ export class LeaseEvents {
     if (event === undefined) return;
     switch (event) {
       case 'STARTUP':
-        if (!lease.startedUp) this.tell('STARTUP', lease);
+        if (!lease.startedUp) this.emit('STARTUP', lease);
         lease.startedUp = true;
         return;
       case 'UPGRADED':
-        if (!lease.upgraded) this.tell('UPGRADED', lease);
+        if (!lease.upgraded) this.emit('UPGRADED', lease);
         lease.upgraded = true;
         return;
       case 'PROVISIONED':
@@ -43,7 +43,7 @@ export class LeaseEvents {
         return;
       case 'SIGHTED':
       case 'SHUTDOWN':
-        this.tell(event, lease);
+        this.emit(event, lease);
         return;
     }
   }
@@ -51,28 +51,34 @@ export class LeaseEvents {
   /** Tells of a boot that speaks for an identity which another one holds. */
   conflict(incumbent: Lease, newcomer: Announcement): void {
     const time = this.#clock.now();
-    this.#tell({ type: 'CONFLICT', time, node: nodeOf(incumbent), newcomer: announcedNode(newcomer, time) });
+    this.#emit({ type: 'CONFLICT', time, node: nodeOf(incumbent), newcomer: announcedNode(newcomer, time) });
   }
 
   /** A repeat is the same event: by its id, also of a later boot; by what it says, of the same boot. */
   #arrive(lease: Lease, from: Announcement): void {
     const { eventId, runId, configurationDigest } = from;
     const kept = this.#provisioned.get(lease.identity);
-    const repeated = lease.arrivalEventId === eventId || kept?.eventId === eventId;
-    lease.arrivalEventId = eventId;
-    if (repeated || (kept !== undefined && saysTheSame(kept.arrival, from))) return;
+    const repeated = lease.provisionedEventId === eventId || kept?.eventId === eventId;
+    lease.provisionedEventId = eventId;
+    if (repeated || (kept !== undefined && saysTheSame(kept.provisionedEvent, from))) return;
     const time = this.#clock.now();
     const node = nodeOf(lease);
-    const arrival: Arrival = { type: 'PROVISIONED', time, node, runId, configurationDigest };
-    this.#provisioned.add(eventId, arrival);
-    this.#tell(arrival);
+    const provisionedEvent: ProvisionedEvent = {
+      type: 'PROVISIONED',
+      time,
+      node,
+      runId,
+      configurationDigest,
+    };
+    this.#provisioned.add(eventId, provisionedEvent);
+    this.#emit(provisionedEvent);
   }
 }
 
-function saysTheSame(arrival: Arrival, from: Announcement): boolean {
+function saysTheSame(provisionedEvent: ProvisionedEvent, from: Announcement): boolean {
   return (
-    isSameBoot(arrival.node, from) &&
-    arrival.runId === from.runId &&
-    arrival.configurationDigest === from.configurationDigest
+    isSameBoot(provisionedEvent.node, from) &&
+    provisionedEvent.runId === from.runId &&
+    provisionedEvent.configurationDigest === from.configurationDigest
   );
 }

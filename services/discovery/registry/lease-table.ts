@@ -2,12 +2,12 @@
 // through here, so that the counts hold.
 
 import type { Identity } from '../../../shared/model/identity.js';
-import type { Lease, Phase } from './lease.js';
+import type { Lease, LeasePhase } from './lease.js';
 import type { SightingSlots } from './sighting-slots.js';
 
 export class LeaseTable {
   readonly #leases = new Map<Identity, Lease>();
-  readonly #phases: Record<Phase, number> = { PROVISIONING: 0, CONFIGURED: 0, GONE: 0 };
+  readonly #phases: Record<LeasePhase, number> = { PROVISIONING: 0, CONFIGURED: 0, GONE: 0 };
   readonly #origins = new Map<string, number>();
   readonly #slots: SightingSlots;
   #reporting = 0;
@@ -48,7 +48,7 @@ export class LeaseTable {
   }
 
   /** How many leases are in a phase. */
-  count(phase: Phase): number {
+  count(phase: LeasePhase): number {
     return this.#phases[phase];
   }
 

@@ -12,11 +12,11 @@ import { type Expiring, unscheduled } from './expiry.js';
  * PROVISIONING: waits in provisioning mode, and is live. CONFIGURED: came up configured. GONE: said that it
  * stops; it is remembered for a moment, so that reports that were under way do not bring it back.
  */
-export type Phase = 'PROVISIONING' | 'CONFIGURED' | 'GONE';
+export type LeasePhase = 'PROVISIONING' | 'CONFIGURED' | 'GONE';
 
 export interface Lease extends Expiring {
   readonly identity: Identity;
-  phase: Phase;
+  phase: LeasePhase;
   bootId: BootId;
   certificateSha256: string;
   address: string;
@@ -40,7 +40,7 @@ export interface Lease extends Expiring {
   startedUp: boolean;
   upgraded: boolean;
   /** event_id of the last PROVISIONED of this identity that watchers heard of; empty where there was none. */
-  arrivalEventId: string;
+  provisionedEventId: string;
   /** Where the next boot is expected of a node that was there and said that it stops; else empty. */
   returnsTo: string;
   /** The boot that held the lease before, and the last sequence heard of it. */
@@ -48,7 +48,7 @@ export interface Lease extends Expiring {
 }
 
 /** Makes the lease of whoever announces itself; `now` in Unix milliseconds. */
-export function newLease(from: Announcement, phase: Phase, now: number): Lease {
+export function newLease(from: Announcement, phase: LeasePhase, now: number): Lease {
   return {
     identity: from.identity,
     phase,
@@ -68,7 +68,7 @@ export function newLease(from: Announcement, phase: Phase, now: number): Lease {
     lastSeen: now,
     startedUp: false,
     upgraded: false,
-    arrivalEventId: '',
+    provisionedEventId: '',
     returnsTo: '',
     replaced: undefined,
     expiresAt: 0,
@@ -77,14 +77,14 @@ export function newLease(from: Announcement, phase: Phase, now: number): Lease {
 }
 
 /** Gives the lease to another boot, or to the same one elsewhere, in place. */
-export function handOver(lease: Lease, to: Announcement, phase: Phase, now: number): void {
-  const { bootId, certificateSha256, sequence, arrivalEventId, expiresAt, bucket } = lease;
+export function handOver(lease: Lease, to: Announcement, phase: LeasePhase, now: number): void {
+  const { bootId, certificateSha256, sequence, provisionedEventId, expiresAt, bucket } = lease;
   const { firstSeen, startedUp, upgraded, replaced } = lease;
   const ofBoot = isSameBoot(lease, to)
     ? { firstSeen, startedUp, upgraded, replaced }
     : { replaced: { bootId, certificateSha256, sequence } };
   const told = { ...to, ...unchanged(lease, to) };
-  Object.assign(lease, newLease(told, phase, now), { arrivalEventId, expiresAt, bucket }, ofBoot);
+  Object.assign(lease, newLease(told, phase, now), { provisionedEventId, expiresAt, bucket }, ofBoot);
 }
 
 /** Takes over what its holder says of itself now. */

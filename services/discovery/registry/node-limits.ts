@@ -4,7 +4,7 @@ import type { Announcement, Refused } from '../model/announcement.js';
 import type { Lease } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
 
-export interface BoundsOptions {
+export interface NodeLimitsOptions {
   /** Nodes in provisioning mode, and as many configured ones. */
   readonly maxNodes: number;
   /** Leases from one source; 0: no limit. */
@@ -14,11 +14,11 @@ export interface BoundsOptions {
 /** What the bounds need to know of an announcement. */
 export type Counted = Pick<Announcement, 'type' | 'source' | 'origin' | 'reply'>;
 
-export class Bounds {
-  readonly #options: BoundsOptions;
+export class NodeLimits {
+  readonly #options: NodeLimitsOptions;
   readonly #leases: LeaseTable;
 
-  constructor(options: BoundsOptions, leases: LeaseTable) {
+  constructor(options: NodeLimitsOptions, leases: LeaseTable) {
     this.#options = options;
     this.#leases = leases;
   }

@@ -3,11 +3,11 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import type { Arrival } from '../model/node-event.js';
+import type { ProvisionedEvent } from '../model/node-event.js';
 
 interface Kept {
   readonly eventId: string;
-  readonly arrival: Arrival;
+  readonly provisionedEvent: ProvisionedEvent;
 }
 
 export class ProvisionedNodes {
@@ -18,17 +18,19 @@ export class ProvisionedNodes {
     this.#kept = new TtlCache(clock, { maxEntries: limit, ttlMs: retentionMs });
   }
 
-  add(eventId: string, arrival: Arrival): void {
-    this.#kept.set(arrival.node.identity, { eventId, arrival });
+  add(eventId: string, provisionedEvent: ProvisionedEvent): void {
+    this.#kept.set(provisionedEvent.node.identity, { eventId, provisionedEvent });
   }
 
   /** The last arrival of an identity, if it is still kept. */
-  get(identity: Identity): { readonly eventId: string; readonly arrival: Arrival } | undefined {
+  get(
+    identity: Identity,
+  ): { readonly eventId: string; readonly provisionedEvent: ProvisionedEvent } | undefined {
     return this.#kept.get(identity);
   }
 
   /** What is kept. It may be walked slowly, while others come and go. */
-  *arrivals(): Generator<Arrival> {
-    for (const { arrival } of this.#kept.values()) yield arrival;
+  *provisionedEvents(): Generator<ProvisionedEvent> {
+    for (const { provisionedEvent } of this.#kept.values()) yield provisionedEvent;
   }
 }

@@ -89,7 +89,7 @@ describe('a report', () => {
     bench.report(node, 'STARTUP');
     const again = announcement(node, 'STARTUP', { reply: { leaseMs: 1, nextReportMs: 1 } });
     bench.told();
-    expect(bench.registry.take(again)).toEqual({
+    expect(bench.registry.submit(again)).toEqual({
       kind: 'ACCEPTED',
       reply: { leaseMs, nextReportMs: 10_000 },
     });
@@ -121,12 +121,12 @@ describe('a report', () => {
       node.sequence = sequence;
       return { ...announcement(node, type), port: 7430, host: '' };
     };
-    expect(bench.registry.standing(report(3n))).toMatchObject({ kind: 'NEW', urgent: false });
+    expect(bench.registry.precheck(report(3n))).toMatchObject({ kind: 'NEW', urgent: false });
     bench.report(node, 'ALIVE', { sequence: 3n });
-    expect(bench.registry.standing(report(3n))).toMatchObject({ kind: 'ACCEPTED' });
-    expect(bench.registry.standing(report(2n))).toMatchObject({ reason: 'SEQUENCE_STALE' });
-    expect(bench.registry.standing(report(4n))).toMatchObject({ kind: 'NEW', urgent: false });
-    expect(bench.registry.standing(report(4n, 'SHUTDOWN'))).toMatchObject({ kind: 'NEW', urgent: true });
+    expect(bench.registry.precheck(report(3n))).toMatchObject({ kind: 'ACCEPTED' });
+    expect(bench.registry.precheck(report(2n))).toMatchObject({ reason: 'SEQUENCE_STALE' });
+    expect(bench.registry.precheck(report(4n))).toMatchObject({ kind: 'NEW', urgent: false });
+    expect(bench.registry.precheck(report(4n, 'SHUTDOWN'))).toMatchObject({ kind: 'NEW', urgent: true });
   });
 
   it('is urgent where its node would else be forgotten', async () => {
@@ -136,7 +136,7 @@ describe('a report', () => {
     await bench.pass(21_000);
     node.sequence++;
     const report = { ...announcement(node, 'ALIVE'), port: 7430, host: '' };
-    expect(bench.registry.standing(report)).toMatchObject({ kind: 'NEW', urgent: true });
+    expect(bench.registry.precheck(report)).toMatchObject({ kind: 'NEW', urgent: true });
   });
 });
 
@@ -146,7 +146,7 @@ describe('a node that stops', () => {
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
     node.sequence = 5n;
-    bench.registry.take(announcement(node, 'SHUTDOWN'));
+    bench.registry.submit(announcement(node, 'SHUTDOWN'));
     expect(bench.told()).toEqual(['STARTUP a.example at 10.0.0.1', 'SHUTDOWN a.example at 10.0.0.1']);
     expect(bench.registry.liveCount).toBe(0);
     expect(bench.report(node, 'ALIVE', { sequence: 4n })).toMatchObject({ reason: 'SEQUENCE_STALE' });
@@ -237,9 +237,9 @@ describe('a node that came up configured', () => {
     bench.report(node, 'PROVISIONED');
     bench.report(node, 'SHUTDOWN');
     await bench.pass(299_000);
-    expect([...bench.registry.arrivals()]).toHaveLength(1);
+    expect([...bench.registry.provisionedEvents()]).toHaveLength(1);
     await bench.pass(2000);
-    expect([...bench.registry.arrivals()]).toHaveLength(0);
+    expect([...bench.registry.provisionedEvents()]).toHaveLength(0);
   });
 
   it.each([leaseMs / 2, leaseMs * 2])(
@@ -247,7 +247,7 @@ describe('a node that came up configured', () => {
     async (provisionedRetentionMs) => {
       const bench = new RegistryBench({ provisionedRetentionMs });
       bench.report(bench.boot('a.example'), 'PROVISIONED');
-      const records = () => bench.registry.configuredCount + [...bench.registry.arrivals()].length;
+      const records = () => bench.registry.configuredCount + [...bench.registry.provisionedEvents()].length;
       await bench.pass(Math.max(leaseMs, provisionedRetentionMs) - 1000);
       expect(records()).toBe(1);
       await bench.pass(2000);
@@ -284,7 +284,7 @@ describe('a node that came up configured', () => {
       bench.report(node, 'PROVISIONED');
       bench.report(node, 'SHUTDOWN');
     }
-    expect([...bench.registry.arrivals()].map(({ node }) => node.identity)).toEqual(['b', 'c', 'd']);
+    expect([...bench.registry.provisionedEvents()].map(({ node }) => node.identity)).toEqual(['b', 'c', 'd']);
   });
 });
 

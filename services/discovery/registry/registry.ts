@@ -7,26 +7,26 @@ import type { Announcement, Outcome, Report } from '../model/announcement.js';
 import { type Boot, isSameBoot } from '../model/boot.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { claimOf, otherCertificate } from './claim.js';
-import { type ContestOptions, Contests } from './conflict-resolver.js';
+import { ConflictResolver, type ConflictResolverOptions } from './conflict-resolver.js';
 import { Expiry } from './expiry.js';
 import { handOver, type Lease, newLease, refresh } from './lease.js';
 import { LeaseEvents } from './lease-events.js';
 import { LeaseTable } from './lease-table.js';
-import { Bounds, type BoundsOptions } from './node-limits.js';
+import { NodeLimits, type NodeLimitsOptions } from './node-limits.js';
 import { ProvisionedNodes } from './provisioned.js';
 import type { SightingSlots } from './sighting-slots.js';
-import { type Before, transition } from './transition.js';
+import { type PreviousPhase, transition } from './transition.js';
 
-export interface RegistryOptions extends BoundsOptions, Omit<ContestOptions, 'clock'> {
+export interface RegistryOptions extends NodeLimitsOptions, Omit<ConflictResolverOptions, 'clock'> {
   readonly clock: Clock;
   readonly provisionedRetentionMs: number;
   readonly slots: SightingSlots;
   /** Told of each event, in order. */
-  readonly tell: (event: NodeEvent) => void;
+  readonly emit: (event: NodeEvent) => void;
 }
 
 /** Judgement of a report before anything is spent on it. */
-export type Standing =
+export type PrecheckResult =
   /** What is due whatever the report's address is. */
   | Outcome
   /** `urgent`: not to be turned away for pace, for its node stops, or would be forgotten. */
@@ -45,24 +45,24 @@ export class Registry {
   readonly #events: LeaseEvents;
   readonly #slots: SightingSlots;
   readonly #leases: LeaseTable;
-  readonly #bounds: Bounds;
+  readonly #bounds: NodeLimits;
   readonly #expiry: Expiry<Lease>;
   readonly #provisioned: ProvisionedNodes;
-  readonly #contests: Contests;
+  readonly #contests: ConflictResolver;
 
   constructor(options: RegistryOptions) {
     const { clock, slots } = options;
     this.#clock = clock;
     this.#slots = slots;
     this.#leases = new LeaseTable(slots);
-    this.#bounds = new Bounds(options, this.#leases);
+    this.#bounds = new NodeLimits(options, this.#leases);
     this.#expiry = new Expiry(clock);
     this.#provisioned = new ProvisionedNodes(clock, options.provisionedRetentionMs, options.maxNodes);
-    this.#events = new LeaseEvents(clock, this.#provisioned, options.tell);
-    this.#contests = new Contests(options, {
+    this.#events = new LeaseEvents(clock, this.#provisioned, options.emit);
+    this.#contests = new ConflictResolver(options, {
       lease: (identity) => this.#leases.get(identity),
-      won: (newcomer, tell) => this.#won(newcomer, tell),
-      stood: (incumbent, newcomer, tell) => this.#stood(incumbent, newcomer, tell),
+      won: (newcomer, emitConflict) => this.#won(newcomer, emitConflict),
+      stood: (incumbent, newcomer, emitConflict) => this.#stood(incumbent, newcomer, emitConflict),
     });
   }
 
@@ -71,12 +71,12 @@ export class Registry {
    *
    * @param report with whom it is counted to, and what its node would be told
    */
-  standing(report: Report & Pick<Announcement, 'origin' | 'reply'>): Standing {
+  precheck(report: Report & Pick<Announcement, 'origin' | 'reply'>): PrecheckResult {
     const lease = this.#leases.get(report.identity);
-    const speaker = { source: 'REPORTED', ...report, address: lease?.address ?? '' } as const;
-    const claim = claimOf(lease, speaker);
+    const claimant = { source: 'REPORTED', ...report, address: lease?.address ?? '' } as const;
+    const claim = claimOf(lease, claimant);
     const unlessFull = () =>
-      this.#bounds.refusal(lease, speaker) ?? ({ kind: 'NEW', urgent: false } as const);
+      this.#bounds.refusal(lease, claimant) ?? ({ kind: 'NEW', urgent: false } as const);
     switch (claim.kind) {
       case 'REPEAT':
         return { kind: 'ACCEPTED', reply: claim.reply };
@@ -90,17 +90,17 @@ export class Registry {
           longestWaitMs: Math.floor(this.#expiry.remaining(claim.lease) / 3),
         };
       case 'CONTEST':
-        return this.#contests.known(report.identity, speaker) ?? unlessFull();
+        return this.#contests.known(report.identity, claimant) ?? unlessFull();
       case 'FREE':
         return unlessFull();
       case 'IMPOSTOR':
-      case 'ASIDE':
+      case 'IGNORED':
         return { kind: 'NEW', urgent: false };
     }
   }
 
   /** Takes what a boot says of itself, in a report or in its answer to a probe. */
-  take(announcement: Announcement): Outcome {
+  submit(announcement: Announcement): Outcome {
     const lease = this.#leases.get(announcement.identity);
     const claim = claimOf(lease, announcement);
     switch (claim.kind) {
@@ -128,7 +128,7 @@ export class Registry {
           this.#contests.challenge(claim.lease, announcement);
         }
         return otherCertificate;
-      case 'ASIDE':
+      case 'IGNORED':
         if (claim.lease.phase !== 'GONE') this.#contests.withdraw(claim.lease, announcement);
         break;
     }
@@ -136,7 +136,7 @@ export class Registry {
   }
 
   /** The agent at a probed address does not take configuration: what was found there before is over. */
-  probedElsewise(identity: Identity, boot: Boot, address: string): void {
+  removeProbedLease(identity: Identity, boot: Boot, address: string): void {
     const lease = this.#leases.get(identity);
     if (lease?.source !== 'PROBED' || lease.phase !== 'PROVISIONING' || lease.address !== address) return;
     this.#remove(lease, isSameBoot(lease, boot) ? 'SHUTDOWN' : 'EXPIRED');
@@ -154,7 +154,7 @@ export class Registry {
 
   /** Tells that a live node is there and wants provisioning. */
   sight(lease: Lease): void {
-    this.#events.tell('SIGHTED', lease);
+    this.#events.emit('SIGHTED', lease);
   }
 
   /** The live nodes, which may be walked slowly ({@link LeaseTable.live}). */
@@ -163,8 +163,8 @@ export class Registry {
   }
 
   /** What came up configured of late, which may be walked slowly. */
-  arrivals(): Iterable<NodeEvent> {
-    return this.#provisioned.arrivals();
+  provisionedEvents(): Iterable<NodeEvent> {
+    return this.#provisioned.provisionedEvents();
   }
 
   /** Lets leases expire and goes on with contests. To be called about once a second. */
@@ -188,16 +188,16 @@ export class Registry {
     return this.#leases.reporting;
   }
 
-  #won(newcomer: Announcement, tell: boolean): void {
+  #won(newcomer: Announcement, emitConflict: boolean): void {
     const incumbent = this.#leases.get(newcomer.identity);
-    if (tell && incumbent !== undefined) this.#events.conflict(incumbent, newcomer);
+    if (emitConflict && incumbent !== undefined) this.#events.conflict(incumbent, newcomer);
     this.#occupy(newcomer);
   }
 
-  #stood(incumbent: Lease, newcomer: Announcement, tell: boolean): void {
+  #stood(incumbent: Lease, newcomer: Announcement, emitConflict: boolean): void {
     incumbent.lastSeen = this.#clock.now();
     this.#expiry.extend(incumbent, incumbent.reply.leaseMs);
-    if (tell) this.#events.conflict(incumbent, newcomer);
+    if (emitConflict) this.#events.conflict(incumbent, newcomer);
   }
 
   /** Gives the lease of an identity to whoever announces itself. */
@@ -225,9 +225,9 @@ export class Registry {
     this.#events.report(lease, to, event);
   }
 
-  #before(lease: Lease | undefined, to: Announcement): Before {
+  #before(lease: Lease | undefined, to: Announcement): PreviousPhase {
     if (lease !== undefined && isSameBoot(lease, to)) return lease.phase;
-    const arrived = this.#provisioned.get(to.identity)?.arrival.node;
+    const arrived = this.#provisioned.get(to.identity)?.provisionedEvent.node;
     return arrived !== undefined && isSameBoot(arrived, to) ? 'CONFIGURED' : 'NEW';
   }
 
@@ -249,7 +249,7 @@ export class Registry {
   #remove(lease: Lease, why: 'SHUTDOWN' | 'EXPIRED'): void {
     this.#expiry.cancel(lease);
     this.#leases.remove(lease);
-    if (lease.phase === 'PROVISIONING') this.#events.tell(why, lease);
+    if (lease.phase === 'PROVISIONING') this.#events.emit(why, lease);
   }
 
   /** Two of the three reports that a lease has time for are missing. */

@@ -2,18 +2,18 @@
 
 import type { ReportType } from '../model/announcement.js';
 import type { NodeEvent } from '../model/node-event.js';
-import type { Phase } from './lease.js';
+import type { LeasePhase } from './lease.js';
 
 export interface Transition {
-  readonly phase: Phase;
+  readonly phase: LeasePhase;
   /** Undefined where watchers hear nothing new. */
   readonly event: Exclude<NodeEvent['type'], 'EXPIRED' | 'CONFLICT'> | undefined;
 }
 
 /** NEW: a boot that was not known, or holds its lease anew. */
-export type Before = Phase | 'NEW';
+export type PreviousPhase = LeasePhase | 'NEW';
 
-const table: Readonly<Record<Before, Readonly<Record<ReportType, Transition>>>> = {
+const table: Readonly<Record<PreviousPhase, Readonly<Record<ReportType, Transition>>>> = {
   NEW: {
     STARTUP: { phase: 'PROVISIONING', event: 'STARTUP' },
     ALIVE: { phase: 'PROVISIONING', event: 'SIGHTED' },
@@ -47,6 +47,6 @@ const table: Readonly<Record<Before, Readonly<Record<ReportType, Transition>>>> 
 };
 
 /** What follows when a boot, as it was before, reports. */
-export function transition(before: Before, type: ReportType): Transition {
+export function transition(before: PreviousPhase, type: ReportType): Transition {
   return table[before][type];
 }

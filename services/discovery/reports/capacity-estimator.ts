@@ -35,13 +35,13 @@ const longestCrowdedSeconds = 1800;
 /** Those that are answered are asked to come that much more seldom at the most. */
 const mostCrowding = 12;
 
-export class Load {
+export class CapacityEstimator {
   readonly #busyMs: BusyTime;
   #answered = 0;
   #turnedAway = 0;
   /** Reports a second that would keep the process busy all the time. */
   #capacity = Number.POSITIVE_INFINITY;
-  #crowding = 1;
+  #overloadFactor = 1;
   #secondsOfCalm = Number.POSITIVE_INFINITY;
   #secondsCrowded = 0;
 
@@ -50,12 +50,12 @@ export class Load {
   }
 
   /** A report came in, and is answered one way or the other. */
-  answered(): void {
+  recordReport(): void {
     this.#answered++;
   }
 
   /** A node was sent away before it could say anything. */
-  turnedAway(): void {
+  recordShed(): void {
     this.#turnedAway++;
   }
 
@@ -65,15 +65,15 @@ export class Load {
   }
 
   /** How many nodes come for each that is answered, of late and in this second: at least 1. */
-  get crowding(): number {
-    return Math.max(this.#crowding, this.#came);
+  get overloadFactor(): number {
+    return Math.max(this.#overloadFactor, this.#came);
   }
 
   /**
    * Nodes are sent away, or may not have come again since: that nothing is heard of one does not say that it is gone. For
    * half an hour in a row at the most; then it does, until it has been calm.
    */
-  get crowded(): boolean {
+  get overloaded(): boolean {
     return this.#secondsOfCalm <= longestAwaySeconds && this.#secondsCrowded <= longestCrowdedSeconds;
   }
 
@@ -87,7 +87,7 @@ export class Load {
     this.#turnedAway = 0;
     this.#learn(answered, busyMs);
     // A storm is there at once, and over when it has not been seen for a while.
-    this.#crowding = Math.max(1, came, mixed(this.#crowding, came));
+    this.#overloadFactor = Math.max(1, came, mixed(this.#overloadFactor, came));
   }
 
   #learn(answered: number, busyMs: number): void {

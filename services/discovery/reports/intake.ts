@@ -5,15 +5,15 @@ import { formatHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
 import type { Outcome, Refused, Report } from '../model/announcement.js';
 import type { Registry } from '../registry/registry.js';
-import type { Load } from './capacity-estimator.js';
-import type { Pace } from './report-rate-limiter.js';
-import { originOf, type SourceRates } from './source-rates.js';
+import type { CapacityEstimator } from './capacity-estimator.js';
+import type { ReportRateLimiter } from './report-rate-limiter.js';
+import { originOf, type SourceRateLimiter } from './source-rates.js';
 
 export interface IntakeOptions {
   readonly registry: Registry;
-  readonly pace: Pace;
-  readonly load: Pick<Load, 'answered'>;
-  readonly sourceRates: SourceRates;
+  readonly rateLimiter: ReportRateLimiter;
+  readonly estimator: Pick<CapacityEstimator, 'recordReport'>;
+  readonly sourceLimiter: SourceRateLimiter;
   readonly trustAdvertisedHost: boolean;
   readonly nodeNetworks: readonly Cidr[];
   readonly lookup: Lookup;
@@ -31,11 +31,11 @@ export class Intake {
    *
    * @param peerIp IP address that it came from
    */
-  turnAway(peerIp: string): Refused | undefined {
-    const retryAfterMs = this.#options.sourceRates.admit(originOf(peerIp));
+  checkSourceRate(peerIp: string): Refused | undefined {
+    const retryAfterMs = this.#options.sourceLimiter.admit(originOf(peerIp));
     if (retryAfterMs === undefined) {
       // Also those that are not believed: they take as much time.
-      this.#options.load.answered();
+      this.#options.estimator.recordReport();
       return undefined;
     }
     const message = `too many reports come from ${peerIp} (max_reports_per_source)`;
@@ -43,17 +43,17 @@ export class Intake {
   }
 
   /** Takes a report whose form was checked. */
-  async take(report: Report, peerIp: string): Promise<Outcome> {
-    const { registry, pace } = this.#options;
+  async submit(report: Report, peerIp: string): Promise<Outcome> {
+    const { registry, rateLimiter } = this.#options;
     const origin = originOf(peerIp);
-    const usual = pace.usual(registry.reporting);
-    const standing = registry.standing({ reply: usual, ...report, origin });
-    if (standing.kind !== 'NEW') return standing;
+    const defaultReply = rateLimiter.defaultReply(registry.reporting);
+    const precheck = registry.precheck({ reply: defaultReply, ...report, origin });
+    if (precheck.kind !== 'NEW') return precheck;
     // Configured nodes repeat themselves for a while: they are not to keep new ones out.
-    const retryAfterMs = report.type === 'PROVISIONED' ? undefined : pace.admit(standing.urgent);
+    const retryAfterMs = report.type === 'PROVISIONED' ? undefined : rateLimiter.admit(precheck.urgent);
     if (retryAfterMs !== undefined) {
       const message = 'more nodes report at once than discovery takes (max_reports_per_second)';
-      const longestMs = standing.longestWaitMs ?? Number.POSITIVE_INFINITY;
+      const longestMs = precheck.longestWaitMs ?? Number.POSITIVE_INFINITY;
       return {
         kind: 'REFUSED',
         reason: 'RATE_LIMITED',
@@ -66,15 +66,15 @@ export class Intake {
     const target = await resolveDialable(formatHostPort(host, report.port), nodeNetworks, lookup);
     if (!target.ok) {
       const refused = { kind: 'REFUSED', reason: 'ADDRESS_REFUSED', message: target.message } as const;
-      return target.kind === 'UNRESOLVED' ? { ...refused, retryAfterMs: usual.nextReportMs } : refused;
+      return target.kind === 'UNRESOLVED' ? { ...refused, retryAfterMs: defaultReply.nextReportMs } : refused;
     }
-    return registry.take({
+    return registry.submit({
       source: 'REPORTED',
       ...report,
       address: target.address,
       origin,
       // A node that stops does not come again.
-      reply: report.type === 'SHUTDOWN' ? usual : pace.reply(registry.reporting),
+      reply: report.type === 'SHUTDOWN' ? defaultReply : rateLimiter.reply(registry.reporting),
     });
   }
 }

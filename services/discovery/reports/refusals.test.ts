@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { type RefusalSummary, Refusals } from './refusals.js';
+import { RefusalLog, type RefusalSummary } from './refusals.js';
 
 function setUp() {
   const clock = new FakeClock();
   const told: RefusalSummary[][] = [];
-  const refusals = new Refusals(clock, (summaries) => told.push([...summaries]));
+  const refusals = new RefusalLog(clock, (summaries) => told.push([...summaries]));
   return { clock, told, refusals };
 }
 

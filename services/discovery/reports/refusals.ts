@@ -28,7 +28,7 @@ interface Counted {
   message: string;
 }
 
-export class Refusals {
+export class RefusalLog {
   readonly #clock: Clock;
   readonly #tell: (summaries: readonly RefusalSummary[]) => void;
   readonly #counted = new Map<RefusalReason, Counted>();

@@ -3,10 +3,10 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Reply } from '../model/announcement.js';
-import type { Load } from './capacity-estimator.js';
-import { Turns } from './report-scheduler.js';
+import type { CapacityEstimator } from './capacity-estimator.js';
+import { ReportScheduler } from './report-scheduler.js';
 
-export interface PaceOptions {
+export interface ReportRateLimiterOptions {
   readonly reportIntervalMs: number;
   readonly maxReportsPerSecond: number;
 }
@@ -31,11 +31,11 @@ const longestForCrowdMs = 300_000;
 /** So few nodes are no wave. */
 const fewNodes = 100;
 
-export class Pace {
+export class ReportRateLimiter {
   readonly #clock: Clock;
-  readonly #options: PaceOptions;
-  readonly #load: Pick<Load, 'perSecond' | 'crowding'>;
-  readonly #turns: Turns;
+  readonly #options: ReportRateLimiterOptions;
+  readonly #estimator: Pick<CapacityEstimator, 'perSecond' | 'overloadFactor'>;
+  readonly #scheduler: ReportScheduler;
   /** Reports that may come at once: a second's worth. Below zero where there were some that had to be taken. */
   #tokens: number;
   #filledAt: number;
@@ -44,11 +44,15 @@ export class Pace {
   /** When those that were sent away will all have had their turn: monotonic. */
   #backlogUntil = 0;
 
-  constructor(clock: Clock, options: PaceOptions, load: Pick<Load, 'perSecond' | 'crowding'>) {
+  constructor(
+    clock: Clock,
+    options: ReportRateLimiterOptions,
+    estimator: Pick<CapacityEstimator, 'perSecond' | 'overloadFactor'>,
+  ) {
     this.#clock = clock;
     this.#options = options;
-    this.#load = load;
-    this.#turns = new Turns(clock);
+    this.#estimator = estimator;
+    this.#scheduler = new ReportScheduler(clock);
     this.#tokens = options.maxReportsPerSecond;
     this.#filledAt = clock.monotonic();
   }
@@ -58,7 +62,7 @@ export class Pace {
    * more seldom while others do not get in, for after a start those that are known are few at first, and would keep all
    * others out by reporting often.
    */
-  usual(nodes: number): Reply {
+  defaultReply(nodes: number): Reply {
     return this.#replyOf(this.#usualMs(nodes));
   }
 
@@ -70,7 +74,9 @@ export class Pace {
    */
   reply(nodes: number): Reply {
     const usualMs = this.#usualMs(nodes);
-    return this.#replyOf(nodes <= fewNodes ? usualMs : this.#turns.give(usualMs, this.#perSecond(nodes)));
+    return this.#replyOf(
+      nodes <= fewNodes ? usualMs : this.#scheduler.schedule(usualMs, this.#perSecond(nodes)),
+    );
   }
 
   /**
@@ -95,12 +101,12 @@ export class Pace {
 
   #usualMs(nodes: number): number {
     const usualMs = Math.max(this.#options.reportIntervalMs, (nodes * 1000) / this.#perSecond(nodes));
-    return Math.max(usualMs, Math.min(usualMs * this.#load.crowding, longestForCrowdMs));
+    return Math.max(usualMs, Math.min(usualMs * this.#estimator.overloadFactor, longestForCrowdMs));
   }
 
   /** How many reports are wanted in a second. */
   #perSecond(nodes: number): number {
-    const taken = Math.max(this.#load.perSecond, (nodes * 1000) / longestForLoadMs);
+    const taken = Math.max(this.#estimator.perSecond, (nodes * 1000) / longestForLoadMs);
     return Math.min(this.#options.maxReportsPerSecond, taken);
   }
 

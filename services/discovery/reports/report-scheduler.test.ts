@@ -1,18 +1,23 @@
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { Turns } from './report-scheduler.js';
+import { ReportScheduler } from './report-scheduler.js';
 
-function giveMany(turns: Turns, count: number, soonestMs: number, perSecond: number): number[] {
-  return Array.from({ length: count }, () => turns.give(soonestMs, perSecond));
+function scheduleMany(
+  scheduler: ReportScheduler,
+  count: number,
+  soonestMs: number,
+  perSecond: number,
+): number[] {
+  return Array.from({ length: count }, () => scheduler.schedule(soonestMs, perSecond));
 }
 
 test('who finds a second full comes in the next that is not', () => {
-  const told = giveMany(new Turns(new FakeClock()), 5, 10_000, 2);
+  const told = scheduleMany(new ReportScheduler(new FakeClock()), 5, 10_000, 2);
   expect(told).toEqual([10_000, 10_000, 11_000, 11_000, 12_000]);
 });
 
 test('nobody is told to come after twice the time', () => {
-  const told = giveMany(new Turns(new FakeClock()), 100, 10_000, 1);
+  const told = scheduleMany(new ReportScheduler(new FakeClock()), 100, 10_000, 1);
   expect(Math.max(...told)).toBe(19_000);
 });
 
@@ -20,14 +25,16 @@ test.each([1_800_000, 3_600_000, 7_200_000])(
   'a second that is over has room again, %i ms later',
   async (ms) => {
     const clock = new FakeClock();
-    const turns = new Turns(clock);
+    const scheduler = new ReportScheduler(clock);
     for (let times = 0; times < 5; times++) {
-      expect(giveMany(turns, 2, 10_000, 1)).toEqual([10_000, 11_000]);
+      expect(scheduleMany(scheduler, 2, 10_000, 1)).toEqual([10_000, 11_000]);
       await clock.advance(ms);
     }
   },
 );
 
 test('who comes less often than once an hour comes when it likes', () => {
-  expect(giveMany(new Turns(new FakeClock()), 3, 7_200_000, 1)).toEqual([7_200_000, 7_200_000, 7_200_000]);
+  expect(scheduleMany(new ReportScheduler(new FakeClock()), 3, 7_200_000, 1)).toEqual([
+    7_200_000, 7_200_000, 7_200_000,
+  ]);
 });

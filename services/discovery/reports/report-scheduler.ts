@@ -8,7 +8,7 @@ const horizonSeconds = 3600;
 
 const secondMs = 1000;
 
-export class Turns {
+export class ReportScheduler {
   readonly #clock: Clock;
   /** How many nodes were told to come in a second, by that second modulo the horizon. */
   readonly #told = new Uint32Array(horizonSeconds);
@@ -26,7 +26,7 @@ export class Turns {
    * @param perSecond nodes that are wanted in one second
    * @returns milliseconds from now
    */
-  give(soonestMs: number, perSecond: number): number {
+  schedule(soonestMs: number, perSecond: number): number {
     this.#moveOn();
     const soonest = Math.floor((this.#clock.monotonic() + soonestMs) / secondMs);
     const end = Math.min(soonest + soonestMs / secondMs, this.#current + horizonSeconds);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { originOf, SourceRates } from './source-rates.js';
+import { originOf, SourceRateLimiter } from './source-rates.js';
 
 test('a source over its rate is told to wait, others are not', async () => {
   const clock = new FakeClock();
-  const rates = new SourceRates(clock, 2);
+  const rates = new SourceRateLimiter(clock, 2);
   expect([1, 2, 3, 4, 5].map(() => rates.admit('10.0.0.1'))).toEqual([
     undefined,
     undefined,
@@ -18,12 +18,12 @@ test('a source over its rate is told to wait, others are not', async () => {
 });
 
 test('without a limit nothing is counted', () => {
-  const rates = new SourceRates(new FakeClock(), 0);
+  const rates = new SourceRateLimiter(new FakeClock(), 0);
   for (let index = 0; index < 1000; index++) expect(rates.admit('10.0.0.1')).toBeUndefined();
 });
 
 test('however many come, a source is told to wait for a minute at most', () => {
-  const rates = new SourceRates(new FakeClock(), 1);
+  const rates = new SourceRateLimiter(new FakeClock(), 1);
   for (let index = 0; index < 1000; index++) rates.admit('10.0.0.1');
   expect(rates.admit('10.0.0.1')).toBe(60_000);
 });

@@ -8,7 +8,7 @@ const windowMs = 1000;
 /** The longest that a source is told to wait: windows. */
 const longestWait = 60;
 
-export class SourceRates {
+export class SourceRateLimiter {
   readonly #clock: Clock;
   readonly #limit: number;
   #counts = new Map<string, number>();

@@ -34,7 +34,7 @@ class Watcher {
     this.ended = watch({
       clock: bench.clock,
       log,
-      present: bench.registry,
+      snapshotSource: bench.registry,
       filter: options.filter ?? everyNode,
       resume: options.resume,
       signal: this.stop.signal,

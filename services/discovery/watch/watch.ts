@@ -10,23 +10,23 @@ import { type EventLog, OutOfRangeError, type Position } from './event-log.js';
 import { matches, type NodeFilter } from './filter.js';
 
 /** Where snapshots are taken. What it gives may be walked slowly, while it changes. */
-export interface Present {
+export interface SnapshotSource {
   live(): Iterable<Lease>;
-  arrivals(): Iterable<NodeEvent>;
+  provisionedEvents(): Iterable<NodeEvent>;
 }
 
 export type WatchItem =
   /** An event of the log. */
-  | { readonly kind: 'HAPPENED'; readonly revision: number; readonly event: NodeEvent }
+  | { readonly kind: 'EVENT'; readonly revision: number; readonly event: NodeEvent }
   /** A part of the snapshot that was begun at `revision`. */
-  | { readonly kind: 'PRESENT'; readonly revision: number; readonly event: NodeEvent }
+  | { readonly kind: 'SNAPSHOT'; readonly revision: number; readonly event: NodeEvent }
   /** The snapshot, or what was missed, is complete; on from `revision` the watcher is told what happens. */
   | { readonly kind: 'SYNCED'; readonly revision: number };
 
 export interface WatchOptions {
   readonly clock: Clock;
   readonly log: EventLog;
-  readonly present: Present;
+  readonly snapshotSource: SnapshotSource;
   readonly filter: NodeFilter;
   readonly resume: Position | undefined;
   /** Resolves when the watcher can take more. */
@@ -75,7 +75,7 @@ export async function watch(options: WatchOptions): Promise<never> {
  * @returns the revision from which to follow
  */
 async function sendSnapshot(options: WatchOptions): Promise<number> {
-  const { clock, log, present, filter, send, signal } = options;
+  const { clock, log, snapshotSource, filter, send, signal } = options;
   const revision = log.last;
   let looked = 0;
   // Where hardly anything matches, there is hardly anything to wait for.
@@ -83,15 +83,15 @@ async function sendSnapshot(options: WatchOptions): Promise<number> {
     looked += 1;
     if (looked % mostAtOnce === 0) await othersTurn(signal);
   };
-  for (const event of present.arrivals()) {
+  for (const event of snapshotSource.provisionedEvents()) {
     await look();
-    if (matches(filter, event.node)) await send({ kind: 'PRESENT', revision, event });
+    if (matches(filter, event.node)) await send({ kind: 'SNAPSHOT', revision, event });
   }
-  for (const lease of present.live()) {
+  for (const lease of snapshotSource.live()) {
     await look();
     if (!matches(filter, lease)) continue;
     const event = { type: 'SIGHTED', time: clock.now(), node: nodeOf(lease) } as const;
-    await send({ kind: 'PRESENT', revision, event });
+    await send({ kind: 'SNAPSHOT', revision, event });
   }
   return revision;
 }
@@ -115,7 +115,7 @@ async function follow(
   for (;;) {
     for (const event of await log.read(revision, signal)) {
       revision += 1;
-      if (matches(filter, event.node)) await send({ kind: 'HAPPENED', revision, event });
+      if (matches(filter, event.node)) await send({ kind: 'EVENT', revision, event });
       if (revision === syncAt) await send(synced);
     }
   }

@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
-import { Turns } from '../../../shared/async/time-slicer.js';
+import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import {
   type ListEventsRequest,
   ProvisioningEventServiceService,
@@ -41,7 +41,7 @@ const definition = {
 /** Makes the service. */
 export function provisioningEventService(options: EventsServiceOptions): EventsService {
   const { events, clock, log } = options;
-  const turns = new Turns(clock);
+  const turns = new TimeSlicer(clock);
   const watches = new EventWatches({ log: events, clock, turns });
   return {
     definition,

@@ -3,7 +3,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
-import type { Turns } from '../../../shared/async/time-slicer.js';
+import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { firstPlace, list, type Place } from '../events/watch/listing.js';
@@ -25,7 +25,7 @@ const requestSchema = z.object({
  * @throws RpcError INVALID_ARGUMENT, FAILED_PRECONDITION; the signal's reason
  */
 export async function listEvents(
-  { log, turns }: { readonly log: EventLogReader; readonly turns: Turns },
+  { log, turns }: { readonly log: EventLogReader; readonly turns: TimeSlicer },
   request: ListEventsRequest,
   signal: AbortSignal,
 ): Promise<Buffer> {

@@ -3,7 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import { type Clock, systemClock } from '../../../shared/async/clock.js';
-import { Turns } from '../../../shared/async/time-slicer.js';
+import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import {
   type GetHostRequest,
   type ListHostsRequest,
@@ -59,7 +59,7 @@ export interface ProvisionerServiceOptions {
 /** Serves slipway.provisioner.v1.ProvisionerService. */
 export function provisionerService(options: ProvisionerServiceOptions): ServedService {
   const { pause, overview, control, loadHistory, log, clock = systemClock } = options;
-  const turns = new Turns(clock);
+  const turns = new TimeSlicer(clock);
   const change = (turn: (by: string, message: string) => Promise<void>) =>
     unary(log, async (request: { message: string }, context: CallContext) => {
       const { message } = checked(messageSchema, request);
@@ -69,7 +69,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
   const implementation: ProvisionerServiceServer = {
     getStatus: unary(log, () => toStatus(overview.status())),
     listHosts: unary(log, (request: ListHostsRequest, { signal }) =>
-      turns.take(() => {
+      turns.run(() => {
         signal.throwIfAborted();
         return listHosts(overview.hosts, request);
       }),

@@ -3,7 +3,7 @@
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import type { Clock } from '../../../shared/async/clock.js';
-import type { Turns } from '../../../shared/async/time-slicer.js';
+import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { Commits } from '../events/watch/commit-notifier.js';
@@ -31,14 +31,14 @@ const requestSchema = z.object({ after: positionSchema.optional(), filter: filte
 export class EventWatches {
   readonly #log: EventLogReader;
   readonly #clock: Clock;
-  readonly #turns: Turns;
+  readonly #turns: TimeSlicer;
   readonly #passages: RecentPassages;
   readonly #commits: Commits;
   /** Batches as they go over the wire: those that several watches are given are encoded once. */
   readonly #encoded = new WeakMap<Batch, Buffer>();
   #open = 0;
 
-  constructor(options: { readonly log: EventLogReader; readonly clock: Clock; readonly turns: Turns }) {
+  constructor(options: { readonly log: EventLogReader; readonly clock: Clock; readonly turns: TimeSlicer }) {
     this.#log = options.log;
     this.#clock = options.clock;
     this.#turns = options.turns;

@@ -28,5 +28,5 @@ export function readinessOf(sources: ReadinessSources): Readiness {
       ? [`runs wait for ${signing.setting}, which cannot be used: ${signing.why}`]
       : []),
   ];
-  return { ready: true, but: warnings.length === 0 ? undefined : warnings.join('; ') };
+  return { ready: true, warning: warnings.length === 0 ? undefined : warnings.join('; ') };
 }

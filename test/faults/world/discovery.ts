@@ -11,10 +11,10 @@ import { Targets } from '../../../services/discovery/probes/targets.js';
 import { Ticker } from '../../../services/discovery/probes/ticker.js';
 import { Registry } from '../../../services/discovery/registry/registry.js';
 import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.js';
-import { Load } from '../../../services/discovery/reports/capacity-estimator.js';
+import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.js';
 import { Intake } from '../../../services/discovery/reports/intake.js';
-import { Pace } from '../../../services/discovery/reports/report-rate-limiter.js';
-import { SourceRates } from '../../../services/discovery/reports/source-rates.js';
+import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.js';
+import { SourceRateLimiter } from '../../../services/discovery/reports/source-rates.js';
 import { EventLog, type Position } from '../../../services/discovery/watch/event-log.js';
 import { everyNode } from '../../../services/discovery/watch/filter.js';
 import { type WatchItem, watch } from '../../../services/discovery/watch/watch.js';
@@ -38,7 +38,7 @@ const defaults = {
   maxNodesPerSource: 0,
   provisionedRetentionMs: 600_000,
   eventRing: 100_000,
-  pace: { reportIntervalMs: 10_000, maxReportsPerSecond: 500 },
+  rateLimiter: { reportIntervalMs: 10_000, maxReportsPerSecond: 500 },
 };
 
 /** Few, so that the fake clock has little to do. */
@@ -68,16 +68,16 @@ export class WorldDiscovery {
       slots: new SightingSlots(slots),
       prober,
       limiter: new Semaphore(512),
-      tellEveryMs: intervalMs,
+      conflictIntervalMs: intervalMs,
       signal,
-      tell: (event) => this.#log.append(event),
+      emit: (event) => this.#log.append(event),
     });
-    const load = new Load(() => 0);
+    const estimator = new CapacityEstimator(() => 0);
     this.#intake = new Intake({
       registry: this.registry,
-      pace: new Pace(clock, defaults.pace, load),
-      load,
-      sourceRates: new SourceRates(clock, 0),
+      rateLimiter: new ReportRateLimiter(clock, defaults.rateLimiter, estimator),
+      estimator,
+      sourceLimiter: new SourceRateLimiter(clock, 0),
       trustAdvertisedHost: false,
       nodeNetworks: [],
       lookup,
@@ -120,7 +120,7 @@ export class WorldDiscovery {
    * @throws RpcError
    */
   async report(said: NodeReport, certificateSha256: string, ip: string): Promise<number> {
-    const outcome = await this.#intake.take(reportOf(said, certificateSha256), ip);
+    const outcome = await this.#intake.submit(reportOf(said, certificateSha256), ip);
     if (this.life.isOver) throw new RpcError(status.UNAVAILABLE, 'Connection dropped');
     if (outcome.kind === 'ACCEPTED') return outcome.reply.nextReportMs;
     const { reason, message, retryAfterMs } = outcome;
@@ -140,7 +140,7 @@ export class WorldDiscovery {
     return watch({
       clock: this.#clock,
       log: this.#log,
-      present: this.registry,
+      snapshotSource: this.registry,
       filter: everyNode,
       resume,
       send: async (item) => {

@@ -4,8 +4,8 @@
 import { EventEmitter } from 'node:events';
 import { status } from '@grpc/grpc-js';
 import { type Expiring, Expiry, unscheduled } from '../../../services/discovery/registry/expiry.js';
-import { Load } from '../../../services/discovery/reports/capacity-estimator.js';
-import { Pace } from '../../../services/discovery/reports/report-rate-limiter.js';
+import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.js';
+import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -46,8 +46,8 @@ export class ModelledDiscovery {
   #life = 0;
   #leases = new Map<number, Lease>();
   #expiry: Expiry<Lease>;
-  #load: Load;
-  #pace: Pace;
+  #estimator: CapacityEstimator;
+  #rateLimiter: ReportRateLimiter;
   #gate: AcceptQueue<Connection>;
   #busyUntil = 0;
   #busyMs = 0;
@@ -55,9 +55,9 @@ export class ModelledDiscovery {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#load = new Load(() => this.#takeBusyMs());
+    this.#estimator = new CapacityEstimator(() => this.#takeBusyMs());
     this.#expiry = new Expiry(clock);
-    this.#pace = this.#newPace();
+    this.#rateLimiter = this.#newPace();
     this.#gate = this.#newGate();
     this.#tick();
   }
@@ -77,9 +77,9 @@ export class ModelledDiscovery {
   /** Nothing is known any more. */
   restart(): void {
     this.#up = true;
-    this.#load = new Load(() => this.#takeBusyMs());
+    this.#estimator = new CapacityEstimator(() => this.#takeBusyMs());
     this.#expiry = new Expiry(this.#clock);
-    this.#pace = this.#newPace();
+    this.#rateLimiter = this.#newPace();
     this.#gate = this.#newGate();
     this.#busyUntil = 0;
   }
@@ -117,13 +117,13 @@ export class ModelledDiscovery {
   }
 
   #answer(node: number): number | { readonly retryAfterMs: number } {
-    this.#load.answered();
+    this.#estimator.recordReport();
     let lease = this.#leases.get(node);
-    const usual = this.#pace.usual(this.#leases.size);
-    const endsSoon = lease !== undefined && this.#expiry.remaining(lease) < usual.leaseMs / 3;
-    const retryAfterMs = this.#pace.admit(endsSoon);
+    const defaultReply = this.#rateLimiter.defaultReply(this.#leases.size);
+    const endsSoon = lease !== undefined && this.#expiry.remaining(lease) < defaultReply.leaseMs / 3;
+    const retryAfterMs = this.#rateLimiter.admit(endsSoon);
     if (retryAfterMs !== undefined) return { retryAfterMs };
-    const { nextReportMs, leaseMs } = this.#pace.reply(this.#leases.size);
+    const { nextReportMs, leaseMs } = this.#rateLimiter.reply(this.#leases.size);
     this.#second.taken++;
     lease ??= { node, expiresAt: 0, bucket: unscheduled };
     this.#leases.set(node, lease);
@@ -150,11 +150,11 @@ export class ModelledDiscovery {
 
   #tick(): void {
     this.seconds.push({ begun: 0, taken: 0, closed: 0 });
-    this.#load.tick();
+    this.#estimator.tick();
     this.#expiry.tick(({ node }) => {
       this.#leases.delete(node);
       this.expired++;
-    }, this.#load.crowded);
+    }, this.#estimator.overloaded);
     this.#clock.setTimer(1000, () => this.#tick());
   }
 
@@ -162,8 +162,12 @@ export class ModelledDiscovery {
     return this.seconds.at(-1) ?? { begun: 0, taken: 0, closed: 0 };
   }
 
-  #newPace(): Pace {
-    return new Pace(this.#clock, { reportIntervalMs: 10_000, maxReportsPerSecond: 500 }, this.#load);
+  #newPace(): ReportRateLimiter {
+    return new ReportRateLimiter(
+      this.#clock,
+      { reportIntervalMs: 10_000, maxReportsPerSecond: 500 },
+      this.#estimator,
+    );
   }
 
   #newGate(): AcceptQueue<Connection> {
@@ -174,7 +178,7 @@ export class ModelledDiscovery {
         sourceOf: () => '',
         onShed: () => {
           this.#second.closed++;
-          this.#load.turnedAway();
+          this.#estimator.recordShed();
         },
       },
       (connection) => this.#serve(connection),

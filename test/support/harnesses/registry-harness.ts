@@ -2,7 +2,7 @@
 
 import type { Announcement, Outcome } from '../../../services/discovery/model/announcement.js';
 import type { NodeEvent } from '../../../services/discovery/model/node-event.js';
-import type { ContestOptions } from '../../../services/discovery/registry/conflict-resolver.js';
+import type { ConflictResolverOptions } from '../../../services/discovery/registry/conflict-resolver.js';
 import { Registry } from '../../../services/discovery/registry/registry.js';
 import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
@@ -23,7 +23,7 @@ export interface BenchOptions {
   readonly slots?: number;
   /** Told of events instead of the bench. */
   readonly tell?: (event: NodeEvent) => void;
-  readonly passed?: ContestOptions['passed'];
+  readonly passed?: ConflictResolverOptions['onTakeover'];
 }
 
 /** One boot of one machine, which reports. */
@@ -54,10 +54,10 @@ export class RegistryBench {
       slots: new SightingSlots(options.slots ?? 10),
       prober: this.prober,
       limiter: new Semaphore(4),
-      tellEveryMs: 60_000,
+      conflictIntervalMs: 60_000,
       signal: this.stop.signal,
-      tell: options.tell ?? ((event) => this.events.push(event)),
-      ...(options.passed && { passed: options.passed }),
+      emit: options.tell ?? ((event) => this.events.push(event)),
+      ...(options.passed && { onTakeover: options.passed }),
     });
   }
 
@@ -78,7 +78,7 @@ export class RegistryBench {
   /** The boot's next report. */
   report(boot: Boot, type: Announcement['type'], over: Partial<Announcement> = {}): Outcome {
     boot.sequence = over.sequence ?? boot.sequence + 1n;
-    return this.registry.take(announcement(boot, type, over));
+    return this.registry.submit(announcement(boot, type, over));
   }
 
   /** What happened since this was last asked: types, and addresses. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Turns } from '../../../../shared/async/time-slicer.js';
+import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import { sequenceOf } from '../../../../test/support/event-reader.js';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
@@ -13,7 +13,7 @@ const { signal } = new AbortController();
 /** What a listing asks for, page by page. */
 class Lister {
   readonly log: FakeEventLog;
-  readonly #turns = new Turns(new FakeClock());
+  readonly #turns = new TimeSlicer(new FakeClock());
   readonly #filter: EventFilter;
   readonly #size: number;
   place: Place | undefined;

@@ -1,7 +1,7 @@
 // Pages of the log, in either direction. A page looks at a bounded number of events, whatever its filter lets
 // through, so that one that matches hardly anything has few events, or none, and yet is not the last.
 
-import type { Turns } from '../../../../shared/async/time-slicer.js';
+import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import type { EventLogReader, LogItem, Order } from '../../model/log-reader.js';
 import { type EventFilter, matches } from './filter.js';
 import { lastOf, type Missing, mostBytes, mostEvents, readItems } from './log-slice.js';
@@ -25,7 +25,7 @@ export interface Page {
 
 export interface ListingOptions {
   readonly log: EventLogReader;
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
   readonly filter: EventFilter;
   readonly place: Place;
   /** The most events on the page. */
@@ -52,7 +52,7 @@ async function forward({ log, turns, filter, place, signal }: ListingOptions, pa
   let { at } = place;
   while (at < log.last) {
     if (page.hasLookedEnough) return page.until({ ...place, at });
-    const items = await turns.take(() => {
+    const items = await turns.run(() => {
       signal.throwIfAborted();
       return itemsAfter(log, filter, at);
     });
@@ -69,7 +69,7 @@ async function backward({ log, turns, filter, place, signal }: ListingOptions, p
   let { at } = place;
   while (at >= Math.max(log.first, 1)) {
     if (page.hasLookedEnough) return page.until({ ...place, at });
-    const items = await turns.take(() => {
+    const items = await turns.run(() => {
       signal.throwIfAborted();
       return itemsBefore(log, filter, at);
     });

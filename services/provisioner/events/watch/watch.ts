@@ -3,7 +3,7 @@
 // message and delays nobody (design, section 10).
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import type { Turns } from '../../../../shared/async/time-slicer.js';
+import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import type { EventLogReader } from '../../model/log-reader.js';
 import type { Commits } from './commit-notifier.js';
 import type { EventFilter } from './filter.js';
@@ -22,7 +22,7 @@ export interface WatchOptions {
   readonly log: EventLogReader;
   readonly passages: RecentPassages;
   readonly commits: Commits;
-  readonly turns: Turns;
+  readonly turns: TimeSlicer;
   readonly clock: Clock;
   readonly beginning: Beginning;
   readonly filter: EventFilter;
@@ -69,8 +69,7 @@ export async function watch(options: WatchOptions): Promise<never> {
     }
     for (;;) {
       if (due) await bookmark({ logId: log.logId, sequence: after });
-      const passage =
-        after < commits.flushed ? (passages.kept(after) ?? (await turns.take(read))) : undefined;
+      const passage = after < commits.flushed ? (passages.kept(after) ?? (await turns.run(read))) : undefined;
       if (passage === undefined) {
         signal.throwIfAborted();
         // While a bookmark was sent the next may have fallen due.

@@ -3,7 +3,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Duplex } from 'node:stream';
-import { ownProgram } from '../../../../shared/process/own-program.js';
+import { nodeArgsFor } from '../../../../shared/process/node-args.js';
 import { Bytes } from './bytes.js';
 import { FrameReader } from './frames.js';
 import { killGroup } from './process-group.js';
@@ -154,7 +154,7 @@ const smallHeap = ['--max-semi-space-size=1'];
 function launch(env: Readonly<Record<string, string>>): ChildProcess {
   // What NODE_OPTIONS asks of the service, such as instrumentation, would only make the spawner large.
   const { NODE_OPTIONS: _, ...rest } = env;
-  return spawn(process.execPath, [...smallHeap, ...ownProgram(import.meta.url, './main')], {
+  return spawn(process.execPath, [...smallHeap, ...nodeArgsFor(import.meta.url, './main')], {
     env: rest,
     stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
   });

@@ -1,7 +1,7 @@
 // Has the file of a log looked at by a process of its own, which a damaged file may end.
 
 import { spawn } from 'node:child_process';
-import { ownProgram } from '../../../../../shared/process/own-program.js';
+import { nodeArgsFor } from '../../../../../shared/process/node-args.js';
 import type { Verdict } from './result.js';
 
 /** With these a process ends that meets with what cannot be: no memory where the file is cut off, or nonsense in it. */
@@ -27,7 +27,7 @@ class InspectionError extends Error {
 export function inspect(folder: string, site: string): Promise<Verdict> {
   return new Promise((resolve, reject) => {
     const { NODE_OPTIONS: _, ...env } = process.env;
-    const args = [...ownProgram(import.meta.url, '../../../events/log/inspection/main'), folder, site];
+    const args = [...nodeArgsFor(import.meta.url, '../../../events/log/inspection/main'), folder, site];
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     let verdict = '';
     let said = '';

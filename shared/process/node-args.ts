@@ -9,7 +9,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
  * @param caller import.meta.url of the module that asks
  * @param module the module's place from there, without its extension: `./main`
  */
-export function ownProgram(caller: string, module: string): readonly string[] {
+export function nodeArgsFor(caller: string, module: string): readonly string[] {
   if (!caller.endsWith('.ts')) return [fileURLToPath(new URL(`${module}.js`, caller))];
   const tsx = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href;
   return ['--import', tsx, fileURLToPath(new URL(`${module}.ts`, caller))];

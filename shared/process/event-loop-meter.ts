@@ -2,7 +2,7 @@
 
 import { performance } from 'node:perf_hooks';
 
-export interface LoopUse {
+export interface EventLoopUsage {
   /** For how long it was busy: milliseconds. What others take of its core counts, too. */
   readonly activeMs: number;
   /** Which share of the time that was: 0 to 1. */
@@ -10,7 +10,7 @@ export interface LoopUse {
 }
 
 /** @returns what tells the use since it was last asked, the first time since now */
-export function loopUse(): () => LoopUse {
+export function eventLoopMeter(): () => EventLoopUsage {
   let before = performance.eventLoopUtilization();
   return () => {
     const now = performance.eventLoopUtilization();
