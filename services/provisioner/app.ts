@@ -15,7 +15,7 @@ import { provisionerService } from './api/provisioner-service.js';
 import type { ProvisionerConfig } from './config.js';
 import { EventLog } from './events/log/event-log.js';
 import { prepareDataDir } from './store/local/data-dir.js';
-import { HeadNote } from './store/local/high-water-mark.js';
+import { HighWaterMarkWriter } from './store/local/high-water-mark.js';
 import { openStore } from './store/local/open.js';
 import { openTrust } from './trust.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
@@ -45,7 +45,7 @@ export async function createApp(
   const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
   const eventLog = await openEventLog(config, log, { clock, instance });
-  const head = new HeadNote(config.data_dir, eventLog, clock);
+  const highWaterMark = new HighWaterMarkWriter(config.data_dir, eventLog, clock);
   const events = provisioningEventService({ events: eventLog, clock, log });
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });
   let server: RunningServer | undefined;
@@ -67,7 +67,7 @@ export async function createApp(
     .add('credentials', () => trust.close())
     .add('event log', async () => {
       await eventLog.close();
-      await head.close();
+      await highWaterMark.close();
     });
   const stop = async () => {
     await phases.run(config.shutdown_grace, log);

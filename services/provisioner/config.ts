@@ -126,9 +126,9 @@ export const provisionerSchema = z.object(fields).check(
   rule<Readonly<{ run_timeout: number; upgrade_timeout: number }>>(
     ['run_timeout', 'upgrade_timeout'],
     ({ run_timeout, upgrade_timeout }) => {
-      const least = 3 * upgrade_timeout + 120_000;
-      if (run_timeout >= least) return undefined;
-      return `expected at least 3 × upgrade_timeout + 2m, which is ${formatDuration(least)}, got ${formatDuration(run_timeout)}`;
+      const minMs = 3 * upgrade_timeout + 120_000;
+      if (run_timeout >= minMs) return undefined;
+      return `expected at least 3 × upgrade_timeout + 2m, which is ${formatDuration(minMs)}, got ${formatDuration(run_timeout)}`;
     },
   ),
   rule<Readonly<{ token?: unknown; token_file?: unknown }>>(['token', 'token_file'], (config) =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { event } from '../../test/support/provisioning-events.js';
-import { createMeters, showState } from './metrics.js';
+import { createMeters, registerGauges } from './metrics.js';
 import type { EventLogStatus } from './status/status.js';
 
 const prefix = 'slipway_provisioner_';
@@ -20,7 +20,7 @@ const written: EventLogStatus = {
 function started(eventLog?: EventLogStatus) {
   const metrics = new Metrics({ site: 'lab', service: 'provisioner' });
   const meters = createMeters(metrics);
-  showState(metrics, {
+  registerGauges(metrics, {
     fleet: () => ({
       hosts: { QUEUED: 1, RUNNING: 2, HELD: 3, BACKING_OFF: 4 },
       queued: 1,

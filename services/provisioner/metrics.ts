@@ -24,7 +24,7 @@ export interface Meters extends EventSink, AttemptObserver {
 }
 
 /** What the gauges show. */
-export interface State {
+export interface GaugeSources {
   fleet(): FleetStatus;
   paused(): boolean;
   /** Watches of discovery services that stand. */
@@ -134,7 +134,7 @@ export function createMeters(metrics: Metrics): Meters {
 }
 
 /** Makes the metrics that show what is the case. */
-export function showState(metrics: Metrics, state: State): void {
+export function registerGauges(metrics: Metrics, state: GaugeSources): void {
   metrics.gauge({
     name: 'paused',
     help: '1 while no runs are started because an operator paused the provisioner.',
@@ -161,7 +161,7 @@ export function showState(metrics: Metrics, state: State): void {
     help: 'Discovery services whose watch stands.',
     read: () => state.discoveriesConnected(),
   });
-  showEventLog(metrics, () => state.eventLog());
+  registerEventLogMetrics(metrics, () => state.eventLog());
   metrics.gauge({
     name: 'credential_expiry_seconds',
     help: 'Seconds until a credential expires, below 0 once it has; +Inf where there is none, or it does not.',
@@ -173,7 +173,7 @@ export function showState(metrics: Metrics, state: State): void {
   });
 }
 
-function showEventLog(metrics: Metrics, log: State['eventLog']): void {
+function registerEventLogMetrics(metrics: Metrics, log: GaugeSources['eventLog']): void {
   metrics.gauge({
     name: 'events_subscribers',
     help: 'Watches of the event log that are open.',

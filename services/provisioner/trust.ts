@@ -46,9 +46,9 @@ export interface TrustOptions {
 export async function openTrust(config: ProvisionerConfig, options: TrustOptions): Promise<Trust> {
   const problems: Problem[] = [];
   const [tls, tokens, signing] = await Promise.all([
-    collecting(problems, loadTls(config.tls, { service: 'provisioner', ...options })),
-    collecting(problems, openTokens(config, options)),
-    collecting(problems, openSigning(config, options)),
+    collectProblems(problems, loadTls(config.tls, { service: 'provisioner', ...options })),
+    collectProblems(problems, openTokens(config, options)),
+    collectProblems(problems, openSigning(config, options)),
   ]);
   if (problems.length > 0) {
     tls?.files.close();
@@ -79,7 +79,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
 }
 
 /** @returns undefined where opening failed; its problems are with the others then */
-async function collecting<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
+async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
   try {
     return await opening;
   } catch (error) {
@@ -90,7 +90,7 @@ async function collecting<T>(problems: Problem[], opening: Promise<T>): Promise<
 }
 
 /** A fleet has few tokens: each is verified once while the key stays. */
-const rememberedTokens = 1_000;
+const tokenCacheSize = 1_000;
 
 async function openTokens(
   { features, jwt_verify_cert: setting }: ProvisionerConfig,
@@ -100,7 +100,7 @@ async function openTokens(
   try {
     const warn = (message: string) => log.warn(`jwt_verify_cert: ${message}`);
     const key = await VerificationKeySource.open(setting, { clock, warn });
-    return new TokenVerifier(() => key.current(), rememberedTokens);
+    return new TokenVerifier(() => key.current(), tokenCacheSize);
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     const problem = { path: 'jwt_verify_cert', message: error.message };

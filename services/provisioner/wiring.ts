@@ -20,10 +20,10 @@ import { logLines } from './events/log-lines.js';
 import { Breaker } from './fleet/breaker.js';
 import { Fleet } from './fleet/fleet.js';
 import { OperatorPause } from './fleet/pause.js';
-import { Freshness } from './fleet/staleness.js';
+import { StalenessPolicy } from './fleet/staleness.js';
 import { createHelper, SiteHelper, type SiteHelperOptions } from './helper/site-helper.js';
 import type { ProgramRunner } from './helper/spawner/client.js';
-import { createMeters, showState } from './metrics.js';
+import { createMeters, registerGauges } from './metrics.js';
 import type { Dial } from './model/node-agent.js';
 import type { ProvisionedEvent } from './model/node-event.js';
 import { createDialer, createFirstContact, type DialerOptions } from './node-client/dialer.js';
@@ -96,7 +96,7 @@ export function createProvisioner(
   const { tls, tokens, enrolment, signing } = trust;
   const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
   const meters = createMeters(metrics);
-  const freshness = new Freshness(clock, config.interval);
+  const staleness = new StalenessPolicy(clock, config.interval);
   const events = new FanOut((err, event) => log.error({ err, event: event.type }, 'an event was not taken'));
 
   // Node connections and confirmations.
@@ -116,7 +116,7 @@ export function createProvisioner(
     clock,
     events,
     pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
-    timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(freshness.intervalMs),
+    timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs),
     pastRuns: new PastRuns(eventLog),
   });
   const confirm = ({ node, runId, configurationDigest }: ProvisionedEvent, acceptUnknownRun: boolean) => {
@@ -163,7 +163,7 @@ export function createProvisioner(
     enrolment,
     tokens,
     newNonce: () => randomBytes(32),
-    intervalMs: () => freshness.intervalMs,
+    intervalMs: () => staleness.intervalMs,
     events,
     clock,
     random,
@@ -174,13 +174,13 @@ export function createProvisioner(
     queueLimit: config.queue_limit,
     holdMs: config.hold,
     backoffMaxMs: config.backoff_max,
-    freshness,
+    staleness,
     breaker,
     startRun,
     isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
-    arrived: (arrival) => confirm(arrival, true),
+    onProvisioned: (arrival) => confirm(arrival, true),
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
-    forgetting: (host, cause) => overview.recordRelease(host, cause),
+    onRelease: (host, cause) => overview.recordRelease(host, cause),
     sink: events,
     clock,
     random,
@@ -206,12 +206,12 @@ export function createProvisioner(
         discoveryLog.skipped(discovery, why);
       },
       synced: (discovery, intervalMs) => {
-        freshness.synced(discovery, intervalMs);
+        staleness.synced(discovery, intervalMs);
         discoveryLog.synced(discovery, intervalMs);
         onReadinessChange();
       },
       lost: (discovery, why, wasSynced) => {
-        freshness.lost(discovery);
+        staleness.lost(discovery);
         discoveryLog.lost(discovery, why, wasSynced);
         onReadinessChange();
       },
@@ -235,8 +235,8 @@ export function createProvisioner(
   });
   const control = new OperatorControl({
     ...timeouts,
-    wishes: fleet.wishes,
-    roster: fleet.roster,
+    wishes: fleet.requests,
+    roster: fleet.hostReader,
     getHost: (identity) => overview.hosts.of(identity)?.host,
     dial,
     firstContact: createFirstContact(dialing),
@@ -250,7 +250,7 @@ export function createProvisioner(
       helper,
       budget: new ByteBudget(),
       inputs,
-      upgradedFrom: (identity) => fleet.roster.upgradedFrom(identity),
+      upgradedFrom: (identity) => fleet.hostReader.upgradedFrom(identity),
       features: config.features,
       upgradesRepository: config.upgrades_repository,
       upgradesOptional: config.upgrades_optional,
@@ -276,7 +276,7 @@ export function createProvisioner(
       helperTimeoutMs: config.helper_timeout,
     },
     fleet,
-    freshness,
+    freshness: staleness,
     confirmations,
     helper,
     breaker,
@@ -287,9 +287,9 @@ export function createProvisioner(
     credentials: () => credentialStates({ certificate: tls?.files, signer: signing, hasSigningToken }),
     clock,
   });
-  showState(metrics, {
+  registerGauges(metrics, {
     fleet: () => fleet.status,
-    paused: () => pause.note !== undefined,
+    paused: () => pause.record !== undefined,
     discoveriesConnected: () => sightings.connected,
     eventLog: logStatus,
     credentialExpiry: () => secondsToExpiry(trust, clock.now()),

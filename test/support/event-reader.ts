@@ -1,9 +1,9 @@
 // A consumer of events that reads as it is told, and writes down what it hears.
 
-import { Commits } from '../../services/provisioner/events/watch/commit-notifier.js';
+import { CommitNotifier } from '../../services/provisioner/events/watch/commit-notifier.js';
 import { type EventFilter, everyEvent } from '../../services/provisioner/events/watch/filter.js';
-import { RecentPassages } from '../../services/provisioner/events/watch/slice-cache.js';
-import { beginningOf, type Position, type Start } from '../../services/provisioner/events/watch/start.js';
+import { SliceCache } from '../../services/provisioner/events/watch/slice-cache.js';
+import { type Position, resolveStart, type Start } from '../../services/provisioner/events/watch/start.js';
 import { type WatchItem, watch } from '../../services/provisioner/events/watch/watch.js';
 import { TimeSlicer } from '../../shared/async/time-slicer.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
@@ -14,14 +14,14 @@ import type { FakeEventLog } from './fakes/fake-event-log.js';
 export class Watching {
   readonly log: FakeEventLog;
   readonly clock = new FakeClock();
-  readonly passages: RecentPassages;
-  readonly commits: Commits;
+  readonly slices: SliceCache;
+  readonly notifier: CommitNotifier;
   readonly turns: TimeSlicer;
 
   constructor(log: FakeEventLog) {
     this.log = log;
-    this.passages = new RecentPassages(log);
-    this.commits = new Commits(log, this.clock);
+    this.slices = new SliceCache(log);
+    this.notifier = new CommitNotifier(log, this.clock);
     this.turns = new TimeSlicer(this.clock);
   }
 }
@@ -44,7 +44,7 @@ export class EventReader {
     this.#stalled = options.stalled ?? false;
     this.ended = watch({
       ...watching,
-      beginning: beginningOf(watching.log, start),
+      start: resolveStart(watching.log, start),
       filter: options.filter ?? everyEvent,
       signal: this.#stop.signal,
       send: async (item) => {

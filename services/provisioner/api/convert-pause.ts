@@ -2,10 +2,10 @@
 
 import type { PauseStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
-import type { PauseNote } from '../store/pause-store.js';
+import type { PauseRecord } from '../store/pause-store.js';
 
 /** @param note undefined where no operator has paused the provisioner */
-export function toPauseStatus(note: PauseNote | undefined): PauseStatus {
+export function toPauseStatus(note: PauseRecord | undefined): PauseStatus {
   return {
     paused: note !== undefined,
     byOperator: note !== undefined,

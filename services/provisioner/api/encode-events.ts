@@ -8,8 +8,8 @@ import {
   WatchEventsResponse,
   type Gap as WireGap,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { Missing } from '../events/watch/log-slice.js';
-import type { Position, Replaced } from '../events/watch/start.js';
+import type { Gap } from '../events/watch/log-slice.js';
+import type { LogReplaced, Position } from '../events/watch/start.js';
 
 const lengthDelimited = 2;
 const tags = {
@@ -33,7 +33,7 @@ export function encodeBookmark({ logId, sequence }: Position): Buffer {
 }
 
 /** @returns a serialised WatchEventsResponse */
-export function encodeGap(logId: string, gap: Missing | Replaced): Buffer {
+export function encodeGap(logId: string, gap: Gap | LogReplaced): Buffer {
   return encodeResponse({ message: { $case: 'gap', value: toGap(logId, gap) } });
 }
 
@@ -41,7 +41,7 @@ export function encodeGap(logId: string, gap: Missing | Replaced): Buffer {
 export function encodePage(page: {
   readonly logId: string;
   readonly events: readonly Buffer[];
-  readonly gaps: readonly Missing[];
+  readonly gaps: readonly Gap[];
   readonly nextPageToken: string;
 }): Buffer {
   const { logId, events, gaps, nextPageToken } = page;
@@ -57,7 +57,7 @@ function encodeResponse(response: WatchEventsResponse): Buffer {
 }
 
 /** @param logId of the log that is served; a replaced one is named by the gap itself */
-function toGap(logId: string, gap: Missing | Replaced): WireGap {
+function toGap(logId: string, gap: Gap | LogReplaced): WireGap {
   return {
     logId: gap.reason === 'LOG_REPLACED' ? gap.logId : logId,
     first: BigInt(gap.first),

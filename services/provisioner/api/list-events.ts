@@ -6,7 +6,7 @@ import { z } from 'zod';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { firstPlace, list, type Place } from '../events/watch/listing.js';
+import { type Cursor, firstCursor, list } from '../events/watch/listing.js';
 import type { EventLogReader, Order } from '../model/log-reader.js';
 import { checked, invalid } from './arguments.js';
 import { encodePage } from './encode-events.js';
@@ -30,19 +30,19 @@ export async function listEvents(
   signal: AbortSignal,
 ): Promise<Buffer> {
   const { pageSize: size, pageToken, filter, newestFirst: order } = checked(requestSchema, request);
-  const place = pageToken === '' ? firstPlace(log, order) : placeOf(pageToken, log.logId, order);
-  const { events, gaps, next } = await list({ log, turns, filter, place, size, signal });
+  const place = pageToken === '' ? firstCursor(log, order) : placeOf(pageToken, log.logId, order);
+  const { events, gaps, next } = await list({ log, turns, filter, cursor: place, size, signal });
   const nextPageToken = next === undefined ? '' : tokenOf(log.logId, next);
   return encodePage({ logId: log.logId, events, gaps, nextPageToken });
 }
 
 const tokenPattern = /^events (?<logId>\S+) (?<order>\w+) (?<at>\d{1,15}) (?<oldest>\d{1,15})$/;
 
-function tokenOf(logId: string, { order, at, oldest }: Place): string {
+function tokenOf(logId: string, { order, at, oldest }: Cursor): string {
   return Buffer.from(`events ${logId} ${order} ${at} ${oldest}`).toString('base64url');
 }
 
-function placeOf(token: string, logId: string, order: Order): Place {
+function placeOf(token: string, logId: string, order: Order): Cursor {
   const parts = tokenPattern.exec(Buffer.from(token, 'base64url').toString())?.groups;
   if (parts === undefined) throw refused('is none that ListEvents gave');
   if (parts.logId !== logId) {

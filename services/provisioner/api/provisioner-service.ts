@@ -64,7 +64,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     unary(log, async (request: { message: string }, context: CallContext) => {
       const { message } = checked(messageSchema, request);
       await turn(callerOf(context), message).catch(refuse);
-      return { pause: toPauseStatus(pause.note) } satisfies PauseResponse & ResumeResponse;
+      return { pause: toPauseStatus(pause.record) } satisfies PauseResponse & ResumeResponse;
     });
   const implementation: ProvisionerServiceServer = {
     getStatus: unary(log, () => toStatus(overview.status())),

@@ -6,14 +6,14 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import { Commits } from '../events/watch/commit-notifier.js';
+import { CommitNotifier } from '../events/watch/commit-notifier.js';
 import type { Batch } from '../events/watch/log-slice.js';
-import { RecentPassages } from '../events/watch/slice-cache.js';
+import { SliceCache } from '../events/watch/slice-cache.js';
 import {
-  type Beginning,
-  beginningOf,
   NotReachedError,
   type Position,
+  type ResolvedStart,
+  resolveStart,
   type Start,
 } from '../events/watch/start.js';
 import { type WatchItem, watch } from '../events/watch/watch.js';
@@ -32,8 +32,8 @@ export class EventWatches {
   readonly #log: EventLogReader;
   readonly #clock: Clock;
   readonly #turns: TimeSlicer;
-  readonly #passages: RecentPassages;
-  readonly #commits: Commits;
+  readonly #passages: SliceCache;
+  readonly #commits: CommitNotifier;
   /** Batches as they go over the wire: those that several watches are given are encoded once. */
   readonly #encoded = new WeakMap<Batch, Buffer>();
   #open = 0;
@@ -42,8 +42,8 @@ export class EventWatches {
     this.#log = options.log;
     this.#clock = options.clock;
     this.#turns = options.turns;
-    this.#passages = new RecentPassages(options.log);
-    this.#commits = new Commits(options.log, options.clock);
+    this.#passages = new SliceCache(options.log);
+    this.#commits = new CommitNotifier(options.log, options.clock);
   }
 
   /** How many watches are open. */
@@ -71,11 +71,11 @@ export class EventWatches {
     try {
       await watch({
         log: this.#log,
-        passages: this.#passages,
-        commits: this.#commits,
+        slices: this.#passages,
+        notifier: this.#commits,
         turns: this.#turns,
         clock: this.#clock,
-        beginning,
+        start: beginning,
         filter,
         send: (item) => write(this.#encode(item)),
         signal,
@@ -90,9 +90,9 @@ export class EventWatches {
     this.#commits.close();
   }
 
-  #beginningOf(start: Start): Beginning {
+  #beginningOf(start: Start): ResolvedStart {
     try {
-      return beginningOf(this.#log, start);
+      return resolveStart(this.#log, start);
     } catch (error) {
       if (!(error instanceof NotReachedError)) throw error;
       const message = `after.sequence: ${error.message}`;

@@ -5,11 +5,11 @@ import type { EventSink, ProvisioningEvent } from '../model/event.js';
 /** The order of those who take events is that in which they were added. */
 export class FanOut implements EventSink {
   readonly #sinks: EventSink[] = [];
-  readonly #failed: (error: unknown, event: ProvisioningEvent) => void;
+  readonly #onError: (error: unknown, event: ProvisioningEvent) => void;
 
-  /** @param failed is told what a sink threw */
-  constructor(failed: (error: unknown, event: ProvisioningEvent) => void) {
-    this.#failed = failed;
+  /** @param onError is told what a sink threw */
+  constructor(onError: (error: unknown, event: ProvisioningEvent) => void) {
+    this.#onError = onError;
   }
 
   add(sink: EventSink): void {
@@ -21,7 +21,7 @@ export class FanOut implements EventSink {
       try {
         sink.publish(event);
       } catch (error) {
-        this.#failed(error, event);
+        this.#onError(error, event);
       }
     }
   }

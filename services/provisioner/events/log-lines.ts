@@ -12,7 +12,7 @@ export function logLines(log: Logger): EventSink {
   return {
     publish: (event) => {
       const level = levels[event.type];
-      if (log.isLevelEnabled(level)) log[level](fieldsOf(event, nameOf), textOf(event));
+      if (log.isLevelEnabled(level)) log[level](fieldsOf(event, nameOf), messageOf(event));
     },
   };
 }
@@ -36,7 +36,7 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   BREAKER_CLOSED: 'info',
 };
 
-function textOf(event: ProvisioningEvent): string {
+function messageOf(event: ProvisioningEvent): string {
   switch (event.type) {
     case 'HOST_QUEUED':
       return 'host queued';

@@ -26,7 +26,7 @@ class Bench extends FleetBench {
   }
 
   get state() {
-    return this.fleet.roster.get(name)?.state;
+    return this.fleet.hostReader.get(name)?.state;
   }
 
   get failures() {
@@ -73,7 +73,7 @@ it('emits one event and backs off from the first failure', async () => {
     },
   ]);
   expect(bench.state).toBe('BACKING_OFF');
-  expect(bench.fleet.roster.failuresInRow(name)).toBe(1);
+  expect(bench.fleet.hostReader.failuresInRow(name)).toBe(1);
 });
 
 it.each(['after', 'before'])(
@@ -99,7 +99,7 @@ it('does not count a rollback that was reported during its run as a comeback lat
   for (let round = 0; round < 4; round += 1) {
     bench.rollBack();
     await bench.end(provisioned);
-    bench.fleet.wishes.release(name);
+    bench.fleet.requests.release(name);
     bench.sight();
     expect(bench.state).toBe('RUNNING');
   }
@@ -118,7 +118,7 @@ it('resets the count after a confirmation', async () => {
   await bench.intervalsUntilNextRun();
   await bench.end(provisioned);
   bench.fleet.confirmed(name);
-  expect(bench.fleet.roster.failuresInRow(name)).toBe(0);
+  expect(bench.fleet.hostReader.failuresInRow(name)).toBe(0);
   bench.rollBack(newRunId());
   expect(bench.failures.at(-1)).toMatchObject({ failuresInRow: 1, backoffMs: intervalMs });
 });
@@ -167,7 +167,7 @@ it('retries at once when an operator provisions the host', async () => {
   const bench = new Bench();
   await bench.end(provisioned);
   bench.rollBack();
-  expect(bench.fleet.wishes.provision({ identity: name, force: false })).toBe('DONE');
+  expect(bench.fleet.requests.provision({ identity: name, force: false })).toBe('DONE');
   expect(bench.state).toBe('RUNNING');
 });
 
@@ -175,7 +175,7 @@ it('does not disturb a newer run if the report arrives late', async () => {
   const bench = new Bench();
   const { runId } = bench.runs.last;
   await bench.end(provisioned);
-  bench.fleet.wishes.provision({ identity: name, force: false, met: node(name, 2) });
+  bench.fleet.requests.provision({ identity: name, force: false, identified: node(name, 2) });
   bench.rollBack(runId);
   expect(bench.failures).toMatchObject([{ runId, backoffMs: undefined }]);
   expect(bench.runs.last).toMatchObject({ settled: false, interruptions: [] });

@@ -7,14 +7,14 @@ import type { EventSink } from '../model/event.js';
 import type { Sighting } from '../model/node-event.js';
 import type { Counters } from './counters.js';
 import { activationBackoffMs, type DispositionPolicy } from './disposition.js';
-import type { Entry } from './enqueuer.js';
+import type { Enqueuer } from './enqueuer.js';
 import type { Host } from './host.js';
 
 export interface ActivationFailuresOptions {
   /** Returns true for the first report that a node rolled back one of its own runs. */
   readonly rolledBack: (identity: Identity, runId: RunId) => boolean;
   readonly counters: Counters;
-  readonly entry: Entry;
+  readonly enqueuer: Enqueuer;
   readonly policy: () => DispositionPolicy;
   readonly random: Random;
   readonly sink: EventSink;
@@ -22,12 +22,12 @@ export interface ActivationFailuresOptions {
 
 /**
  * Handles the sighting's activation failure, if it has a new one. Call this before the sighting is admitted:
- * {@link Entry} applies the backoff to hosts that are unknown, held or still running.
+ * {@link Enqueuer} applies the backoff to hosts that are unknown, held or still running.
  *
  * @param host undefined if the fleet has no record of the node
  */
 export function handleActivationFailure(
-  { rolledBack, counters, entry, policy, random, sink }: ActivationFailuresOptions,
+  { rolledBack, counters, enqueuer, policy, random, sink }: ActivationFailuresOptions,
   { node, activationFailure }: Sighting,
   host: Host | undefined,
 ): void {
@@ -40,26 +40,26 @@ export function handleActivationFailure(
   counters.activationFailed(identity, runId, backoffMs);
   sink.publish({ type: 'ACTIVATION_FAILED', identity, runId, message, failuresInRow, backoffMs });
   if (host === undefined || backoffMs === undefined) return;
-  switch (host.standing.kind) {
+  switch (host.state.kind) {
     case 'RUNNING':
       // The report proves that the node committed and restarted, so the run need not wait for lost replies.
-      host.standing.run.settle();
+      host.state.run.settle();
       return;
     case 'QUEUED':
     case 'BACKING_OFF':
-      entry.backOff(host, backoffMs);
+      enqueuer.backOff(host, backoffMs);
       return;
     case 'HELD':
   }
 }
 
 /** Returns true if a run after the rolled-back one was requested, is in progress or has already ended. */
-function hasNewerRun({ standing, wish, boots }: Host, rolledBackRun: RunId, reportingBoot: BootId): boolean {
-  switch (standing.kind) {
+function hasNewerRun({ state, request, boots }: Host, rolledBackRun: RunId, reportingBoot: BootId): boolean {
+  switch (state.kind) {
     case 'RUNNING':
-      return standing.run.runId !== rolledBackRun;
+      return state.run.runId !== rolledBackRun;
     case 'QUEUED':
-      return wish?.kind === 'PROVISION';
+      return request?.kind === 'PROVISION';
     case 'HELD':
       return boots.current === reportingBoot;
     case 'BACKING_OFF':

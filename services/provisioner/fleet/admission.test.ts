@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { everyEventType } from '../../../test/support/node-events.js';
 import type { NodeEvent } from '../model/node-event.js';
-import { type Action, admission, meaningOf, type Standing } from './admission.js';
+import { type Action, type AdmissionState, admission, classifyEvent } from './admission.js';
 import type { BootRelation } from './boots.js';
 
 type EventType = NodeEvent['type'];
@@ -10,7 +10,7 @@ const sightings: EventType[] = ['STARTUP', 'SIGHTED', 'UPGRADED'];
 const departures: EventType[] = ['SHUTDOWN', 'EXPIRED'];
 
 // The table of design, section 5, a line per cell: host, events, boots, action.
-const cells: [Standing, EventType[], BootRelation[], Action][] = [
+const cells: [AdmissionState, EventType[], BootRelation[], Action][] = [
   ['UNKNOWN', sightings, ['NEW'], 'ADMIT'],
   ['UNKNOWN', [...departures, 'PROVISIONED', 'CONFLICT'], ['NEW'], 'IGNORE'],
 
@@ -35,7 +35,7 @@ const cells: [Standing, EventType[], BootRelation[], Action][] = [
 
   // A replaced boot, a departure of a boot that is not the current one, and a conflict change nothing.
   ...(['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'] as const).flatMap(
-    (host): [Standing, EventType[], BootRelation[], Action][] => [
+    (host): [AdmissionState, EventType[], BootRelation[], Action][] => [
       [host, [...sightings, ...departures, 'PROVISIONED'], ['REPLACED'], 'IGNORE'],
       [host, departures, ['NEW'], 'IGNORE'],
       [host, ['CONFLICT'], ['CURRENT', 'NEW', 'REPLACED'], 'IGNORE'],
@@ -57,7 +57,7 @@ describe('the table of admission', () => {
       for (const boot of relations) {
         const cell = `${host} ${event} ${boot}`;
         it(`${cell}: ${expected.get(cell)}`, () => {
-          expect(row[meaningOf(event, boot)]).toBe(expected.get(cell));
+          expect(row[classifyEvent(event, boot)]).toBe(expected.get(cell));
         });
       }
     }

@@ -9,10 +9,10 @@ export const hostStates = ['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'] as const;
 export type HostState = (typeof hostStates)[number];
 
 /** UNKNOWN is a node that the fleet has no record of. */
-export type Standing = HostState | 'UNKNOWN';
+export type AdmissionState = HostState | 'UNKNOWN';
 
 /** What an event means to the record of its node: the columns of the table. */
-export type Meaning =
+export type EventCategory =
   /** It wants provisioning, in the boot that the record knows. */
   | 'SIGHTED_SAME_BOOT'
   /** It wants provisioning, in a boot that the record has not seen. */
@@ -39,7 +39,7 @@ export type Action =
   | 'END_HOLD';
 
 /** The table. A cell that is missing does not compile. */
-export const admission: Readonly<Record<Standing, Readonly<Record<Meaning, Action>>>> = {
+export const admission: Readonly<Record<AdmissionState, Readonly<Record<EventCategory, Action>>>> = {
   UNKNOWN: {
     SIGHTED_SAME_BOOT: 'ADMIT',
     SIGHTED_NEW_BOOT: 'ADMIT',
@@ -76,7 +76,7 @@ export const admission: Readonly<Record<Standing, Readonly<Record<Meaning, Actio
  * @param boot how the event's boot relates to the record; NEW where there is no record
  * @returns the column of the table that an event belongs to
  */
-export function meaningOf(type: NodeEvent['type'], boot: BootRelation): Meaning {
+export function classifyEvent(type: NodeEvent['type'], boot: BootRelation): EventCategory {
   switch (type) {
     case 'STARTUP':
     case 'SIGHTED':

@@ -5,7 +5,7 @@ import type { BootId } from '../../../shared/model/identity.js';
 /** How a boot relates to what a record has seen. */
 export type BootRelation = 'CURRENT' | 'REPLACED' | 'NEW';
 
-const kept = 8;
+const maxBoots = 8;
 
 /** The last 8 boots of one node; the last to come is the current one. */
 export class Boots {
@@ -29,11 +29,11 @@ export class Boots {
   add(boot: BootId): void {
     if (this.#seen.includes(boot)) return;
     this.#seen.push(boot);
-    if (this.#seen.length > kept) this.#seen.shift();
+    if (this.#seen.length > maxBoots) this.#seen.shift();
   }
 
   /** Makes a boot the current one, also where it was replaced: whoever calls has met it. */
-  met(boot: BootId): void {
+  makeCurrent(boot: BootId): void {
     const at = this.#seen.indexOf(boot);
     if (at >= 0) this.#seen.splice(at, 1);
     this.add(boot);
@@ -44,6 +44,6 @@ export class Boots {
     if (this.#seen.includes(boot)) return;
     const at = this.#seen.indexOf(predecessor);
     this.#seen.splice(at + 1, 0, boot);
-    if (this.#seen.length > kept) this.#seen.shift();
+    if (this.#seen.length > maxBoots) this.#seen.shift();
   }
 }

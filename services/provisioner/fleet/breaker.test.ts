@@ -41,7 +41,7 @@ describe('the breaker', () => {
     const { breaker, sink, told } = new Bench(3);
     expect(breaker.failed(newRunId(), failure)).toBe(failure);
     expect(breaker.failed(newRunId(), failure)).toBe(failure);
-    expect([breaker.mayStart, breaker.standing.open]).toEqual([true, undefined]);
+    expect([breaker.mayStart, breaker.status.open]).toEqual([true, undefined]);
     expect(breaker.failed(newRunId(), failure)).toEqual(givenBack);
     expect(breaker.mayStart).toBe(false);
     expect(told).toEqual(['opened']);
@@ -55,7 +55,7 @@ describe('the breaker', () => {
     bench.fail(2);
     bench.breaker.answered();
     bench.fail(2);
-    expect(bench.breaker.standing).toEqual({
+    expect(bench.breaker.status).toEqual({
       failuresInRow: 2,
       reason: 'HELPER_EXIT',
       message: 'exit code 3',
@@ -81,7 +81,7 @@ describe('the breaker', () => {
     bench.fail(1);
     const pauses: number[] = [];
     for (let probes = 0; probes < 6; probes++) {
-      pauses.push((bench.breaker.standing.open?.nextProbeAt ?? 0) - bench.clock.now());
+      pauses.push((bench.breaker.status.open?.nextProbeAt ?? 0) - bench.clock.now());
       await bench.clock.advance((pauses.at(-1) ?? 0) - 1);
       expect(bench.breaker.mayStart).toBe(false);
       await bench.clock.advance(1);
@@ -99,7 +99,7 @@ describe('the breaker', () => {
     const pauseOf = (jitter: number) => {
       const bench = new Bench(1, jitter);
       bench.fail(1);
-      return (bench.breaker.standing.open?.nextProbeAt ?? 0) - bench.clock.now();
+      return (bench.breaker.status.open?.nextProbeAt ?? 0) - bench.clock.now();
     };
     expect([pauseOf(0), pauseOf(1)]).toEqual([500, 1_500]);
   });
@@ -127,9 +127,9 @@ describe('the breaker', () => {
     bench.breaker.answered();
     expect(bench.sink.events.at(-1)).toEqual({ type: 'BREAKER_CLOSED', afterMs: 3_000 });
     expect(bench.told).toEqual(['opened', 'may start', 'may start', 'may start']);
-    expect(bench.breaker.standing).toMatchObject({ failuresInRow: 0, open: undefined });
+    expect(bench.breaker.status).toMatchObject({ failuresInRow: 0, open: undefined });
     bench.fail(2);
-    expect(bench.breaker.standing.open?.nextProbeAt).toBe(bench.clock.now() + 1_000);
+    expect(bench.breaker.status.open?.nextProbeAt).toBe(bench.clock.now() + 1_000);
   });
 
   it('knows nothing of an earlier probe once it has closed and opened again', async () => {
@@ -164,7 +164,7 @@ describe('the breaker', () => {
           let row = 0;
           for (const { do: what, run, ms } of steps) {
             const runId = [...running][run % Math.max(running.size, 1)];
-            const wasOpen = breaker.standing.open !== undefined;
+            const wasOpen = breaker.status.open !== undefined;
             if (what === 'WAIT') await bench.clock.advance(ms);
             if (what === 'START' && breaker.mayStart) {
               const started = newRunId();
@@ -191,8 +191,8 @@ describe('the breaker', () => {
               breaker.ended(runId);
             }
             expect(probes.size).toBeLessThanOrEqual(1);
-            expect(breaker.standing.open !== undefined).toBe(row >= limit);
-            expect(breaker.standing.failuresInRow).toBe(row);
+            expect(breaker.status.open !== undefined).toBe(row >= limit);
+            expect(breaker.status.failuresInRow).toBe(row);
           }
           const types = bench.sink.types;
           types.forEach((type, index) => {

@@ -26,7 +26,7 @@ export interface BreakerListener {
 }
 
 /** How the helper does for all nodes. Times are Unix milliseconds. */
-export interface BreakerStanding {
+export interface BreakerStatus {
   readonly failuresInRow: number;
   /** Of the last failure; empty where there was none. */
   readonly reason: HelperFailureReason | '';
@@ -41,7 +41,7 @@ export interface OpenBreaker {
   readonly nextProbeAt: number;
 }
 
-interface Open {
+interface OpenState {
   /** Wall clock. */
   readonly since: number;
   /** Monotonic, like the next. */
@@ -52,20 +52,20 @@ interface Open {
 }
 
 /** A helper that was mended is found out within this time, as soon as a node can be asked about. */
-const pauses = { initialMs: 1_000, maxMs: 10_000 };
+const probeBackoff = { initialMs: 1_000, maxMs: 10_000 };
 
 export class Breaker implements HelperBreaker {
   readonly #options: BreakerOptions;
   #listener: BreakerListener | undefined;
   #failuresInRow = 0;
   #last: HelperFailure | undefined;
-  #open: Open | undefined;
+  #open: OpenState | undefined;
 
   constructor(options: BreakerOptions) {
     this.#options = options;
   }
 
-  get standing(): BreakerStanding {
+  get status(): BreakerStatus {
     const { clock } = this.#options;
     const { reason = '', message = '' } = this.#last ?? {};
     const open = this.#open && {
@@ -114,27 +114,27 @@ export class Breaker implements HelperBreaker {
     this.#last = failure;
     if (this.#open === undefined) {
       if (this.#failuresInRow < this.#options.limit) return failure;
-      this.#opens(failure);
+      this.#trip(failure);
       return cancelledByBreaker;
     }
     if (this.#open.probe !== runId) return cancelledByBreaker;
     this.#open.probesFailed += 1;
-    this.#pause(this.#open);
+    this.#scheduleProbe(this.#open);
     return { kind: 'CANCELLED', cause: 'BREAKER', probe: true };
   }
 
-  #opens({ reason, message }: HelperFailure): void {
+  #trip({ reason, message }: HelperFailure): void {
     const { clock, sink } = this.#options;
     const openedAt = clock.monotonic();
     this.#open = { since: clock.now(), openedAt, probeAt: openedAt, probesFailed: 0, probe: 'PAUSED' };
-    this.#pause(this.#open);
+    this.#scheduleProbe(this.#open);
     sink.publish({ type: 'BREAKER_OPENED', failures: this.#failuresInRow, reason, message });
     this.#listener?.opened();
   }
 
-  #pause(open: Open): void {
+  #scheduleProbe(open: OpenState): void {
     const { clock, random } = this.#options;
-    const ms = backoffMs(open.probesFailed + 1, pauses, random);
+    const ms = backoffMs(open.probesFailed + 1, probeBackoff, random);
     open.probe = 'PAUSED';
     open.probeAt = clock.monotonic() + ms;
     clock.setTimer(ms, () => {

@@ -27,7 +27,7 @@ describe('failures in a row', () => {
   });
 
   it('are forgotten of the one counted longest ago when there are too many', () => {
-    const counters = new Counters(new FakeClock(), { entries: 2, lifeMs: 1000 });
+    const counters = new Counters(new FakeClock(), { maxEntries: 2, ttlMs: 1000 });
     counters.failed(a);
     counters.failed(identity('b'));
     counters.failed(a);
@@ -42,7 +42,7 @@ describe('comebacks', () => {
   it('are none where the node was made to come back, that once', () => {
     const counters = new Counters(new FakeClock());
     counters.provisioned(a, boot(1));
-    counters.expected(a);
+    counters.expectReturn(a);
     expect(counters.sighted(a, boot(2))).toBe(0);
     counters.provisioned(a, boot(2));
     expect(counters.sighted(a, boot(3))).toBe(1);
@@ -62,11 +62,11 @@ describe('comebacks', () => {
   it('count within an hour', async () => {
     const clock = new FakeClock();
     const counters = new Counters(clock);
-    expect(counters.cameBack(a)).toBe(1);
+    expect(counters.countReturn(a)).toBe(1);
     await clock.advance(1_800_000);
-    expect(counters.cameBack(a)).toBe(2);
+    expect(counters.countReturn(a)).toBe(2);
     await clock.advance(1_800_000);
-    expect(counters.cameBack(a)).toBe(2);
+    expect(counters.countReturn(a)).toBe(2);
   });
 });
 
@@ -86,18 +86,18 @@ describe('upgrades in a row', () => {
   it('end as well when the node comes up by other means', () => {
     const counters = new Counters(new FakeClock());
     counters.upgraded(a, '1.0');
-    counters.cameUp(a, boot(1));
+    counters.reportedConfigured(a, boot(1));
     expect(counters.upgradedFrom(a)).toEqual([]);
   });
 
   it('do not end with old news of a boot that came up before them', () => {
     const counters = new Counters(new FakeClock());
     counters.provisioned(a, boot(1));
-    counters.cameUp(a, boot(2));
+    counters.reportedConfigured(a, boot(2));
     counters.upgraded(a, '1.0');
-    counters.cameUp(a, boot(2));
+    counters.reportedConfigured(a, boot(2));
     expect(counters.upgradedFrom(a)).toEqual(['1.0']);
-    counters.cameUp(a, boot(4));
+    counters.reportedConfigured(a, boot(4));
     expect(counters.upgradedFrom(a)).toEqual([]);
   });
 
@@ -131,7 +131,7 @@ describe('the memory of counters', () => {
       const counters = new Counters(new FakeClock());
       for (const node of nodes) {
         counters.provisioned(node, boot(1));
-        counters.cameUp(node, boot(2));
+        counters.reportedConfigured(node, boot(2));
         counters.succeeded(node);
       }
       return counters;

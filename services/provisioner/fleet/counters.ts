@@ -9,11 +9,11 @@ import { maxConsecutiveUpgrades } from '../run/decision.js';
 
 /** How long an identity is remembered after it was last counted, and how many are. */
 export interface CountersLimits {
-  readonly entries: number;
-  readonly lifeMs: number;
+  readonly maxEntries: number;
+  readonly ttlMs: number;
 }
 
-const countersLimits: CountersLimits = { entries: 100_000, lifeMs: 2 * 3_600_000 };
+const countersLimits: CountersLimits = { maxEntries: 100_000, ttlMs: 2 * 3_600_000 };
 
 /** Comebacks within this time are of one loop. */
 export const loopWindowMs = 3_600_000;
@@ -22,7 +22,7 @@ export const loopWindowMs = 3_600_000;
 export const loopThreshold = 3;
 
 /** Comebacks beyond this many make no difference any more. */
-const comebacksKept = 32;
+const maxLoopCount = 32;
 
 /** An upgrade that has ended well, as far as anybody knows. */
 interface Upgrade {
@@ -33,7 +33,7 @@ interface Upgrade {
 }
 
 /** A run that configured its node and did not see it restart. */
-export interface CutOffRun {
+export interface IncompleteRun {
   readonly runId: RunId;
   /** False where it may have configured it. */
   readonly certain: boolean;
@@ -50,15 +50,15 @@ interface Rollbacks {
   readonly retryAt: number | undefined;
 }
 
-interface Entry {
+interface NodeCounters {
   failuresInRow: number;
   /** Monotonic milliseconds, oldest first. */
-  comebacks: readonly number[];
+  returnTimes: readonly number[];
   /** The boot that was last provisioned, until another one of the node is seen. */
   provisionedBoot: BootId | undefined;
   /** The boot in which the node last said that it came up configured. */
-  arrivedBoot: BootId | undefined;
-  cutOffRun: CutOffRun | undefined;
+  configuredBoot: BootId | undefined;
+  incompleteRun: IncompleteRun | undefined;
   /** In a row, oldest first. */
   upgrades: readonly Upgrade[];
   /** Separate from failuresInRow, which each of these runs resets by ending as PROVISIONED. */
@@ -72,12 +72,12 @@ export class Counters {
   readonly #clock: Clock;
   readonly #limits: CountersLimits;
   /** Set anew whenever it is touched. */
-  readonly #entries: TtlCache<Identity, Entry>;
+  readonly #entries: TtlCache<Identity, NodeCounters>;
 
   constructor(clock: Clock, limits: CountersLimits = countersLimits) {
     this.#clock = clock;
     this.#limits = limits;
-    this.#entries = new TtlCache(clock, { maxEntries: limits.entries, ttlMs: limits.lifeMs });
+    this.#entries = new TtlCache(clock, { maxEntries: limits.maxEntries, ttlMs: limits.ttlMs });
   }
 
   get size(): number {
@@ -118,7 +118,7 @@ export class Counters {
     const retryAt = backoffMs === undefined ? undefined : this.#clock.monotonic() + backoffMs;
     entry.rollbacks = { count: (entry.rollbacks?.count ?? 0) + 1, runId, retryAt };
     entry.provisionedBoot = undefined;
-    entry.cutOffRun = undefined;
+    entry.incompleteRun = undefined;
   }
 
   wasRolledBack(identity: Identity, runId: RunId): boolean {
@@ -173,35 +173,35 @@ export class Counters {
   sighted(identity: Identity, boot: BootId): number {
     const before = this.#entries.get(identity)?.provisionedBoot;
     if (before === undefined || before === boot) return 0;
-    return this.cameBack(identity);
+    return this.countReturn(identity);
   }
 
   /** Counts a comeback, also that of a node that says it would come back. @returns as {@link sighted} */
-  cameBack(identity: Identity): number {
+  countReturn(identity: Identity): number {
     const entry = this.#touch(identity);
     const now = this.#clock.monotonic();
     entry.provisionedBoot = undefined;
-    const before = entry.comebacks.filter((at) => at > now - loopWindowMs).slice(1 - comebacksKept);
-    entry.comebacks = [...before, now];
-    return entry.comebacks.length;
+    const before = entry.returnTimes.filter((at) => at > now - loopWindowMs).slice(1 - maxLoopCount);
+    entry.returnTimes = [...before, now];
+    return entry.returnTimes.length;
   }
 
   /** It was made to come back: its next boot in provisioning mode is no comeback. */
-  expected(identity: Identity): void {
+  expectReturn(identity: Identity): void {
     const entry = this.#entries.get(identity);
     if (entry !== undefined) entry.provisionedBoot = undefined;
   }
 
   /** Remembers, of several, the last run that left the node configured and not restarted. */
-  cutOff(identity: Identity, run: CutOffRun): void {
-    this.#touch(identity).cutOffRun = run;
+  recordIncompleteRun(identity: Identity, run: IncompleteRun): void {
+    this.#touch(identity).incompleteRun = run;
   }
 
   /** The node says that it came up configured. Snapshots say it again, also when it wants provisioning anew since. */
-  cameUp(identity: Identity, boot: BootId): void {
+  reportedConfigured(identity: Identity, boot: BootId): void {
     const entry = this.#entries.get(identity);
-    if (entry === undefined || entry.arrivedBoot === boot) return;
-    entry.arrivedBoot = boot;
+    if (entry === undefined || entry.configuredBoot === boot) return;
+    entry.configuredBoot = boot;
     this.restarted(identity);
   }
 
@@ -209,23 +209,23 @@ export class Counters {
   restarted(identity: Identity): void {
     const entry = this.#entries.get(identity);
     if (entry === undefined) return;
-    entry.cutOffRun = undefined;
+    entry.incompleteRun = undefined;
     entry.upgrades = none;
   }
 
   /** @returns the run that left the node configured and not restarted, where it is now in this boot */
-  cutOffRun(identity: Identity, boot: BootId): CutOffRun | undefined {
-    const run = this.#entries.get(identity)?.cutOffRun;
+  incompleteRun(identity: Identity, boot: BootId): IncompleteRun | undefined {
+    const run = this.#entries.get(identity)?.incompleteRun;
     return run?.boot === undefined || run.boot === boot ? run : undefined;
   }
 
   /** Each is forgotten by itself, however often the node fails since: then what has made a loop may be mended. */
-  #upgradesOf({ upgrades }: Entry): readonly Upgrade[] {
-    const since = this.#clock.monotonic() - this.#limits.lifeMs;
+  #upgradesOf({ upgrades }: NodeCounters): readonly Upgrade[] {
+    const since = this.#clock.monotonic() - this.#limits.ttlMs;
     return upgrades.filter(({ at }) => at > since);
   }
 
-  #touch(identity: Identity): Entry {
+  #touch(identity: Identity): NodeCounters {
     const entry = this.#entries.get(identity) ?? newEntry();
     this.#entries.set(identity, entry);
     return entry;
@@ -233,13 +233,13 @@ export class Counters {
 }
 
 /** Entries of one shape: of those that are put together by spreading, each would have a shape of its own, as large as it. */
-function newEntry(): Entry {
+function newEntry(): NodeCounters {
   return {
     failuresInRow: 0,
-    comebacks: none,
+    returnTimes: none,
     provisionedBoot: undefined,
-    arrivedBoot: undefined,
-    cutOffRun: undefined,
+    configuredBoot: undefined,
+    incompleteRun: undefined,
     upgrades: none,
     rollbacks: undefined,
   };

@@ -3,26 +3,26 @@ import type { Outcome } from '../model/outcome.js';
 import {
   afterRun,
   type DispositionPolicy,
+  type FailureHistory,
   loopBackoffMs,
-  type Next,
-  type Past,
-  rowEffect,
+  type NextState,
+  streakEffect,
 } from './disposition.js';
 
 const policy: DispositionPolicy = { holdMs: 45_000, backoffMaxMs: 600_000, intervalMs: 60_000 };
 const middle = () => 0.5;
-const noPast: Past = { failuresInRow: 0, comebacks: 0, outdated: false };
+const noPast: FailureHistory = { failuresInRow: 0, loopCount: 0, outdated: false };
 
-function nextAfter(outcome: Outcome, past: Partial<Past> = {}): Next {
+function nextAfter(outcome: Outcome, past: Partial<FailureHistory> = {}): NextState {
   return afterRun(outcome, { ...noPast, ...past }, policy, middle);
 }
 
-function failed(failuresInRow: number, comebacks = 0): Next {
-  return nextAfter({ kind: 'FAILED', reason: 'UNREACHABLE', message: '' }, { failuresInRow, comebacks });
+function failed(failuresInRow: number, loopCount = 0): NextState {
+  return nextAfter({ kind: 'FAILED', reason: 'UNREACHABLE', message: '' }, { failuresInRow, loopCount });
 }
 
 describe('after a run', () => {
-  const rows: [string, Outcome, Next][] = [
+  const rows: [string, Outcome, NextState][] = [
     ['PROVISIONED is held', { kind: 'PROVISIONED', unsettled: false }, { state: 'HELD', ms: 45_000 }],
     [
       'PROVISIONED, unsettled, likewise',
@@ -182,6 +182,6 @@ describe('a row of failures', () => {
     ['SUPERSEDED by a boot', { kind: 'SUPERSEDED', by: 'BOOT', message: '' }, 'ADDS'],
   ];
   for (const [name, outcome, effect] of rows) {
-    it(`${effect} with ${name}`, () => expect(rowEffect(outcome)).toBe(effect));
+    it(`${effect} with ${name}`, () => expect(streakEffect(outcome)).toBe(effect));
   }
 });

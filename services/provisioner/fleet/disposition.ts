@@ -7,7 +7,7 @@ import { maxDeferralMs, type Outcome } from '../model/outcome.js';
 import { loopThreshold } from './counters.js';
 
 /** @returns what an outcome does to the row of failures of its node: adds to it, ends it, or leaves it as it is */
-export function rowEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
+export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
   switch (outcome.kind) {
     case 'PROVISIONED':
     case 'UPGRADED':
@@ -29,7 +29,7 @@ export function rowEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
 }
 
 /** What becomes of a host; times in milliseconds. */
-export type Next =
+export type NextState =
   | { readonly state: 'RELEASED' }
   | { readonly state: 'HELD'; readonly ms: number }
   | { readonly state: 'BACKING_OFF'; readonly ms: number }
@@ -43,43 +43,48 @@ export interface DispositionPolicy {
 }
 
 /** What is known of the node's past, the run that ended included. */
-export interface Past {
+export interface FailureHistory {
   readonly failuresInRow: number;
   /** Times within an hour that it came back, or said it would, after it was provisioned. */
-  readonly comebacks: number;
+  readonly loopCount: number;
   /** Its record names a boot that is gone, and the certificate of that boot: who it is now only a sighting tells. */
   readonly outdated: boolean;
 }
 
 /** Failures in a row after which a host is only released. */
-const freeFailures = 2;
+const maxFailuresWithoutBackoff = 2;
 const fenceHoldMs = 60_000;
 const upgradeHoldMs = 60_000;
 
 /** @returns what becomes of a host whose run ended so */
-export function afterRun(outcome: Outcome, past: Past, policy: DispositionPolicy, random: Random): Next {
+export function afterRun(
+  outcome: Outcome,
+  history: FailureHistory,
+  policy: DispositionPolicy,
+  random: Random,
+): NextState {
   switch (outcome.kind) {
     case 'PROVISIONED':
     case 'SHUT_DOWN':
       return { state: 'HELD', ms: policy.holdMs };
     case 'DEFERRED': {
-      const asked = Math.min(outcome.retryAfterMs ?? 0, maxDeferralMs);
-      const pause = outcome.by === 'NODE' ? pauseAfterFailures(past, policy, random) : undefined;
-      const ms = Math.max(asked, pause?.ms ?? 0);
+      const requestedMs = Math.min(outcome.retryAfterMs ?? 0, maxDeferralMs);
+      const pause = outcome.by === 'NODE' ? backoffAfterFailures(history, policy, random) : undefined;
+      const ms = Math.max(requestedMs, pause?.ms ?? 0);
       return ms > 0 ? { state: 'BACKING_OFF', ms } : { state: 'RELEASED' };
     }
     case 'FAILED':
-      return pauseAfterFailures(past, policy, random) ?? { state: 'RELEASED' };
+      return backoffAfterFailures(history, policy, random) ?? { state: 'RELEASED' };
     case 'UPGRADE_FAILED':
-      return past.failuresInRow < 2
+      return history.failuresInRow < 2
         ? { state: 'HELD', ms: upgradeHoldMs }
-        : (pauseAfterFailures(past, policy, random) ?? { state: 'RELEASED' });
+        : (backoffAfterFailures(history, policy, random) ?? { state: 'RELEASED' });
     case 'UPGRADED':
     case 'SKIPPED_STALE':
       return { state: 'RELEASED' };
     case 'SUPERSEDED':
       if (outcome.by === 'FENCE') return { state: 'HELD', ms: fenceHoldMs };
-      return pauseAfterFailures(past, policy, random) ?? afterBoot(past);
+      return backoffAfterFailures(history, policy, random) ?? afterNewBoot(history);
     case 'CANCELLED':
       switch (outcome.cause) {
         case 'PAUSED':
@@ -95,7 +100,7 @@ export function afterRun(outcome: Outcome, past: Past, policy: DispositionPolicy
 }
 
 /** A run before the node's next sighting would meet with the same. */
-function afterBoot({ outdated }: Past): Next {
+function afterNewBoot({ outdated }: FailureHistory): NextState {
   return outdated ? { state: 'RELEASED' } : { state: 'QUEUED', at: 'TAIL' };
 }
 
@@ -103,18 +108,21 @@ function afterBoot({ outdated }: Past): Next {
  * Nothing after the first two failures in a row, then backing off for interval × 2ⁿ with jitter, at most
  * `backoffMaxMs`; n is the failures in a row less two. A loop backs off likewise, from its third comeback.
  */
-function pauseAfterFailures(
-  past: Past,
+function backoffAfterFailures(
+  history: FailureHistory,
   policy: DispositionPolicy,
   random: Random,
-): Extract<Next, { state: 'BACKING_OFF' }> | undefined {
-  const n = Math.max(past.failuresInRow - freeFailures, past.comebacks - loopThreshold + 1);
+): Extract<NextState, { state: 'BACKING_OFF' }> | undefined {
+  const n = Math.max(
+    history.failuresInRow - maxFailuresWithoutBackoff,
+    history.loopCount - loopThreshold + 1,
+  );
   return n <= 0 ? undefined : { state: 'BACKING_OFF', ms: backoff(n, policy, random) };
 }
 
 /** @returns milliseconds for which a node backs off that came back so many times within an hour */
-export function loopBackoffMs(comebacks: number, policy: DispositionPolicy, random: Random): number {
-  return backoff(comebacks - loopThreshold + 1, policy, random);
+export function loopBackoffMs(loopCount: number, policy: DispositionPolicy, random: Random): number {
+  return backoff(loopCount - loopThreshold + 1, policy, random);
 }
 
 /** Returns the backoff in milliseconds after the nth consecutive activation failure: about 2ⁿ⁻¹ intervals. */

@@ -5,15 +5,15 @@ import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
 
-const everyMs = 1_000;
-const examplesKept = 10;
+const minReportIntervalMs = 1_000;
+const maxExamples = 10;
 
 export class Drops {
   readonly #clock: Clock;
   readonly #sink: EventSink;
   #count = 0;
   #examples: Identity[] = [];
-  #quiet = false;
+  #throttled = false;
 
   constructor(clock: Clock, sink: EventSink) {
     this.#clock = clock;
@@ -22,17 +22,17 @@ export class Drops {
 
   add(identity: Identity): void {
     this.#count += 1;
-    if (this.#examples.length < examplesKept) this.#examples.push(identity);
-    if (!this.#quiet) this.#report();
+    if (this.#examples.length < maxExamples) this.#examples.push(identity);
+    if (!this.#throttled) this.#report();
   }
 
   #report(): void {
     this.#sink.publish({ type: 'HOST_DROPPED', count: this.#count, examples: this.#examples });
     this.#count = 0;
     this.#examples = [];
-    this.#quiet = true;
-    this.#clock.setTimer(everyMs, () => {
-      this.#quiet = false;
+    this.#throttled = true;
+    this.#clock.setTimer(minReportIntervalMs, () => {
+      this.#throttled = false;
       if (this.#count > 0) this.#report();
     });
   }

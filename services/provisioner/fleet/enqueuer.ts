@@ -10,12 +10,12 @@ import { type Counters, loopThreshold, loopWindowMs } from './counters.js';
 import { type DispositionPolicy, loopBackoffMs } from './disposition.js';
 import { type Host, newHost } from './host.js';
 import type { Hosts } from './hosts.js';
-import type { Freshness } from './staleness.js';
+import type { StalenessPolicy } from './staleness.js';
 
-export interface EntryOptions {
+export interface EnqueuerOptions {
   readonly hosts: Hosts;
   readonly counters: Counters;
-  readonly freshness: Freshness;
+  readonly staleness: StalenessPolicy;
   readonly clock: Clock;
   readonly random: Random;
   readonly sink: EventSink;
@@ -24,10 +24,10 @@ export interface EntryOptions {
   readonly queued: () => void;
 }
 
-export class Entry {
-  readonly #options: EntryOptions;
+export class Enqueuer {
+  readonly #options: EnqueuerOptions;
 
-  constructor(options: EntryOptions) {
+  constructor(options: EnqueuerOptions) {
     this.#options = options;
   }
 
@@ -41,7 +41,7 @@ export class Entry {
     const host = newHost(node, sightedAt);
     const delayMs = this.#delayMs(host);
     if (delayMs === undefined) hosts.admit(host);
-    else hosts.admitBackingOff(host, delayMs, () => this.#backedOff(host));
+    else hosts.admitBackingOff(host, delayMs, () => this.#onBackoffEnded(host));
   }
 
   /** Ends a hold because the node booted anew. */
@@ -53,29 +53,29 @@ export class Entry {
 
   /** Has a host wait before it is queued again. */
   backOff(host: Host, ms: number): void {
-    const { hosts, freshness } = this.#options;
+    const { hosts, staleness } = this.#options;
     // It will be too old by then; those of a whole fleet would fill the memory meanwhile.
-    if (ms >= inventoryTtlIntervals * freshness.intervalMs && host.fetched !== undefined) {
+    if (ms >= inventoryTtlIntervals * staleness.intervalMs && host.fetched !== undefined) {
       const { inventory: _, ...kept } = host.fetched;
       host.fetched = kept;
     }
-    hosts.backOff(host, ms, () => this.#backedOff(host));
+    hosts.backOff(host, ms, () => this.#onBackoffEnded(host));
   }
 
-  #backedOff(host: Host): void {
-    const { hosts, freshness, queued } = this.#options;
-    if (freshness.isStale(host.lastSightedAt)) hosts.release(host, 'NOT_SIGHTED');
+  #onBackoffEnded(host: Host): void {
+    const { hosts, staleness, queued } = this.#options;
+    if (staleness.isStale(host.lastSightedAt)) hosts.release(host, 'NOT_SIGHTED');
     else hosts.requeue(host, 'RETRIED');
     queued();
   }
 
   /** Returns how long the host must back off before it is queued, or undefined if it can be queued now. */
   #delayMs(host: Host): number | undefined {
-    return this.#options.counters.activationBackoffLeftMs(host.identity) ?? this.#loopMs(host);
+    return this.#options.counters.activationBackoffLeftMs(host.identity) ?? this.#loopBackoffMs(host);
   }
 
   /** Milliseconds for which a looping host is to back off; undefined where it does not loop. */
-  #loopMs({ identity, node }: Host): number | undefined {
+  #loopBackoffMs({ identity, node }: Host): number | undefined {
     const { counters, sink, policy, random } = this.#options;
     const times = counters.sighted(identity, node.bootId);
     if (times < loopThreshold) return undefined;

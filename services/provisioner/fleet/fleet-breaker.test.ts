@@ -62,8 +62,8 @@ class Bench extends FleetBench {
   }
 
   get inLine(): string[] {
-    const names = new Set(this.fleet.roster.page(everybody).hosts.map(({ identity }) => identity));
-    return [...this.fleet.roster.places(names).keys()];
+    const names = new Set(this.fleet.hostReader.page(everybody).hosts.map(({ identity }) => identity));
+    return [...this.fleet.hostReader.queuePositions(names).keys()];
   }
 
   outcomesOf(name: string): string[] {
@@ -173,7 +173,7 @@ describe('a helper that fails for every node', () => {
     const bench = new Bench(1, 1, 'ab');
     await bench.fails('a');
     const wish = { identity: sighted('a').node.identity, force: false };
-    expect(bench.fleet.wishes.provision(wish)).toBe('DONE');
+    expect(bench.fleet.requests.provision(wish)).toBe('DONE');
     expect(bench.running).toEqual([]);
     expect(await bench.next()).toBe('a');
     await bench.fails('a');
@@ -199,7 +199,7 @@ describe('a helper that fails for every node', () => {
     const bench = new Bench(1, 1, 'ab');
     await bench.fails('a');
     expect(await bench.next()).toBe('a');
-    bench.fleet.wishes.release(sighted('a').node.identity);
+    bench.fleet.requests.release(sighted('a').node.identity);
     await bench.end({ kind: 'CANCELLED', cause: 'RELEASED' });
     expect(bench.running).toEqual(['b']);
     expect(bench.sink.of('HOST_RELEASED').map(({ identity }) => identity)).toEqual(['a']);

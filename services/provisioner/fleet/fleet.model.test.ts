@@ -182,7 +182,7 @@ class World extends FleetBench {
   }
 
   #checkProbes(): void {
-    if (this.breaker.standing.open === undefined) {
+    if (this.breaker.status.open === undefined) {
       this.#startedWhenOpened = undefined;
       return;
     }

@@ -265,7 +265,7 @@ describe('a new boot that another discovery service names', () => {
     ],
     ['that another boot of it is configured', cameUp('b', 2, undefined, 'd1', elsewhere)],
   ])('cannot move or remove an incumbent that answers by reporting %s', async (_name, event) => {
-    const bench = new FleetBench({ arrived: () => expect.fail('nobody came up') });
+    const bench = new FleetBench({ onProvisioned: () => expect.fail('nobody came up') });
     const { fleet } = bench;
     fleet.handle(sighted('a'));
     const seen = sighted('b', 1, { certificateSha256: 'cc' });
@@ -304,7 +304,7 @@ describe('a new boot that another discovery service names', () => {
 
   it('is believed to have come up where nobody else has its name', async () => {
     const arrived: string[] = [];
-    const { fleet } = new FleetBench({ arrived: ({ node }) => arrived.push(node.bootId) });
+    const { fleet } = new FleetBench({ onProvisioned: ({ node }) => arrived.push(node.bootId) });
     fleet.handle(cameUp('a', 1));
     for (const name of ['a', 'b']) fleet.handle(sighted(name, 2));
     fleet.handle(cameUp('b', 3));

@@ -8,17 +8,17 @@ import type { EventSink, ReleaseCause } from '../model/event.js';
 import type { Conflict, NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.js';
 import type { StartRun } from '../run/run.js';
 import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
-import { type Action, admission, type HostState, meaningOf } from './admission.js';
+import { type Action, admission, classifyEvent, type HostState } from './admission.js';
 import type { Breaker } from './breaker.js';
 import { Counters } from './counters.js';
-import { Entry } from './enqueuer.js';
-import { type Host, learnBootOfRun, note } from './host.js';
-import { type HostView, Roster } from './host-reader.js';
+import { Enqueuer } from './enqueuer.js';
+import { type Host, learnBootOfRun, recordEvent } from './host.js';
+import { HostReader, type HostView } from './host-reader.js';
 import { Hosts } from './hosts.js';
-import { Incumbents, type IsStillThere } from './incumbents.js';
-import { Wishes } from './operator-requests.js';
-import { Aftermath } from './run-completion.js';
-import type { Freshness } from './staleness.js';
+import { Incumbents, type LivenessCheck } from './incumbents.js';
+import { OperatorRequests } from './operator-requests.js';
+import { RunCompletionHandler } from './run-completion.js';
+import type { StalenessPolicy } from './staleness.js';
 import { UpgradedBoots } from './upgraded-boots.js';
 import { Workers } from './workers.js';
 
@@ -31,15 +31,15 @@ export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBac
   readonly backoffMaxMs: number;
   readonly clock: Clock;
   readonly random: Random;
-  readonly freshness: Freshness;
+  readonly staleness: StalenessPolicy;
   /** The same that runs tell of the helper. */
   readonly breaker: Breaker;
   readonly startRun: StartRun;
-  readonly isStillThere: IsStillThere;
+  readonly isStillThere: LivenessCheck;
   /** Told of each node that came up configured, unless another that is there has its name. */
-  readonly arrived: (arrival: ProvisionedEvent) => void;
+  readonly onProvisioned: (event: ProvisionedEvent) => void;
   /** Told of each host that is forgotten, as it was. */
-  readonly forgetting?: (host: HostView, cause: ReleaseCause) => void;
+  readonly onRelease?: (host: HostView, cause: ReleaseCause) => void;
   readonly sink: EventSink;
 }
 
@@ -55,54 +55,54 @@ type HostEvent = Sighting | NodeGoneEvent | ProvisionedEvent;
 
 export class Fleet {
   /** For those who only look. */
-  readonly roster: Roster;
+  readonly hostReader: HostReader;
   /** For operators. */
-  readonly wishes: Wishes;
+  readonly requests: OperatorRequests;
   readonly #clock: Clock;
   readonly #sink: EventSink;
   readonly #hosts: Hosts;
   readonly #workers: Workers;
-  readonly #entry: Entry;
+  readonly #enqueuer: Enqueuer;
   readonly #incumbents: Incumbents;
   readonly #counters: Counters;
   readonly #upgradedBoots: UpgradedBoots;
-  readonly #arrived: (arrival: ProvisionedEvent) => void;
+  readonly #onProvisioned: (event: ProvisionedEvent) => void;
   readonly #activationFailures: ActivationFailuresOptions;
   #paused = false;
   #stopping = false;
 
   constructor(options: FleetOptions) {
-    const { clock, sink, freshness, holdMs, backoffMaxMs } = options;
+    const { clock, sink, staleness, holdMs, backoffMaxMs } = options;
     const counters = new Counters(clock);
     const hosts = new Hosts({
       ...options,
-      forgetting: (host, cause) => options.forgetting?.(this.roster.view(host), cause),
+      onRelease: (host, cause) => options.onRelease?.(this.hostReader.view(host), cause),
     });
-    this.roster = new Roster({ hosts, counters, freshness, clock });
-    const policy = () => ({ holdMs, backoffMaxMs, intervalMs: freshness.intervalMs });
+    this.hostReader = new HostReader({ hosts, counters, staleness, clock });
+    const policy = () => ({ holdMs, backoffMaxMs, intervalMs: staleness.intervalMs });
     const upgradedBoots = new UpgradedBoots(clock);
     const parts = { ...options, hosts, counters, upgradedBoots, policy };
-    const entry = new Entry({ ...parts, queued: () => this.#workers.fill() });
-    const standstill = () => (this.#stopping ? 'STOPPING' : this.#paused ? 'PAUSED' : undefined);
-    const mayAdmit = () => standstill() === undefined;
-    this.wishes = new Wishes({ ...parts, standstill, queued: () => this.#workers.fill() });
-    const aftermath = new Aftermath({ ...parts, entry, mayAdmit });
+    const enqueuer = new Enqueuer({ ...parts, queued: () => this.#workers.fill() });
+    const blockedReason = () => (this.#stopping ? 'STOPPING' : this.#paused ? 'PAUSED' : undefined);
+    const mayAdmit = () => blockedReason() === undefined;
+    this.requests = new OperatorRequests({ ...parts, blockedReason, queued: () => this.#workers.fill() });
+    const completion = new RunCompletionHandler({ ...parts, enqueuer, mayAdmit });
     this.#clock = clock;
     this.#sink = sink;
     this.#hosts = hosts;
-    this.#entry = entry;
+    this.#enqueuer = enqueuer;
     this.#counters = counters;
-    this.#activationFailures = { ...parts, entry };
+    this.#activationFailures = { ...parts, enqueuer };
     this.#upgradedBoots = upgradedBoots;
     this.#incumbents = new Incumbents(options.isStillThere);
-    this.#arrived = (arrival) => {
-      counters.cameUp(arrival.node.identity, arrival.node.bootId);
-      options.arrived(arrival);
+    this.#onProvisioned = (event) => {
+      counters.reportedConfigured(event.node.identity, event.node.bootId);
+      options.onProvisioned(event);
     };
     this.#workers = new Workers({
       ...parts,
       mayStart: mayAdmit,
-      ended: (host, result, cutOffRun) => aftermath.ended(host, result, cutOffRun),
+      ended: (host, result, incompleteRun) => completion.ended(host, result, incompleteRun),
     });
     options.breaker.watch({
       opened: () => this.#workers.interrupt('BREAKER'),
@@ -150,32 +150,32 @@ export class Fleet {
     this.#upgradedBoots.stopPurging();
   }
 
-  /** @param gone the boot that was asked and did not answer, where one was */
-  #apply(event: HostEvent, gone?: BootId): void {
+  /** @param deadBoot the boot that was asked and did not answer, where one was */
+  #apply(event: HostEvent, deadBoot?: BootId): void {
     const { identity, bootId } = event.node;
     // It makes room for the boot with the release that it was told to change to, which may not be sighted yet.
     const isReplaced = this.#upgradedBoots.has(identity, bootId);
     const host = this.#hosts.get(identity);
     if (host === undefined) {
-      const action = admission.UNKNOWN[meaningOf(event.type, isReplaced ? 'REPLACED' : 'NEW')];
+      const action = admission.UNKNOWN[classifyEvent(event.type, isReplaced ? 'REPLACED' : 'NEW')];
       if ('activationFailure' in event && action === 'ADMIT') {
         handleActivationFailure(this.#activationFailures, event, undefined);
       }
-      if (action === 'ADMIT' && !this.#paused && !this.#stopping) this.#entry.admit(event.node);
-      if (event.type === 'PROVISIONED') this.#arrived(event);
+      if (action === 'ADMIT' && !this.#paused && !this.#stopping) this.#enqueuer.admit(event.node);
+      if (event.type === 'PROVISIONED') this.#onProvisioned(event);
       return;
     }
     learnBootOfRun(host);
     settleRun(host, event);
-    const meaning = meaningOf(event.type, isReplaced ? 'REPLACED' : host.boots.relation(bootId));
-    if (meaning !== 'NOTHING' && claimsName(host, event) && host.node.bootId !== gone) {
-      this.#askIncumbent(host, event);
+    const category = classifyEvent(event.type, isReplaced ? 'REPLACED' : host.boots.relation(bootId));
+    if (category !== 'NOTHING' && claimsIdentity(host, event) && host.node.bootId !== deadBoot) {
+      this.#checkIncumbent(host, event);
     } else {
-      if ('activationFailure' in event && meaning !== 'NOTHING') {
+      if ('activationFailure' in event && category !== 'NOTHING') {
         handleActivationFailure(this.#activationFailures, event, host);
       }
-      this.#act(admission[host.standing.kind][meaning], host, event);
-      if (event.type === 'PROVISIONED') this.#arrived(event);
+      this.#act(admission[host.state.kind][category], host, event);
+      if (event.type === 'PROVISIONED') this.#onProvisioned(event);
     }
   }
 
@@ -188,15 +188,15 @@ export class Fleet {
       case 'REFRESH':
       case 'REFRESH_AND_FORGET':
       case 'NOTE':
-        note(host, event, now);
+        recordEvent(host, event, now);
         return;
       case 'NOTE_AND_SUPERSEDE':
-        note(host, event, now);
-        if (host.standing.kind === 'RUNNING') host.standing.run.interrupt('SUPERSEDED');
+        recordEvent(host, event, now);
+        if (host.state.kind === 'RUNNING') host.state.run.interrupt('SUPERSEDED');
         return;
       case 'END_HOLD':
-        note(host, event, now);
-        this.#entry.endHold(host);
+        recordEvent(host, event, now);
+        this.#enqueuer.endHold(host);
         return;
       case 'RELEASE':
         this.#hosts.release(host, event.type === 'PROVISIONED' ? 'CONFIGURED' : 'GONE');
@@ -204,10 +204,10 @@ export class Fleet {
   }
 
   /** Another discovery service names another boot: two machines under one name, or the node moved on. */
-  #askIncumbent(host: Host, event: HostEvent): void {
+  #checkIncumbent(host: Host, event: HostEvent): void {
     const incumbent = host.node;
-    this.#incumbents.ask(incumbent, (there) => {
-      if (there) {
+    this.#incumbents.check(incumbent, (isAlive) => {
+      if (isAlive) {
         const { address: newcomerAddress, bootId: newcomerBootId } = event.node;
         this.#publishConflict({ type: 'CONFLICT', node: incumbent, newcomerAddress, newcomerBootId });
         return;
@@ -229,14 +229,14 @@ export class Fleet {
  * is in. A boot is known by its certificate too: its id is no secret, and a service that has not met the node cannot
  * tell who speaks for it.
  */
-function claimsName(host: Host, { node }: HostEvent): boolean {
+function claimsIdentity(host: Host, { node }: HostEvent): boolean {
   if (node.discovery === host.node.discovery && node.epoch === host.node.epoch) return false;
   return node.bootId !== host.boots.current || node.certificateSha256 !== host.node.certificateSha256;
 }
 
 /** The node came up with the configuration of the run that is still busy with it. */
 function settleRun(host: Host, event: HostEvent): void {
-  if (event.type !== 'PROVISIONED' || host.standing.kind !== 'RUNNING') return;
-  const { run } = host.standing;
+  if (event.type !== 'PROVISIONED' || host.state.kind !== 'RUNNING') return;
+  const { run } = host.state;
   if (event.runId === run.runId) run.settle();
 }

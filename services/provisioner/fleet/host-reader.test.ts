@@ -22,7 +22,7 @@ describe('a host as others see it', () => {
     bench.fleet.handle(sighted('b'));
     bench.fleet.handle(sighted('a'));
     await bench.clock.advance(2_000);
-    expect(bench.fleet.roster.get(a)).toMatchObject({
+    expect(bench.fleet.hostReader.get(a)).toMatchObject({
       state: 'QUEUED',
       since: start + 1_000,
       until: undefined,
@@ -35,7 +35,7 @@ describe('a host as others see it', () => {
     await bench.clock.advance(500);
     const wait = { kind: 'HELPER', since: bench.clock.monotonic() - 200 } as const;
     bench.runs.last.progress = { step: 'HELPER', wait, lastError: undefined };
-    expect(bench.fleet.roster.get(a)).toMatchObject({
+    expect(bench.fleet.hostReader.get(a)).toMatchObject({
       state: 'RUNNING',
       since: start + 3_000,
       run: {
@@ -43,7 +43,7 @@ describe('a host as others see it', () => {
         progress: { step: 'HELPER', wait: { kind: 'HELPER', since: start + 3_300 } },
       },
     });
-    expect(bench.fleet.roster.get(identity('b'))).toMatchObject({
+    expect(bench.fleet.hostReader.get(identity('b'))).toMatchObject({
       state: 'HELD',
       since: start + 3_000,
       until: start + 63_000,
@@ -57,9 +57,9 @@ describe('a host as others see it', () => {
     const { node } = bench.runs.last.task;
     const inventory = { value: { version: '1.2.3' } as never, fetchedAt: 0 };
     await bench.end(provisioned, { bootId: node.bootId, certificateSha256: '', inventory });
-    expect(bench.fleet.roster.get(b)?.version).toBe('1.2.3');
+    expect(bench.fleet.hostReader.get(b)?.version).toBe('1.2.3');
     bench.fleet.handle(sighted('b', 2));
-    expect(bench.fleet.roster.get(b)?.version).toBe('');
+    expect(bench.fleet.hostReader.get(b)?.version).toBe('');
   });
 
   it('is stale where no run would start any more', async () => {
@@ -67,13 +67,13 @@ describe('a host as others see it', () => {
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(sighted('b'));
     await bench.clock.advance(2 * intervalMs + 1);
-    expect(bench.fleet.roster.get(identity('b'))?.isStale).toBe(true);
+    expect(bench.fleet.hostReader.get(identity('b'))?.isStale).toBe(true);
   });
 
   it('is told as it was when it is forgotten', async () => {
     const forgotten: [string, HostState, string][] = [];
     const bench = new FleetBench({
-      forgetting: ({ identity: name, state }, cause) => forgotten.push([name, state, cause]),
+      onRelease: ({ identity: name, state }, cause) => forgotten.push([name, state, cause]),
     });
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(sighted('b'));
@@ -83,7 +83,7 @@ describe('a host as others see it', () => {
       ['b', 'QUEUED', 'GONE'],
       ['a', 'RUNNING', 'RUN_FINISHED'],
     ]);
-    expect(bench.fleet.roster.failuresInRow(identity('a'))).toBe(1);
+    expect(bench.fleet.hostReader.failuresInRow(identity('a'))).toBe(1);
   });
 });
 
@@ -91,25 +91,25 @@ describe('a page of hosts', () => {
   it('has those behind the one before, in order of identity, and says whether there are more', () => {
     const bench = new FleetBench({ workers: 0 });
     for (const name of ['c', 'a', 'e', 'b', 'd']) bench.fleet.handle(sighted(name));
-    const { roster } = bench.fleet;
-    const first = roster.page({ ...all, size: 2 });
+    const { hostReader } = bench.fleet;
+    const first = hostReader.page({ ...all, size: 2 });
     expect([names(first.hosts), first.more]).toEqual([['a', 'b'], true]);
     bench.fleet.handle(gone('b'));
     bench.fleet.handle(sighted('bb'));
-    const second = roster.page({ ...all, after: 'b', size: 3 });
+    const second = hostReader.page({ ...all, after: 'b', size: 3 });
     expect([names(second.hosts), second.more]).toEqual([['bb', 'c', 'd'], true]);
-    expect(roster.page({ ...all, after: 'd', size: 1 })).toMatchObject({ more: false });
-    expect(roster.page({ ...all, after: 'z' })).toEqual({ hosts: [], more: false });
+    expect(hostReader.page({ ...all, after: 'd', size: 1 })).toMatchObject({ more: false });
+    expect(hostReader.page({ ...all, after: 'z' })).toEqual({ hosts: [], more: false });
   });
 
   it('has those that begin with the prefix and are in one of the states', () => {
     const bench = new FleetBench();
     for (const name of ['web2', 'web1', 'db1', 'web10', 'x']) bench.fleet.handle(sighted(name));
-    const { roster } = bench.fleet;
-    expect(names(roster.page({ ...all, prefix: 'web' }).hosts)).toEqual(['web1', 'web10', 'web2']);
-    expect(names(roster.page({ ...all, prefix: 'web', after: 'web1' }).hosts)).toEqual(['web10', 'web2']);
-    expect(names(roster.page({ ...all, states: new Set(['RUNNING']) }).hosts)).toEqual(['web2']);
-    expect(names(roster.page({ ...all, states: new Set() }).hosts)).toEqual([]);
+    const { hostReader } = bench.fleet;
+    expect(names(hostReader.page({ ...all, prefix: 'web' }).hosts)).toEqual(['web1', 'web10', 'web2']);
+    expect(names(hostReader.page({ ...all, prefix: 'web', after: 'web1' }).hosts)).toEqual(['web10', 'web2']);
+    expect(names(hostReader.page({ ...all, states: new Set(['RUNNING']) }).hosts)).toEqual(['web2']);
+    expect(names(hostReader.page({ ...all, states: new Set() }).hosts)).toEqual([]);
   });
 });
 
@@ -118,7 +118,7 @@ it('places in the queue are those of the turns', () => {
   const at = (source: number) => ({ address: `192.0.2.${source}:1` });
   for (const name of ['a', 'b', 'c']) bench.fleet.handle(sighted(name, 1, at(1)));
   bench.fleet.handle(sighted('d', 1, at(2)));
-  const places = bench.fleet.roster.places(new Set(['a', 'b', 'd', 'x'].map(identity)));
+  const places = bench.fleet.hostReader.queuePositions(new Set(['a', 'b', 'd', 'x'].map(identity)));
   // Over half full turns go round the sources.
   expect([...places]).toEqual([
     ['a', 1],

@@ -9,7 +9,7 @@ import type { HostState } from './admission.js';
 import type { Counters } from './counters.js';
 import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
-import type { Freshness } from './staleness.js';
+import type { StalenessPolicy } from './staleness.js';
 
 /** The run that works on a host. */
 export interface RunView {
@@ -52,17 +52,17 @@ export interface HostPage {
   readonly more: boolean;
 }
 
-export interface RosterOptions {
+export interface HostReaderOptions {
   readonly hosts: Hosts;
   readonly counters: Counters;
-  readonly freshness: Freshness;
+  readonly staleness: StalenessPolicy;
   readonly clock: Clock;
 }
 
-export class Roster {
-  readonly #options: RosterOptions;
+export class HostReader {
+  readonly #options: HostReaderOptions;
 
-  constructor(options: RosterOptions) {
+  constructor(options: HostReaderOptions) {
     this.#options = options;
   }
 
@@ -87,7 +87,7 @@ export class Roster {
     for (const host of hosts.from(after > prefix ? after : prefix)) {
       if (!host.identity.startsWith(prefix)) break;
       if (host.identity === after) continue;
-      if (states !== undefined && !states.has(host.standing.kind)) continue;
+      if (states !== undefined && !states.has(host.state.kind)) continue;
       if (found.length === size) return { hosts: found, more: true };
       found.push(this.view(host));
     }
@@ -95,37 +95,37 @@ export class Roster {
   }
 
   /** The places in the queue of those of the nodes that are in it, 1 for the next. One walk, whoever is asked for. */
-  places(identities: ReadonlySet<Identity>): ReadonlyMap<Identity, number> {
-    const places = new Map<Identity, number>();
-    if (identities.size === 0) return places;
-    let place = 0;
-    for (const { identity } of this.#options.hosts.queuedInTurn()) {
-      place += 1;
+  queuePositions(identities: ReadonlySet<Identity>): ReadonlyMap<Identity, number> {
+    const queuePositions = new Map<Identity, number>();
+    if (identities.size === 0) return queuePositions;
+    let position = 0;
+    for (const { identity } of this.#options.hosts.queuedInOrder()) {
+      position += 1;
       if (!identities.has(identity)) continue;
-      places.set(identity, place);
-      if (places.size === identities.size) break;
+      queuePositions.set(identity, position);
+      if (queuePositions.size === identities.size) break;
     }
-    return places;
+    return queuePositions;
   }
 
   view(host: Host): HostView {
-    const { identity, node, standing, lastSightedAt } = host;
+    const { identity, node, state, lastSightedAt } = host;
     return {
       identity,
-      state: standing.kind,
-      since: this.#wall(host.since),
-      until: 'end' in standing ? this.#wall(standing.end.at) : undefined,
+      state: state.kind,
+      since: this.#toWallClock(host.since),
+      until: 'end' in state ? this.#toWallClock(state.end.at) : undefined,
       node,
       version: host.fetched?.inventory?.value.version ?? host.version,
-      admittedAt: this.#wall(host.admittedAt),
-      lastSightedAt: this.#wall(lastSightedAt),
-      isStale: host.wish === undefined && this.#options.freshness.isStale(lastSightedAt),
-      run: standing.kind === 'RUNNING' ? this.#runView(standing.run) : undefined,
+      admittedAt: this.#toWallClock(host.admittedAt),
+      lastSightedAt: this.#toWallClock(lastSightedAt),
+      isStale: host.request === undefined && this.#options.staleness.isStale(lastSightedAt),
+      run: state.kind === 'RUNNING' ? this.#runView(state.run) : undefined,
     };
   }
 
   /** The moment of the clock that jumps at which the other one showed this. */
-  #wall(monotonic: number): number {
+  #toWallClock(monotonic: number): number {
     const { clock } = this.#options;
     return clock.now() - (clock.monotonic() - monotonic);
   }
@@ -134,8 +134,8 @@ export class Roster {
     const { step, wait, lastError } = progress;
     const shifted = wait && {
       ...wait,
-      since: this.#wall(wait.since),
-      ...('until' in wait && { until: this.#wall(wait.until) }),
+      since: this.#toWallClock(wait.since),
+      ...('until' in wait && { until: this.#toWallClock(wait.until) }),
     };
     return { runId, fence, progress: { step, wait: shifted, lastError } };
   }

@@ -13,7 +13,7 @@ export interface Deadline {
   readonly timer: Timer;
 }
 
-export type HostStanding =
+export type HostStateData =
   | { readonly kind: 'QUEUED' }
   /** `boot` is the one that the run was given; Identify may have named another. */
   | { readonly kind: 'RUNNING'; readonly run: RunInProgress; readonly boot: BootId }
@@ -21,14 +21,14 @@ export type HostStanding =
   | { readonly kind: 'BACKING_OFF'; readonly end: Deadline };
 
 /** What an operator wants of a host. */
-export type Wish =
+export type OperatorRequest =
   /** That it is run. Kept until a run that was started for it has ended in any way but back in the queue. */
   | {
       readonly kind: 'PROVISION';
       /** Overtake a fence that is far ahead of the clock. */
       readonly force: boolean;
       /** True where they said where the node is, and it answered there. */
-      readonly placed: boolean;
+      readonly addressOverridden: boolean;
     }
   /** That it is forgotten when its run has ended. */
   | { readonly kind: 'RELEASE' };
@@ -47,7 +47,7 @@ export interface Host {
   /** Monotonic milliseconds; kept when the host goes back to the head of the queue. */
   queuedAt: number;
   /** Which in the order of all that were taken from the queue; kept when the host goes back to the head of the queue. */
-  turn: number;
+  dequeueOrder: number;
   /** Set where the node went away, or came up configured, since it was last sighted. */
   left: 'GONE' | 'CONFIGURED' | undefined;
   /** What runs fetched from the current boot. */
@@ -56,8 +56,8 @@ export interface Host {
   version: string;
   /** True where the current boot was provisioned. */
   provisioned: boolean;
-  wish: Wish | undefined;
-  standing: HostStanding;
+  request: OperatorRequest | undefined;
+  state: HostStateData;
 }
 
 /** The record of a node that was not known, to be queued. */
@@ -70,13 +70,13 @@ export function newHost(node: SightedNode, now: number): Host {
     since: now,
     lastSightedAt: now,
     queuedAt: now,
-    turn: 0,
+    dequeueOrder: 0,
     left: undefined,
     fetched: undefined,
     version: '',
     provisioned: false,
-    wish: undefined,
-    standing: { kind: 'QUEUED' },
+    request: undefined,
+    state: { kind: 'QUEUED' },
   };
 }
 
@@ -87,7 +87,11 @@ export function sourceOf(node: SightedNode): string {
 }
 
 /** Stores what an event says of a node, for the next run. The state does not change. */
-export function note(host: Host, event: Sighting | NodeGoneEvent | ProvisionedEvent, now: number): void {
+export function recordEvent(
+  host: Host,
+  event: Sighting | NodeGoneEvent | ProvisionedEvent,
+  now: number,
+): void {
   switch (event.type) {
     case 'SHUTDOWN':
     case 'EXPIRED':
@@ -102,18 +106,18 @@ export function note(host: Host, event: Sighting | NodeGoneEvent | ProvisionedEv
       host.left = undefined;
       host.lastSightedAt = now;
   }
-  const node = placed(host, event.node);
+  const node = keepOverriddenAddress(host, event.node);
   if (host.boots.current !== node.bootId) {
     host.boots.add(node.bootId);
-    forgetBoot(host);
+    clearBootData(host);
   }
   host.node = node;
 }
 
 /** Stores what an operator's call has found a node to be, whatever was heard of it before. The state does not change. */
-export function noteMet(host: Host, node: SightedNode, now: number): void {
-  if (host.boots.current !== node.bootId) forgetBoot(host);
-  host.boots.met(node.bootId);
+export function recordIdentified(host: Host, node: SightedNode, now: number): void {
+  if (host.boots.current !== node.bootId) clearBootData(host);
+  host.boots.makeCurrent(node.bootId);
   host.left = undefined;
   host.lastSightedAt = now;
   host.provisioned = false;
@@ -121,17 +125,17 @@ export function noteMet(host: Host, node: SightedNode, now: number): void {
 }
 
 /** What is known of one boot says nothing of another. */
-function forgetBoot(host: Host): void {
+function clearBootData(host: Host): void {
   host.fetched = undefined;
   host.version = '';
   host.provisioned = false;
-  if (host.wish?.kind === 'PROVISION') host.wish = { ...host.wish, placed: false };
+  if (host.request?.kind === 'PROVISION') host.request = { ...host.request, addressOverridden: false };
 }
 
 /** Where an operator has met a boot counts for more than where discovery hears of it, until it has been run. */
-function placed({ node: known, wish }: Host, node: SightedNode): SightedNode {
+function keepOverriddenAddress({ node: known, request }: Host, node: SightedNode): SightedNode {
   const sameBoot = node.bootId === known.bootId && node.certificateSha256 === known.certificateSha256;
-  const keeps = sameBoot && wish?.kind === 'PROVISION' && wish.placed;
+  const keeps = sameBoot && request?.kind === 'PROVISION' && request.addressOverridden;
   return keeps ? { ...node, address: known.address } : node;
 }
 
@@ -142,8 +146,8 @@ function placed({ node: known, wish }: Host, node: SightedNode): SightedNode {
  * @returns the boot that the run works on, or the current one where the host is not running
  */
 export function learnBootOfRun(host: Host): BootId {
-  if (host.standing.kind !== 'RUNNING') return host.node.bootId;
-  const { run, boot } = host.standing;
+  if (host.state.kind !== 'RUNNING') return host.node.bootId;
+  const { run, boot } = host.state;
   const named = run.bootId;
   if (named === undefined || named === boot) return boot;
   if (host.boots.relation(named) === 'NEW') {

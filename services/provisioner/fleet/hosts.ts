@@ -9,9 +9,9 @@ import type { EventSink, QueueCause, ReleaseCause } from '../model/event.js';
 import type { RunInProgress } from '../run/run.js';
 import type { HostState } from './admission.js';
 import { Drops } from './drops.js';
-import type { Deadline, Host, HostStanding } from './host.js';
+import type { Deadline, Host, HostStateData } from './host.js';
 import { releaseMessages } from './release-messages.js';
-import { WaitingLine } from './run-queue.js';
+import { RunQueue } from './run-queue.js';
 
 // Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
 const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
@@ -21,25 +21,25 @@ export interface HostsOptions {
   readonly sink: EventSink;
   readonly queueLimit: number;
   /** Told of each host that is forgotten, while it still is as it was. */
-  readonly forgetting?: (host: Host, cause: ReleaseCause) => void;
+  readonly onRelease?: (host: Host, cause: ReleaseCause) => void;
 }
 
 export class Hosts {
   readonly #clock: Clock;
   readonly #sink: EventSink;
-  readonly #forgetting: HostsOptions['forgetting'];
+  readonly #onRelease: HostsOptions['onRelease'];
   readonly #records = new Map<Identity, Host>();
   /** The same hosts sorted by identity, for paging. */
   readonly #sorted = new BTree<string, Host>();
   readonly #counts: Record<HostState, number> = { QUEUED: 0, RUNNING: 0, HELD: 0, BACKING_OFF: 0 };
-  readonly #queue: WaitingLine;
+  readonly #queue: RunQueue;
   readonly #drops: Drops;
 
   constructor(options: HostsOptions) {
-    this.#forgetting = options.forgetting;
+    this.#onRelease = options.onRelease;
     this.#clock = options.clock;
     this.#sink = options.sink;
-    this.#queue = new WaitingLine(options.queueLimit);
+    this.#queue = new RunQueue(options.queueLimit);
     this.#drops = new Drops(options.clock, options.sink);
   }
 
@@ -53,8 +53,8 @@ export class Hosts {
   }
 
   /** The hosts that wait, in the order of their turns as things are. Not to be used across changes. */
-  queuedInTurn(): Iterable<Host> {
-    return this.#queue.inTurn();
+  queuedInOrder(): Iterable<Host> {
+    return this.#queue.inOrder();
   }
 
   get counts(): Readonly<Record<HostState, number>> {
@@ -66,8 +66,8 @@ export class Hosts {
   }
 
   /** Whether another host fits the queue. */
-  get fits(): boolean {
-    return this.#queue.fits;
+  get hasCapacity(): boolean {
+    return this.#queue.hasCapacity;
   }
 
   /** Milliseconds for which the oldest in line has waited; 0 where none waits. */
@@ -78,33 +78,33 @@ export class Hosts {
 
   /** Records a node and queues it. One that does not fit is not recorded, but counted as dropped. */
   admit(host: Host, cause: QueueCause = 'ADMITTED'): void {
-    if (!this.#queue.fits) {
+    if (!this.#queue.hasCapacity) {
       this.#drops.add(host.identity);
       return;
     }
     this.#record(host);
-    this.#line(host, 'TAIL', cause);
+    this.#enqueue(host, 'TAIL', cause);
   }
 
   /** Records a node that is to back off before it may be queued. */
-  admitBackingOff(host: Host, ms: number, over: () => void): void {
+  admitBackingOff(host: Host, ms: number, onEnd: () => void): void {
     this.#record(host);
-    this.backOff(host, ms, over);
+    this.backOff(host, ms, onEnd);
   }
 
   /** Queues a host whose hold or backing off is over. One that does not fit is released and counted. */
   requeue(host: Host, cause: QueueCause): void {
-    if (!this.#queue.fits) {
+    if (!this.#queue.hasCapacity) {
       this.#drops.add(host.identity);
       this.release(host, 'QUEUE_FULL');
       return;
     }
-    this.#line(host, 'TAIL', cause);
+    this.#enqueue(host, 'TAIL', cause);
   }
 
   /** Queues a host that comes back from a run: it always fits. */
   requeueFromRun(host: Host, at: 'HEAD' | 'TAIL', cause: QueueCause): void {
-    this.#line(host, at, cause);
+    this.#enqueue(host, at, cause);
   }
 
   /** Takes the next host from the queue. Whoever calls runs, holds or releases it in the same turn. */
@@ -123,14 +123,14 @@ export class Hosts {
     this.#move(host, { kind: 'HELD', end });
   }
 
-  backOff(host: Host, ms: number, over: () => void): void {
-    this.#move(host, { kind: 'BACKING_OFF', end: this.#deadline(ms, over) });
+  backOff(host: Host, ms: number, onEnd: () => void): void {
+    this.#move(host, { kind: 'BACKING_OFF', end: this.#deadline(ms, onEnd) });
   }
 
   release(host: Host, cause: ReleaseCause): void {
-    this.#forgetting?.(host, cause);
+    this.#onRelease?.(host, cause);
     this.#leave(host);
-    this.#counts[host.standing.kind] -= 1;
+    this.#counts[host.state.kind] -= 1;
     this.#records.delete(host.identity);
     this.#sorted.delete(host.identity);
     const message = releaseMessages[cause];
@@ -144,33 +144,33 @@ export class Hosts {
   #record(host: Host): void {
     this.#records.set(host.identity, host);
     this.#sorted.set(host.identity, host);
-    this.#counts[host.standing.kind] += 1;
+    this.#counts[host.state.kind] += 1;
   }
 
-  #line(host: Host, at: 'HEAD' | 'TAIL', cause: QueueCause): void {
+  #enqueue(host: Host, at: 'HEAD' | 'TAIL', cause: QueueCause): void {
     this.#move(host, { kind: 'QUEUED' });
     if (at === 'TAIL') {
       host.queuedAt = this.#clock.monotonic();
       this.#queue.pushTail(host);
     } else {
-      this.#queue.giveBack(host);
+      this.#queue.pushHead(host);
     }
     const { address, bootId } = host.node;
     this.#sink.publish({ type: 'HOST_QUEUED', identity: host.identity, cause, address, bootId });
   }
 
-  #move(host: Host, to: HostStanding): void {
+  #move(host: Host, to: HostStateData): void {
     this.#leave(host);
-    this.#counts[host.standing.kind] -= 1;
+    this.#counts[host.state.kind] -= 1;
     this.#counts[to.kind] += 1;
-    host.standing = to;
+    host.state = to;
     host.since = this.#clock.monotonic();
   }
 
   /** Undoes what a state holds on to. */
   #leave(host: Host): void {
-    const standing = host.standing;
-    switch (standing.kind) {
+    const state = host.state;
+    switch (state.kind) {
       case 'QUEUED':
         this.#queue.remove(host);
         return;
@@ -178,7 +178,7 @@ export class Hosts {
         return;
       case 'HELD':
       case 'BACKING_OFF':
-        standing.end.timer.cancel();
+        state.end.timer.cancel();
     }
   }
 }

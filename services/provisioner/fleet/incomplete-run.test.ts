@@ -121,10 +121,10 @@ describe('which run was cut off', () => {
     const clock = new FakeClock();
     const counters = new Counters(clock);
     const run = { runId: newRunId(), certain: true };
-    counters.cutOff(a, run);
+    counters.recordIncompleteRun(a, run);
     await clock.advance(2 * 3_600_000 - 1);
-    expect(counters.cutOffRun(a, boot(1))).toEqual(run);
+    expect(counters.incompleteRun(a, boot(1))).toEqual(run);
     await clock.advance(1);
-    expect(counters.cutOffRun(a, boot(1))).toBeUndefined();
+    expect(counters.incompleteRun(a, boot(1))).toBeUndefined();
   });
 });

@@ -20,20 +20,20 @@ describe('incumbents', () => {
     const asked = new Asked();
     const incumbents = new Incumbents(asked.isStillThere);
     const heard: boolean[] = [];
-    incumbents.ask(node('a'), (there) => heard.push(there));
-    incumbents.ask(node('a'), (there) => heard.push(there));
+    incumbents.check(node('a'), (there) => heard.push(there));
+    incumbents.check(node('a'), (there) => heard.push(there));
     expect(asked.names).toEqual(['a']);
     asked.answers[0]?.(true);
     await settle();
     expect(heard).toEqual([true]);
-    incumbents.ask(node('a'), (there) => heard.push(there));
+    incumbents.check(node('a'), (there) => heard.push(there));
     expect(asked.names).toEqual(['a', 'a']);
   });
 
   it('are asked some at once, the others after them', async () => {
     const asked = new Asked();
     const incumbents = new Incumbents(asked.isStillThere, 2);
-    for (const name of ['a', 'b', 'c']) incumbents.ask(node(name), () => {});
+    for (const name of ['a', 'b', 'c']) incumbents.check(node(name), () => {});
     expect(asked.names).toEqual(['a', 'b']);
     asked.answers[0]?.(false);
     await settle();
@@ -43,7 +43,7 @@ describe('incumbents', () => {
   it('are gone where asking fails', async () => {
     const heard: boolean[] = [];
     const incumbents = new Incumbents(() => Promise.reject(new Error('no route')));
-    incumbents.ask(node('a'), (there) => heard.push(there));
+    incumbents.check(node('a'), (there) => heard.push(there));
     await settle();
     expect(heard).toEqual([false]);
   });

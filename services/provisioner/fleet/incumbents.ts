@@ -6,44 +6,44 @@ import type { SightedNode } from '../model/node-event.js';
 import { LinkedList } from './linked-list.js';
 
 /** Whether a node still answers with its boot, on its pinned certificate. */
-export type IsStillThere = (node: SightedNode) => Promise<boolean>;
+export type LivenessCheck = (node: SightedNode) => Promise<boolean>;
 
 const defaultConcurrency = 64;
 
-interface Question {
+interface PendingCheck {
   readonly node: SightedNode;
-  readonly answered: (there: boolean) => void;
+  readonly onResult: (alive: boolean) => void;
 }
 
 export class Incumbents {
-  readonly #isStillThere: IsStillThere;
+  readonly #isAlive: LivenessCheck;
   readonly #concurrency: number;
   /** Nodes that are being asked or wait to be. */
-  readonly #open = new Set<Identity>();
-  readonly #waiting = new LinkedList<Question>();
-  #asking = 0;
+  readonly #inProgress = new Set<Identity>();
+  readonly #waiting = new LinkedList<PendingCheck>();
+  #active = 0;
 
-  constructor(isStillThere: IsStillThere, concurrency = defaultConcurrency) {
-    this.#isStillThere = isStillThere;
+  constructor(isAlive: LivenessCheck, concurrency = defaultConcurrency) {
+    this.#isAlive = isAlive;
     this.#concurrency = concurrency;
   }
 
   /** Asks, unless a question to this node is open already; then the newcomer's next sighting asks again. */
-  ask(node: SightedNode, answered: (there: boolean) => void): void {
-    if (this.#open.has(node.identity)) return;
-    this.#open.add(node.identity);
-    const question = { node, answered };
-    if (this.#asking < this.#concurrency) void this.#put(question);
-    else this.#waiting.push(question);
+  check(node: SightedNode, onResult: (alive: boolean) => void): void {
+    if (this.#inProgress.has(node.identity)) return;
+    this.#inProgress.add(node.identity);
+    const pending = { node, onResult };
+    if (this.#active < this.#concurrency) void this.#run(pending);
+    else this.#waiting.push(pending);
   }
 
-  async #put({ node, answered }: Question): Promise<void> {
-    this.#asking += 1;
-    const there = await this.#isStillThere(node).catch(() => false);
-    this.#asking -= 1;
-    this.#open.delete(node.identity);
-    answered(there);
+  async #run({ node, onResult }: PendingCheck): Promise<void> {
+    this.#active += 1;
+    const alive = await this.#isAlive(node).catch(() => false);
+    this.#active -= 1;
+    this.#inProgress.delete(node.identity);
+    onResult(alive);
     const next = this.#waiting.shift();
-    if (next !== undefined) void this.#put(next);
+    if (next !== undefined) void this.#run(next);
   }
 }

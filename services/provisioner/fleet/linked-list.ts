@@ -1,11 +1,11 @@
 // A doubly linked list: first, last, and removal of any place, all in constant time.
 
 /** A place in a list. It belongs to the list that made it. */
-export interface Place<T> {
+export interface ListNode<T> {
   readonly value: T;
 }
 
-interface Link<T> extends Place<T> {
+interface Link<T> extends ListNode<T> {
   previous: Link<T> | undefined;
   next: Link<T> | undefined;
   in: LinkedList<T> | undefined;
@@ -25,7 +25,7 @@ export class LinkedList<T> {
   }
 
   /** Adds at the tail. */
-  push(value: T): Place<T> {
+  push(value: T): ListNode<T> {
     const link: Link<T> = { value, previous: this.#last, next: undefined, in: this };
     if (this.#last === undefined) this.#first = link;
     else this.#last.next = link;
@@ -42,8 +42,8 @@ export class LinkedList<T> {
   }
 
   /** Takes a place out. A place that was taken out already, or of another list, changes nothing. */
-  remove(place: Place<T>): void {
-    const link = place as Link<T>;
+  remove(node: ListNode<T>): void {
+    const link = node as Link<T>;
     if (link.in !== this) return;
     if (link.previous === undefined) this.#first = link.next;
     else link.previous.next = link.next;

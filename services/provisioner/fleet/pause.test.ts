@@ -35,7 +35,7 @@ describe("an operator's pause", () => {
     await newPause().pause('10.0.0.1', 'maintenance');
     const restarted = newPause();
     await restarted.restore();
-    expect(restarted.note).toEqual({ since: 1_000, by: '10.0.0.1', message: 'maintenance' });
+    expect(restarted.record).toEqual({ since: 1_000, by: '10.0.0.1', message: 'maintenance' });
     expect(calls).toEqual(['paused', 'paused']);
     expect(sink.events).toEqual([{ type: 'PAUSED', by: '10.0.0.1', message: 'maintenance' }]);
   });
@@ -46,7 +46,7 @@ describe("an operator's pause", () => {
     await pause.resume('', 'done');
     const restarted = newPause();
     await restarted.restore();
-    expect(restarted.note).toBeUndefined();
+    expect(restarted.record).toBeUndefined();
     expect(calls).toEqual(['paused', 'resumed']);
     expect(await readdir(folder)).toEqual([]);
   });
@@ -55,7 +55,7 @@ describe("an operator's pause", () => {
     const pause = newPause();
     await pause.pause('', 'first');
     await pause.pause('', 'second');
-    expect(pause.note?.message).toBe('first');
+    expect(pause.record?.message).toBe('first');
     await pause.resume('', '');
     await pause.resume('', '');
     expect(calls).toEqual(['paused', 'resumed']);
@@ -67,7 +67,7 @@ describe("an operator's pause", () => {
     await Promise.all([pause.pause('', 'a'), pause.resume('', ''), pause.pause('', 'b')]);
     const restarted = newPause();
     await restarted.restore();
-    expect(restarted.note?.message).toBe('b');
+    expect(restarted.record?.message).toBe('b');
   });
 
   it('takes effect also where it cannot be kept, and says so', async () => {

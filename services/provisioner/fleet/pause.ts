@@ -3,7 +3,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { EventSink } from '../model/event.js';
-import type { PauseNote, PauseStore } from '../store/pause-store.js';
+import type { PauseRecord, PauseStore } from '../store/pause-store.js';
 
 export interface PauseOptions {
   readonly store: PauseStore;
@@ -21,23 +21,23 @@ export class PauseNotKeptError extends Error {
 
 export class OperatorPause {
   readonly #options: PauseOptions;
-  #note: PauseNote | undefined;
+  #record: PauseRecord | undefined;
   /** Reads and writes of the store, one after the other. */
-  #turn: Promise<void> = Promise.resolve();
+  #lastWrite: Promise<void> = Promise.resolve();
 
   constructor(options: PauseOptions) {
     this.#options = options;
   }
 
   /** What is known of the pause that is on; undefined where none is. */
-  get note(): PauseNote | undefined {
-    return this.#note;
+  get record(): PauseRecord | undefined {
+    return this.#record;
   }
 
   /** Takes up the pause that was kept, if one was. */
   async restore(): Promise<void> {
-    this.#note = await this.#options.store.load();
-    if (this.#note !== undefined) this.#options.paused();
+    this.#record = await this.#options.store.load();
+    if (this.#record !== undefined) this.#options.paused();
   }
 
   /**
@@ -46,12 +46,12 @@ export class OperatorPause {
    * @throws PauseNotKeptError
    */
   pause(by: string, message: string): Promise<void> {
-    if (this.#note === undefined) {
-      this.#note = { since: this.#options.clock.now(), by, message };
+    if (this.#record === undefined) {
+      this.#record = { since: this.#options.clock.now(), by, message };
       this.#options.sink.publish({ type: 'PAUSED', by, message });
       this.#options.paused();
     }
-    return this.#keep();
+    return this.#persist();
   }
 
   /**
@@ -60,22 +60,22 @@ export class OperatorPause {
    * @throws PauseNotKeptError
    */
   resume(by: string, message: string): Promise<void> {
-    if (this.#note !== undefined) {
-      this.#note = undefined;
+    if (this.#record !== undefined) {
+      this.#record = undefined;
       this.#options.sink.publish({ type: 'RESUMED', by, message });
       this.#options.resumed();
     }
-    return this.#keep();
+    return this.#persist();
   }
 
   /** Has the store say what is so by then. */
-  #keep(): Promise<void> {
-    const turn = this.#turn.then(() => {
+  #persist(): Promise<void> {
+    const write = this.#lastWrite.then(() => {
       const { store } = this.#options;
-      return this.#note === undefined ? store.clear() : store.save(this.#note);
+      return this.#record === undefined ? store.clear() : store.save(this.#record);
     });
-    this.#turn = turn.catch(() => {});
-    return turn.catch((error: unknown) => {
+    this.#lastWrite = write.catch(() => {});
+    return write.catch((error: unknown) => {
       const why = error instanceof Error ? error.message : String(error);
       throw new PauseNotKeptError(`it took effect, but a restart will not know of it: ${why}`, {
         cause: error,

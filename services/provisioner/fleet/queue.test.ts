@@ -47,7 +47,7 @@ describe('the queue', () => {
           queue.pushTail(`${source}/${index}`, String(source));
         }
         for (let take = 0; take < takes; take++) queue.take();
-        const told = [...queue.inTurn()];
+        const told = [...queue.inOrder()];
         expect(told).toEqual(takeAll(queue));
       }),
     );

@@ -1,13 +1,13 @@
 // Who is next. First in, first out, and over half full in turns of the source addresses, so that one
 // source cannot starve the rest (design, section 5). Every operation takes constant time.
 
-import { LinkedList, type Place } from './linked-list.js';
+import { LinkedList, type ListNode } from './linked-list.js';
 
 interface Source<T> {
   readonly name: string;
   readonly entries: LinkedList<Entry<T>>;
   /** Its place in the ring of turns. */
-  turn: Place<string>;
+  rotationNode: ListNode<string>;
 }
 
 interface Entry<T> {
@@ -15,20 +15,20 @@ interface Entry<T> {
   readonly source: Source<T>;
 }
 
-interface Places<T> {
+interface EntryNodes<T> {
   readonly entry: Entry<T>;
-  readonly inLine: Place<Entry<T>>;
-  readonly inSource: Place<Entry<T>>;
+  readonly inFifo: ListNode<Entry<T>>;
+  readonly inSource: ListNode<Entry<T>>;
 }
 
 /** A queue in which each value stands at most once. */
 export class Queue<T> {
   readonly #limit: number;
-  readonly #line = new LinkedList<Entry<T>>();
+  readonly #fifo = new LinkedList<Entry<T>>();
   /** Names of the sources that have entries; whose turn is next stands first. */
-  readonly #turns = new LinkedList<string>();
+  readonly #rotation = new LinkedList<string>();
   readonly #sources = new Map<string, Source<T>>();
-  readonly #places = new Map<T, Places<T>>();
+  readonly #nodes = new Map<T, EntryNodes<T>>();
 
   /** @param limit how many values it is meant for: over half of that it is over half full */
   constructor(limit: number) {
@@ -36,22 +36,22 @@ export class Queue<T> {
   }
 
   get size(): number {
-    return this.#line.size;
+    return this.#fifo.size;
   }
 
   /** The value that stands first in line. */
   get oldest(): T | undefined {
-    return this.#line.first?.value;
+    return this.#fifo.first?.value;
   }
 
   /** Adds at the tail, also beyond the limit: who calls knows what has to fit. */
   pushTail(value: T, sourceName: string): void {
-    if (this.#places.has(value)) return;
+    if (this.#nodes.has(value)) return;
     const source = this.#source(sourceName);
     const entry = { value, source };
-    this.#places.set(value, {
+    this.#nodes.set(value, {
       entry,
-      inLine: this.#line.push(entry),
+      inFifo: this.#fifo.push(entry),
       inSource: source.entries.push(entry),
     });
   }
@@ -63,46 +63,46 @@ export class Queue<T> {
     const { source, value } = next;
     // Every value taken costs its source its turn, also under half full: turns then are fair from the
     // first one that counts.
-    this.#turns.remove(source.turn);
-    source.turn = this.#turns.push(source.name);
+    this.#rotation.remove(source.rotationNode);
+    source.rotationNode = this.#rotation.push(source.name);
     this.remove(value);
     return value;
   }
 
   /** The values in the order in which they would be taken if none came or went. Not to be used across changes. */
-  *inTurn(): IterableIterator<T> {
+  *inOrder(): IterableIterator<T> {
     const yielded = new Set<Entry<T>>();
-    for (const entry of this.#turnsOfSources()) {
+    for (const entry of this.#roundRobinEntries()) {
       yielded.add(entry);
       yield entry.value;
     }
-    for (const entry of this.#line) if (!yielded.has(entry)) yield entry.value;
+    for (const entry of this.#fifo) if (!yielded.has(entry)) yield entry.value;
   }
 
   /** Takes a value out wherever it stands. A value that is not there changes nothing. */
   remove(value: T): void {
-    const places = this.#places.get(value);
-    if (places === undefined) return;
-    const { source } = places.entry;
-    this.#places.delete(value);
-    this.#line.remove(places.inLine);
-    source.entries.remove(places.inSource);
+    const nodes = this.#nodes.get(value);
+    if (nodes === undefined) return;
+    const { source } = nodes.entry;
+    this.#nodes.delete(value);
+    this.#fifo.remove(nodes.inFifo);
+    source.entries.remove(nodes.inSource);
     if (source.entries.size > 0) return;
-    this.#turns.remove(source.turn);
+    this.#rotation.remove(source.rotationNode);
     this.#sources.delete(source.name);
   }
 
   #next(): Entry<T> | undefined {
-    if (this.#line.size * 2 <= this.#limit) return this.#line.first;
-    const turn = this.#turns.first;
-    return turn === undefined ? undefined : this.#sources.get(turn)?.entries.first;
+    if (this.#fifo.size * 2 <= this.#limit) return this.#fifo.first;
+    const rotationNode = this.#rotation.first;
+    return rotationNode === undefined ? undefined : this.#sources.get(rotationNode)?.entries.first;
   }
 
   /** What goes before the line, while it is over half full. */
-  *#turnsOfSources(): IterableIterator<Entry<T>> {
-    let left = this.#line.size;
+  *#roundRobinEntries(): IterableIterator<Entry<T>> {
+    let left = this.#fifo.size;
     const others: IterableIterator<Entry<T>>[] = [];
-    for (const name of this.#turns) {
+    for (const name of this.#rotation) {
       if (left * 2 <= this.#limit) return;
       const { entries } = this.#source(name);
       if (entries.first === undefined) continue;
@@ -128,7 +128,7 @@ export class Queue<T> {
   #source(name: string): Source<T> {
     const known = this.#sources.get(name);
     if (known !== undefined) return known;
-    const source: Source<T> = { name, entries: new LinkedList(), turn: this.#turns.push(name) };
+    const source: Source<T> = { name, entries: new LinkedList(), rotationNode: this.#rotation.push(name) };
     this.#sources.set(name, source);
     return source;
   }

@@ -6,18 +6,24 @@ import type { BootId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
 import type { Outcome } from '../model/outcome.js';
 import type { RunResult } from '../run/run.js';
-import { type Counters, type CutOffRun, loopThreshold, loopWindowMs } from './counters.js';
-import { afterRun, type DispositionPolicy, type Next, type Past, rowEffect } from './disposition.js';
-import type { Entry } from './enqueuer.js';
+import { type Counters, type IncompleteRun, loopThreshold, loopWindowMs } from './counters.js';
+import {
+  afterRun,
+  type DispositionPolicy,
+  type FailureHistory,
+  type NextState,
+  streakEffect,
+} from './disposition.js';
+import type { Enqueuer } from './enqueuer.js';
 import { type Host, learnBootOfRun } from './host.js';
 import type { Hosts } from './hosts.js';
 import type { UpgradedBoots } from './upgraded-boots.js';
 
-export interface AftermathOptions {
+export interface RunCompletionOptions {
   readonly hosts: Hosts;
   readonly counters: Counters;
   readonly upgradedBoots: UpgradedBoots;
-  readonly entry: Entry;
+  readonly enqueuer: Enqueuer;
   readonly random: Random;
   readonly sink: EventSink;
   readonly policy: () => DispositionPolicy;
@@ -25,15 +31,15 @@ export interface AftermathOptions {
   readonly mayAdmit: () => boolean;
 }
 
-export class Aftermath {
-  readonly #options: AftermathOptions;
+export class RunCompletionHandler {
+  readonly #options: RunCompletionOptions;
 
-  constructor(options: AftermathOptions) {
+  constructor(options: RunCompletionOptions) {
     this.#options = options;
   }
 
-  /** @param cutOffRun the run before it that left the node without its restart */
-  ended(host: Host, result: RunResult, cutOffRun?: CutOffRun): void {
+  /** @param incompleteRun the run before it that left the node without its restart */
+  ended(host: Host, result: RunResult, incompleteRun?: IncompleteRun): void {
     const { outcome, fetched } = result;
     const ranBoot = learnBootOfRun(host);
     const bootedSince = host.boots.current !== ranBoot;
@@ -42,32 +48,32 @@ export class Aftermath {
     host.provisioned = outcome.kind === 'PROVISIONED' && !bootedSince;
 
     const outdated = !bootedSince && host.node.certificateSha256 !== '';
-    const past = { outdated, ...this.#count(host, ranBoot, result) };
-    const isReleased = host.wish?.kind === 'RELEASE';
-    const next: Next = isReleased
+    const history = { outdated, ...this.#count(host, ranBoot, result) };
+    const isReleased = host.request?.kind === 'RELEASE';
+    const next: NextState = isReleased
       ? { state: 'RELEASED' }
-      : afterRun(outcome, past, this.#options.policy(), this.#options.random);
-    if (next.state !== 'QUEUED') host.wish = undefined;
-    this.#rememberCutOff(host, ranBoot, result);
-    this.#publish(host, result, next, past, cutOffRun);
+      : afterRun(outcome, history, this.#options.policy(), this.#options.random);
+    if (next.state !== 'QUEUED') host.request = undefined;
+    this.#trackIncompleteRun(host, ranBoot, result);
+    this.#publish(host, result, next, history, incompleteRun);
     if (isReleased) this.#options.hosts.release(host, 'OPERATOR');
-    else this.#follow(host, next, outcome);
-    if (bootedSince && host.left === undefined && !isReleased) this.#meetNewBoot(host, next, outcome);
+    else this.#transition(host, next, outcome);
+    if (bootedSince && host.left === undefined && !isReleased) this.#handleNewBoot(host, next, outcome);
   }
 
   /** A boot that was sighted too late to supersede the run does now what it does to any other host. */
-  #meetNewBoot(host: Host, next: Next, outcome: Outcome): void {
-    const { entry, mayAdmit } = this.#options;
-    if (next.state === 'HELD') entry.endHold(host);
+  #handleNewBoot(host: Host, next: NextState, outcome: Outcome): void {
+    const { enqueuer, mayAdmit } = this.#options;
+    if (next.state === 'HELD') enqueuer.endHold(host);
     // Its new release has come up: it is not to wait an interval for the next sighting.
-    if (outcome.kind === 'UPGRADED' && mayAdmit()) entry.admit(host.node, host.lastSightedAt);
+    if (outcome.kind === 'UPGRADED' && mayAdmit()) enqueuer.admit(host.node, host.lastSightedAt);
   }
 
   #count(
     { identity }: Host,
     boot: BootId,
     { runId, outcome }: RunResult,
-  ): Pick<Past, 'failuresInRow' | 'comebacks'> {
+  ): Pick<FailureHistory, 'failuresInRow' | 'loopCount'> {
     const { counters, upgradedBoots } = this.#options;
     // The node can report a rollback before its run ends. Its next boot is then not a comeback.
     if (outcome.kind === 'PROVISIONED' && !counters.wasRolledBack(identity, runId)) {
@@ -77,30 +83,36 @@ export class Aftermath {
       counters.upgraded(identity, outcome.from);
       upgradedBoots.add(identity, boot);
     }
-    const comebacks = saysItWouldComeBack(outcome) ? counters.cameBack(identity) : 0;
-    switch (rowEffect(outcome)) {
+    const loopCount = isPreventedLoop(outcome) ? counters.countReturn(identity) : 0;
+    switch (streakEffect(outcome)) {
       case 'ADDS':
-        return { failuresInRow: counters.failed(identity), comebacks };
+        return { failuresInRow: counters.failed(identity), loopCount };
       case 'ENDS':
         counters.succeeded(identity);
-        return { failuresInRow: 0, comebacks };
+        return { failuresInRow: 0, loopCount };
       case 'KEEPS':
-        return { failuresInRow: counters.failuresInRow(identity), comebacks };
+        return { failuresInRow: counters.failuresInRow(identity), loopCount };
     }
   }
 
-  #rememberCutOff({ identity }: Host, boot: BootId, { runId, outcome, incomplete }: RunResult): void {
+  #trackIncompleteRun({ identity }: Host, boot: BootId, { runId, outcome, incomplete }: RunResult): void {
     const { counters } = this.#options;
     const isProvisioned = outcome.kind === 'PROVISIONED';
     if (incomplete !== undefined) {
       const certain = incomplete === 'CONFIGURED';
-      counters.cutOff(identity, { runId, certain, boot: isProvisioned ? boot : undefined });
+      counters.recordIncompleteRun(identity, { runId, certain, boot: isProvisioned ? boot : undefined });
     } else if (isProvisioned) {
       counters.restarted(identity);
     }
   }
 
-  #publish({ identity }: Host, result: RunResult, next: Next, past: Past, cutOffRun?: CutOffRun): void {
+  #publish(
+    { identity }: Host,
+    result: RunResult,
+    next: NextState,
+    history: FailureHistory,
+    incompleteRun?: IncompleteRun,
+  ): void {
     const { runId, outcome, durationMs, lastStep } = result;
     const { sink } = this.#options;
     sink.publish({
@@ -109,29 +121,29 @@ export class Aftermath {
       runId,
       outcome: outcome.kind,
       reason: 'reason' in outcome ? outcome.reason : '',
-      message: messageOf(outcome, cutOffRun),
+      message: messageOf(outcome, incompleteRun),
       durationMs,
       nextState: next.state,
       nextStateMs: 'ms' in next ? next.ms : undefined,
       lastStep,
       configurationDigest: result.configurationDigest ?? '',
       unsettled: outcome.kind === 'PROVISIONED' && outcome.unsettled,
-      failuresInRow: past.failuresInRow,
+      failuresInRow: history.failuresInRow,
     });
-    if (past.comebacks >= loopThreshold) {
+    if (history.loopCount >= loopThreshold) {
       const backoffMs = 'ms' in next ? next.ms : 0;
       sink.publish({
         type: 'PROVISION_LOOP',
         identity,
-        times: past.comebacks,
+        times: history.loopCount,
         withinMs: loopWindowMs,
         backoffMs,
       });
     }
   }
 
-  #follow(host: Host, next: Next, outcome: Outcome): void {
-    const { hosts, entry } = this.#options;
+  #transition(host: Host, next: NextState, outcome: Outcome): void {
+    const { hosts, enqueuer } = this.#options;
     switch (next.state) {
       case 'RELEASED':
         hosts.release(host, 'RUN_FINISHED');
@@ -140,7 +152,7 @@ export class Aftermath {
         hosts.hold(host, next.ms);
         return;
       case 'BACKING_OFF':
-        entry.backOff(host, next.ms);
+        enqueuer.backOff(host, next.ms);
         return;
       case 'QUEUED': {
         const cause = outcome.kind === 'SUPERSEDED' ? 'SUPERSEDED' : 'CANCELLED';
@@ -151,14 +163,14 @@ export class Aftermath {
 }
 
 /** A node that refuses to restart into its configuration because that enables provisioning is looping. */
-function saysItWouldComeBack(outcome: Outcome): boolean {
+function isPreventedLoop(outcome: Outcome): boolean {
   return outcome.kind === 'FAILED' && outcome.reason === 'PROVISIONING_ENABLED';
 }
 
-function messageOf(outcome: Outcome, cutOffRun: CutOffRun | undefined): string {
+function messageOf(outcome: Outcome, incompleteRun: IncompleteRun | undefined): string {
   switch (outcome.kind) {
     case 'PROVISIONED':
-      return provisionedMessage(outcome.unsettled, cutOffRun);
+      return provisionedMessage(outcome.unsettled, incompleteRun);
     case 'UPGRADED':
       return upgradedMessage(outcome);
     case 'CANCELLED':
@@ -173,12 +185,12 @@ function upgradedMessage({ from, to, unsettled }: Extract<Outcome, { kind: 'UPGR
   return unsettled ? `${changed}; the upgrade is not settled: only the next run will tell` : changed;
 }
 
-function provisionedMessage(unsettled: boolean, cutOffRun: CutOffRun | undefined): string {
+function provisionedMessage(unsettled: boolean, incompleteRun: IncompleteRun | undefined): string {
   const messages: string[] = [];
   if (unsettled) messages.push('the restart is not settled: only its confirmation will tell');
-  if (cutOffRun !== undefined) {
-    const configured = cutOffRun.certain ? 'configured' : 'perhaps configured';
-    messages.push(`run ${cutOffRun.runId} had ${configured} it and could not restart it`);
+  if (incompleteRun !== undefined) {
+    const configured = incompleteRun.certain ? 'configured' : 'perhaps configured';
+    messages.push(`run ${incompleteRun.runId} had ${configured} it and could not restart it`);
   }
   return messages.join('; ');
 }

@@ -2,13 +2,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { node } from '../../../test/support/node-events.js';
 import { type Host, newHost } from './host.js';
-import { WaitingLine } from './run-queue.js';
+import { RunQueue } from './run-queue.js';
 
 function host(name: string, source = '192.0.2.1'): Host {
   return newHost({ ...node(name), address: `${source}:7430` }, 0);
 }
 
-function takeAll(line: WaitingLine): string[] {
+function takeAll(line: RunQueue): string[] {
   const taken: string[] = [];
   for (let next = line.take(); next !== undefined; next = line.take()) taken.push(next.identity);
   return taken;
@@ -16,7 +16,7 @@ function takeAll(line: WaitingLine): string[] {
 
 /** A line from which so many were taken. */
 function lineOf(limit: number, hosts: readonly Host[], takes: number) {
-  const line = new WaitingLine(limit);
+  const line = new RunQueue(limit);
   for (const each of hosts) line.pushTail(each);
   return { line, taken: hosts.slice(0, takes).flatMap(() => line.take() ?? []) };
 }
@@ -30,8 +30,8 @@ describe('the waiting line', () => {
       some.map((name) => host(name)),
       3,
     );
-    for (const index of [1, 2, 0]) line.giveBack(taken[index] as Host);
-    expect([...line.inTurn()].map(({ identity }) => identity)).toEqual(some);
+    for (const index of [1, 2, 0]) line.pushHead(taken[index] as Host);
+    expect([...line.inOrder()].map(({ identity }) => identity)).toEqual(some);
     expect(line.oldest?.identity).toBe('a');
     expect(line.size).toBe(5);
     expect(takeAll(line)).toEqual(some);
@@ -44,17 +44,17 @@ describe('the waiting line', () => {
       2,
     );
     const [a, b] = taken as [Host, Host];
-    line.giveBack(a);
+    line.pushHead(a);
     line.take();
     line.pushTail(a);
-    line.giveBack(b);
+    line.pushHead(b);
     expect(takeAll(line)).toEqual(['b', 'c', 'd', 'e', 'a']);
   });
 
   it('gives those at its head first, also over half full', () => {
     const { line, taken } = lineOf(2, [host('a1'), host('a2'), host('b1', '192.0.2.2')], 2);
     expect(taken.map(({ identity }) => identity)).toEqual(['a1', 'b1']);
-    for (const each of [...taken].reverse()) line.giveBack(each);
+    for (const each of [...taken].reverse()) line.pushHead(each);
     expect(takeAll(line)).toEqual(['a1', 'b1', 'a2']);
   });
 
@@ -62,18 +62,18 @@ describe('the waiting line', () => {
     const later = host('b1', '192.0.2.2');
     later.queuedAt = 1_000;
     const { line, taken } = lineOf(2, [host('a1'), host('a2'), later], 2);
-    line.giveBack(taken[1] as Host);
-    expect([...line.inTurn()].map(({ identity }) => identity)).toEqual(['b1', 'a2']);
+    line.pushHead(taken[1] as Host);
+    expect([...line.inOrder()].map(({ identity }) => identity)).toEqual(['b1', 'a2']);
     expect(line.oldest?.identity).toBe('a2');
-    line.giveBack(taken[0] as Host);
+    line.pushHead(taken[0] as Host);
     expect(line.oldest?.identity).toBe('a1');
   });
 
   it('is full with those at its head, and still takes what must fit', () => {
     const { line, taken } = lineOf(2, [host('a'), host('b')], 1);
-    expect(line.fits).toBe(true);
-    line.giveBack(taken[0] as Host);
-    expect(line.fits).toBe(false);
+    expect(line.hasCapacity).toBe(true);
+    line.pushHead(taken[0] as Host);
+    expect(line.hasCapacity).toBe(false);
     line.pushTail(host('c'));
     expect(line.size).toBe(3);
   });
@@ -84,7 +84,7 @@ describe('the waiting line', () => {
       some.map((name) => host(name)),
       2,
     );
-    for (const each of taken) line.giveBack(each);
+    for (const each of taken) line.pushHead(each);
     line.remove(taken[0] as Host);
     line.remove(taken[0] as Host);
     expect(takeAll(line)).toEqual(['b', 'c', 'd', 'e']);
@@ -104,9 +104,9 @@ describe('the waiting line', () => {
           const { line, taken } = lineOf(limit, hosts(), takes);
           while (taken.length > 0) {
             const [back] = taken.splice((picks.next().value as number) % taken.length, 1);
-            line.giveBack(back as Host);
+            line.pushHead(back as Host);
           }
-          const told = [...line.inTurn()].map(({ identity }) => identity);
+          const told = [...line.inOrder()].map(({ identity }) => identity);
           const now = takeAll(line);
           expect(told).toEqual(now);
           expect(now).toEqual(untouched);

@@ -6,7 +6,7 @@ import type { Clock } from '../../../shared/async/clock.js';
 /** A node is stale once it has not been sighted for more than this many intervals. */
 export const staleAfterIntervals = 2;
 
-export class Freshness {
+export class StalenessPolicy {
   readonly #clock: Clock;
   readonly #ownIntervalMs: number;
   readonly #intervals = new Map<string, number>();

@@ -34,7 +34,7 @@ describe('boots that were upgraded', () => {
   });
 
   it('are forgotten, the oldest first, where there are too many', () => {
-    const boots = new UpgradedBoots(new FakeClock(), { entries: 2, lifeMs: 60_000 });
+    const boots = new UpgradedBoots(new FakeClock(), { maxEntries: 2, ttlMs: 60_000 });
     for (const number of [1, 2, 3]) boots.add(a, boot(number));
     expect([1, 2, 3].map((number) => boots.has(a, boot(number)))).toEqual([false, true, true]);
     expect(boots.size).toBe(2);

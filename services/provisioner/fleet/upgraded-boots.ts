@@ -6,17 +6,17 @@ import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
 
 export interface UpgradedBootsLimits {
-  readonly entries: number;
-  readonly lifeMs: number;
+  readonly maxEntries: number;
+  readonly ttlMs: number;
 }
 
-const upgradedBootsLimits: UpgradedBootsLimits = { entries: 100_000, lifeMs: 60_000 };
+const upgradedBootsLimits: UpgradedBootsLimits = { maxEntries: 100_000, ttlMs: 60_000 };
 
 export class UpgradedBoots {
   readonly #boots: TtlCache<string, true>;
 
   constructor(clock: Clock, limits: UpgradedBootsLimits = upgradedBootsLimits) {
-    this.#boots = new TtlCache(clock, { maxEntries: limits.entries, ttlMs: limits.lifeMs });
+    this.#boots = new TtlCache(clock, { maxEntries: limits.maxEntries, ttlMs: limits.ttlMs });
   }
 
   get size(): number {

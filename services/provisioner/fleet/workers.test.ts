@@ -8,7 +8,7 @@ import { Breaker } from './breaker.js';
 import { Counters } from './counters.js';
 import { type Host, newHost } from './host.js';
 import { Hosts } from './hosts.js';
-import { Freshness } from './staleness.js';
+import { StalenessPolicy } from './staleness.js';
 import { Workers } from './workers.js';
 
 const intervalMs = 60_000;
@@ -18,8 +18,8 @@ async function workerThatTakes(change: (host: Host) => void) {
   const clock = new FakeClock();
   const sink = new RecordingSink();
   const runs = new FakeRuns();
-  const freshness = new Freshness(clock, intervalMs);
-  freshness.synced('discovery-1:7412', intervalMs);
+  const staleness = new StalenessPolicy(clock, intervalMs);
+  staleness.synced('discovery-1:7412', intervalMs);
   const hosts = new Hosts({ clock, sink, queueLimit: 1 });
   const host = newHost(node('a'), clock.monotonic());
   hosts.admit(host);
@@ -30,7 +30,7 @@ async function workerThatTakes(change: (host: Host) => void) {
     workers: 1,
     hosts,
     counters: new Counters(clock),
-    freshness,
+    staleness,
     breaker: new Breaker({ limit: 1, clock, random: () => 0.5, sink }),
     startRun: runs.start,
     sink,

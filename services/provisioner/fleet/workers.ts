@@ -6,23 +6,23 @@ import type { EventSink } from '../model/event.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
 import type { RunInProgress, RunResult, StartRun } from '../run/run.js';
 import type { Breaker } from './breaker.js';
-import type { Counters, CutOffRun } from './counters.js';
+import type { Counters, IncompleteRun } from './counters.js';
 import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
-import { type Freshness, staleAfterIntervals } from './staleness.js';
+import { type StalenessPolicy, staleAfterIntervals } from './staleness.js';
 
 export interface WorkersOptions {
   readonly workers: number;
   readonly hosts: Hosts;
   readonly counters: Counters;
-  readonly freshness: Freshness;
+  readonly staleness: StalenessPolicy;
   readonly breaker: Pick<Breaker, 'mayStart' | 'started' | 'ended'>;
   readonly startRun: StartRun;
   readonly sink: EventSink;
   /** Asked before each run. */
   readonly mayStart: () => boolean;
   /** Told how each run ended, and which run before it was cut off. */
-  readonly ended: (host: Host, result: RunResult, cutOffRun?: CutOffRun) => void;
+  readonly ended: (host: Host, result: RunResult, cutOffRun?: IncompleteRun) => void;
 }
 
 export class Workers {
@@ -43,7 +43,7 @@ export class Workers {
     while (this.#running.size < workers && mayStart() && breaker.mayStart) {
       const host = hosts.take();
       if (host === undefined) return;
-      this.#take(host);
+      this.#dispatch(host);
     }
   }
 
@@ -61,36 +61,36 @@ export class Workers {
     await Promise.all([...this.#running].map((run) => run.finished));
   }
 
-  #take(host: Host): void {
-    const { hosts, freshness } = this.#options;
+  #dispatch(host: Host): void {
+    const { hosts, staleness } = this.#options;
     if (host.left !== undefined) {
       hosts.release(host, host.left);
     } else if (host.provisioned) {
-      this.#endAtOnce(host, { kind: 'PROVISIONED', unsettled: false });
-    } else if (host.wish === undefined && freshness.isStale(host.lastSightedAt)) {
+      this.#finishWithoutRpc(host, { kind: 'PROVISIONED', unsettled: false });
+    } else if (host.request === undefined && staleness.isStale(host.lastSightedAt)) {
       const message = `not sighted for more than ${staleAfterIntervals} intervals`;
-      this.#endAtOnce(host, { kind: 'SKIPPED_STALE', message });
+      this.#finishWithoutRpc(host, { kind: 'SKIPPED_STALE', message });
     } else {
-      this.#begin(host);
+      this.#start(host);
     }
   }
 
   /** A run that makes no RPC. */
-  #endAtOnce(host: Host, outcome: Outcome): void {
+  #finishWithoutRpc(host: Host, outcome: Outcome): void {
     const runId = newRunId();
     this.#publishStart(host, { runId, fence: 0n });
     this.#options.ended(host, { runId, outcome, fetched: host.fetched, durationMs: 0 });
   }
 
-  #begin(host: Host): void {
+  #start(host: Host): void {
     const { hosts, counters, breaker, startRun, ended } = this.#options;
-    const cutOffRun = counters.cutOffRun(host.identity, host.node.bootId);
+    const incompleteRun = counters.incompleteRun(host.identity, host.node.bootId);
     const run = startRun({
       node: host.node,
       fetched: host.fetched,
       upgradedFrom: counters.upgradedFrom(host.identity),
-      ...(cutOffRun && { incompleteRun: cutOffRun.runId }),
-      ...(host.wish?.kind === 'PROVISION' && host.wish.force && { force: true }),
+      ...(incompleteRun && { incompleteRun: incompleteRun.runId }),
+      ...(host.request?.kind === 'PROVISION' && host.request.force && { force: true }),
     });
     breaker.started(run.runId);
     hosts.run(host, run);
@@ -99,7 +99,7 @@ export class Workers {
     void run.finished.then((result) => {
       this.#running.delete(run);
       breaker.ended(run.runId);
-      ended(host, result, cutOffRun);
+      ended(host, result, incompleteRun);
       this.fill();
     });
   }

@@ -2,7 +2,7 @@
 // api/'s matter.
 
 import type { Identity } from '../../../shared/model/identity.js';
-import type { Released } from '../fleet/operator-requests.js';
+import type { ReleaseResult } from '../fleet/operator-requests.js';
 import type { HostSummary } from '../status/host-queries.js';
 import { ControlError } from './control-error.js';
 import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
@@ -52,12 +52,12 @@ export class OperatorControl {
     }
     const place = placeOf(identity, address, host);
     // Before it is asked: it may be sighted before its answer is here.
-    wishes.expectBack(identity);
+    wishes.expectReturn(identity);
     return reprovision(this.#options, identity, place, signal);
   }
 
   /** Forgets a host, at the end of its run where one works on it. @throws ControlError where it is not known */
-  release(identity: Identity): Released {
+  release(identity: Identity): ReleaseResult {
     const released = this.#options.wishes.release(identity);
     if (released !== undefined) return released;
     throw new ControlError(

@@ -11,8 +11,8 @@ class Bench extends FleetBench {
 
   order(over: Partial<ProvisionRequest> = {}): Promise<void> {
     const options = {
-      wishes: this.fleet.wishes,
-      roster: this.fleet.roster,
+      wishes: this.fleet.requests,
+      roster: this.fleet.hostReader,
       dial: this.node.dial,
       firstContact: this.node.meet,
       networks: [],

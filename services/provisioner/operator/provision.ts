@@ -2,15 +2,15 @@
 // be met first, and where. What the fleet makes of it is fleet/wishes.ts's matter.
 
 import type { Identity } from '../../../shared/model/identity.js';
-import type { Roster } from '../fleet/host-reader.js';
-import type { Obstacle, Wishes } from '../fleet/operator-requests.js';
+import type { HostReader } from '../fleet/host-reader.js';
+import type { OperatorRequests, RejectReason } from '../fleet/operator-requests.js';
 import type { SightedNode } from '../model/node-event.js';
 import { ControlError } from './control-error.js';
 import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
 
 export interface ProvisionOptions extends IdentifyOptions {
-  readonly wishes: Wishes;
-  readonly roster: Roster;
+  readonly wishes: OperatorRequests;
+  readonly roster: HostReader;
 }
 
 export interface ProvisionRequest {
@@ -32,14 +32,14 @@ export async function provision(
 ): Promise<void> {
   const { wishes, roster } = options;
   const { identity, address, force } = order;
-  refuse(wishes.obstacle(identity), identity);
+  refuse(wishes.rejectReason(identity), identity);
   const host = roster.get(identity);
   if (host?.state === 'RUNNING') return;
   if (address !== '') {
     const met = await withIdentifiedNode(options, identity, { kind: 'GIVEN', address }, signal, (found) =>
       sightedBy(found, host?.node),
     );
-    refuse(wishes.provision({ identity, force, met, placed: true }), identity);
+    refuse(wishes.provision({ identity, force, identified: met, addressOverridden: true }), identity);
     return;
   }
   if (wishes.provision({ identity, force }) === 'DONE') return;
@@ -57,7 +57,7 @@ export async function provision(
       return { ...host.node, bootId: found.bootId };
     },
   );
-  refuse(wishes.provision({ identity, force, met }), identity);
+  refuse(wishes.provision({ identity, force, identified: met }), identity);
 }
 
 /** @param known what was known of it before */
@@ -79,7 +79,7 @@ function checkMode(identity: Identity, provisioning: boolean): void {
 }
 
 /** @throws ControlError where something stands in the way */
-function refuse(result: Obstacle | 'NOT_MET' | 'DONE' | undefined, identity: Identity): void {
+function refuse(result: RejectReason | 'NOT_IDENTIFIED' | 'DONE' | undefined, identity: Identity): void {
   switch (result) {
     case undefined:
     case 'DONE':
@@ -94,7 +94,7 @@ function refuse(result: Obstacle | 'NOT_MET' | 'DONE' | undefined, identity: Ide
         'QUEUE_FULL',
         `the queue is full and ${identity} does not fit: try again when it is shorter, or raise queue_limit`,
       );
-    case 'NOT_MET':
+    case 'NOT_IDENTIFIED':
       throw new Error(`${identity} was met, and is to be met again`);
   }
 }

@@ -12,7 +12,7 @@ const givenBack = { kind: 'CANCELLED', cause: 'BREAKER' };
 
 /** The helper fails for other nodes until that counts for all. */
 function open({ breaker }: RunBench): void {
-  for (let time = 0; breaker.standing.open === undefined; time++) {
+  for (let time = 0; breaker.status.open === undefined; time++) {
     if (time > 100) throw new Error('it does not open');
     breaker.failed(newRunId(), failure);
   }
@@ -29,7 +29,7 @@ describe('a run whose helper fails', () => {
     const bench = new RunBench({ breakerLimit: 2 });
     failing(bench);
     expect((await bench.run()).outcome).toEqual(failure);
-    expect(bench.breaker.standing).toMatchObject({ failuresInRow: 1, open: undefined });
+    expect(bench.breaker.status).toMatchObject({ failuresInRow: 1, open: undefined });
   });
 
   it('is given back where it opens the breaker, and says all the same what was wrong', async () => {
@@ -58,7 +58,7 @@ describe('a run whose helper fails', () => {
     await bench.clock.advance(1_000);
     run.interrupt('STOPPING');
     await bench.finish(run);
-    expect(bench.breaker.standing.failuresInRow).toBe(0);
+    expect(bench.breaker.status.failuresInRow).toBe(0);
   });
 });
 
@@ -74,7 +74,7 @@ describe('a usable reply', () => {
       bench.breaker.started(run.runId);
       const { outcome } = await bench.finish(run);
       expect(outcome).not.toEqual(givenBack);
-      expect(bench.breaker.standing).toMatchObject({ failuresInRow: 0, open: undefined });
+      expect(bench.breaker.status).toMatchObject({ failuresInRow: 0, open: undefined });
     },
   );
 });
@@ -95,7 +95,7 @@ describe('a run that is told that the helper fails', () => {
     await bench.clock.advance(1_000);
     run.interrupt('BREAKER');
     expect((await bench.finish(run)).outcome).toEqual(givenBack);
-    expect(bench.breaker.standing.failuresInRow).toBe(0);
+    expect(bench.breaker.status.failuresInRow).toBe(0);
   });
 
   it('goes on where it has its reply', async () => {

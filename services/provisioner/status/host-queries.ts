@@ -4,7 +4,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { HostState } from '../fleet/admission.js';
-import type { HostQuery, HostView, Roster } from '../fleet/host-reader.js';
+import type { HostQuery, HostReader, HostView } from '../fleet/host-reader.js';
 import type { StepName } from '../model/event.js';
 import type { History } from './history.js';
 import { type ConfirmationResult, type HostHistory, maxRunsPerHost, type RunRecord } from './host-history.js';
@@ -65,7 +65,7 @@ export interface PendingConfirmation {
 
 export interface HostQueriesOptions {
   readonly clock: Clock;
-  readonly roster: Roster;
+  readonly roster: HostReader;
   readonly history: History;
   /** The confirmation of a run, where it is still waited for. */
   readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
@@ -85,7 +85,7 @@ export class HostQueries {
     const roster = this.#options.roster;
     const { hosts, more } = roster.page(query);
     const queued = hosts.filter(({ state }) => state === 'QUEUED').map(({ identity }) => identity);
-    const places = roster.places(new Set(queued));
+    const places = roster.queuePositions(new Set(queued));
     const accounts = hosts.map((view) =>
       this.#known(view, history.lastEnded(view.identity), places.get(view.identity) ?? 0),
     );
@@ -106,7 +106,8 @@ export class HostQueries {
     const isWhole = remembered !== undefined && remembered.runs.length >= maxRunsPerHost;
     const past = isWhole ? remembered : mergeHistory(remembered, recall(identity), view !== undefined);
     if (view === undefined) return past && this.#forgotten(past);
-    const place = view.state === 'QUEUED' ? (roster.places(new Set([identity])).get(identity) ?? 0) : 0;
+    const place =
+      view.state === 'QUEUED' ? (roster.queuePositions(new Set([identity])).get(identity) ?? 0) : 0;
     const host = this.#known(view, lastEnded(past), place);
     const known = past ?? { identity, runs: [], released: undefined, loop: undefined, conflict: undefined };
     return this.#full(host, standingOf(view, place), known, view);

@@ -7,7 +7,7 @@ import type { Breaker } from '../fleet/breaker.js';
 import type { Fleet } from '../fleet/fleet.js';
 import type { HostView } from '../fleet/host-reader.js';
 import type { OperatorPause } from '../fleet/pause.js';
-import type { Freshness } from '../fleet/staleness.js';
+import type { StalenessPolicy } from '../fleet/staleness.js';
 import type { SiteHelper } from '../helper/site-helper.js';
 import type { EventSink, ProvisioningEvent, ReleaseCause } from '../model/event.js';
 import type { NodeEvent } from '../model/node-event.js';
@@ -28,13 +28,13 @@ export interface OverviewOptions {
     readonly helperSlots: number;
     readonly helperTimeoutMs: number;
   };
-  readonly fleet: Pick<Fleet, 'status' | 'roster'>;
-  readonly freshness: Pick<Freshness, 'intervalMs'>;
+  readonly fleet: Pick<Fleet, 'status' | 'hostReader'>;
+  readonly freshness: Pick<StalenessPolicy, 'intervalMs'>;
   readonly confirmations: Pick<Confirmations, 'pending' | 'waitsFor'>;
   readonly helper: Pick<SiteHelper, 'waiting'>;
-  readonly breaker: Pick<Breaker, 'standing'>;
+  readonly breaker: Pick<Breaker, 'status'>;
   readonly sightings: Pick<Sightings, 'statuses' | 'disconnectedReason'>;
-  readonly pause: Pick<OperatorPause, 'note'>;
+  readonly pause: Pick<OperatorPause, 'record'>;
   readonly readiness: () => Readiness;
   readonly log: () => EventLogStatus;
   readonly credentials: () => readonly CredentialState[];
@@ -50,17 +50,17 @@ export class Overview implements EventSink {
 
   constructor(options: OverviewOptions) {
     const { clock, confirmations } = options;
-    const { roster } = options.fleet;
+    const { hostReader } = options.fleet;
     this.#options = options;
     this.about = options.about;
     this.#tally = new RunCounters(clock);
     this.#history = new History({
       clock,
-      isKnown: (identity) => roster.get(identity) !== undefined,
+      isKnown: (identity) => hostReader.get(identity) !== undefined,
     });
     this.hosts = new HostQueries({
       clock,
-      roster,
+      roster: hostReader,
       history: this.#history,
       pendingConfirmation: (runId) => confirmations.waitsFor(runId),
       circumstances: () => this.#circumstances(),
@@ -76,13 +76,13 @@ export class Overview implements EventSink {
       ...about,
       bounds,
       readiness: readiness(),
-      pause: pause.note,
+      pause: pause.record,
       fleet: fleet.status,
       dropped,
       perSecond,
       outcomes,
       confirmations: { pending: confirmations.pending, confirmed, missed },
-      breaker: breaker.standing,
+      breaker: breaker.status,
       discoveries: sightings.statuses,
       log: log(),
       credentials: credentials(),
@@ -120,8 +120,8 @@ export class Overview implements EventSink {
     const { clock, bounds, pause, breaker, fleet, freshness, sightings, helper } = this.#options;
     return {
       now: clock.now(),
-      pause: pause.note,
-      breaker: breaker.standing,
+      pause: pause.record,
+      breaker: breaker.status,
       workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
       runsPerSecond: this.#tally.perSecond.runs,
       intervalMs: freshness.intervalMs,

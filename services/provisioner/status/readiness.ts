@@ -10,7 +10,7 @@ export interface ReadinessSources extends Pick<CredentialSources, 'certificate' 
   readonly stopping: boolean;
   readonly sightings: Pick<Sightings, 'disconnectedReason'>;
   readonly eventLog: Pick<EventLog, 'status'>;
-  readonly breaker: Pick<Breaker, 'standing'>;
+  readonly breaker: Pick<Breaker, 'status'>;
 }
 
 /** A failing event log, helper or signing key leaves the provisioner ready, with a warning in `but`. */
@@ -19,7 +19,7 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   const why = stopping ? 'stopping' : (certificate?.expiryMessage ?? sightings.disconnectedReason);
   if (why !== undefined) return { ready: false, why };
   const { failing, error } = eventLog.status;
-  const { open, reason } = breaker.standing;
+  const { open, reason } = breaker.status;
   const signing = signer?.lastSeen;
   const warnings = [
     ...(failing ? [`the event log is not written: ${error}`] : []),

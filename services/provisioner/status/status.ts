@@ -1,10 +1,10 @@
 // How the provisioner does, at this moment and since its start: gathered from its parts for whoever asks.
 
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
-import type { BreakerStanding } from '../fleet/breaker.js';
+import type { BreakerStatus } from '../fleet/breaker.js';
 import type { FleetStatus } from '../fleet/fleet.js';
 import type { WatchStatus } from '../sightings/watch.js';
-import type { PauseNote } from '../store/pause-store.js';
+import type { PauseRecord } from '../store/pause-store.js';
 import type { CredentialState } from './credentials.js';
 import type { RateName } from './rates.js';
 import type { OutcomeCount } from './run-counters.js';
@@ -45,7 +45,7 @@ export interface ProvisionerLimits {
 
 export interface ProvisionerStatus extends ProvisionerInfo {
   readonly readiness: Readiness;
-  readonly pause: PauseNote | undefined;
+  readonly pause: PauseRecord | undefined;
   readonly fleet: FleetStatus;
   readonly bounds: ProvisionerLimits;
   readonly dropped: number;
@@ -56,7 +56,7 @@ export interface ProvisionerStatus extends ProvisionerInfo {
     readonly confirmed: number;
     readonly missed: number;
   };
-  readonly breaker: BreakerStanding;
+  readonly breaker: BreakerStatus;
   /** In the order of the configuration. */
   readonly discoveries: readonly WatchStatus[];
   /** Undefined where there is none. */

@@ -1,7 +1,7 @@
 // Defines the storage interface for the operator's pause.
 
 /** What is known of a pause. */
-export interface PauseNote {
+export interface PauseRecord {
   /** Unix milliseconds. */
   readonly since: number;
   /** Who asked for it, as far as is known. */
@@ -12,7 +12,7 @@ export interface PauseNote {
 /** Where a pause is kept. */
 export interface PauseStore {
   /** @returns undefined where none is kept */
-  load(): Promise<PauseNote | undefined>;
-  save(note: PauseNote): Promise<void>;
+  load(): Promise<PauseRecord | undefined>;
+  save(record: PauseRecord): Promise<void>;
   clear(): Promise<void>;
 }

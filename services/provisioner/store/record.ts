@@ -37,7 +37,7 @@ export class RecordError extends Error {
 }
 
 const kinds = { event: 1, gap: 2 } as const;
-const places = { at: 1, gapLast: 9, headerLength: 9, header: 11 } as const;
+const offsets = { at: 1, gapLast: 9, headerLength: 9, header: 11 } as const;
 const gapLength = 17;
 const separator = '\0';
 
@@ -56,12 +56,12 @@ export function eventRecord(
   const { type, identity, runId, outcome, configurationDigest = '' } = header;
   const text = [type, identity, runId, outcome, configurationDigest].join(separator);
   const length = Buffer.byteLength(text);
-  const value = Buffer.allocUnsafe(places.header + length + bytes.length);
+  const value = Buffer.allocUnsafe(offsets.header + length + bytes.length);
   value.writeUInt8(kinds.event, 0);
-  value.writeDoubleBE(at, places.at);
-  value.writeUInt16BE(length, places.headerLength);
-  value.write(text, places.header);
-  value.set(bytes, places.header + length);
+  value.writeDoubleBE(at, offsets.at);
+  value.writeUInt16BE(length, offsets.headerLength);
+  value.write(text, offsets.header);
+  value.set(bytes, offsets.header + length);
   return { kind: 'EVENT', sequence, identity, value };
 }
 
@@ -69,8 +69,8 @@ export function eventRecord(
 export function gapValue({ at, last }: GapRecord): Buffer {
   const value = Buffer.alloc(gapLength);
   value.writeUInt8(kinds.gap, 0);
-  value.writeDoubleBE(at, places.at);
-  value.writeDoubleBE(last, places.gapLast);
+  value.writeDoubleBE(at, offsets.at);
+  value.writeDoubleBE(last, offsets.gapLast);
   return value;
 }
 
@@ -96,8 +96,8 @@ export function readRecord(first: number, value: Uint8Array): StoredRecord {
 }
 
 function readEvent(sequence: number, record: Buffer): StoredRecord {
-  const end = record.length < places.header ? 0 : places.header + record.readUInt16BE(places.headerLength);
-  const parts = record.toString('utf8', places.header, end).split(separator);
+  const end = record.length < offsets.header ? 0 : offsets.header + record.readUInt16BE(offsets.headerLength);
+  const parts = record.toString('utf8', offsets.header, end).split(separator);
   const [type, identity, runId, outcome, configurationDigest] = parts;
   if (parts.length !== 5 || end > record.length) throw new RecordError(`event ${sequence} is cut off`);
   const header = {
@@ -108,14 +108,14 @@ function readEvent(sequence: number, record: Buffer): StoredRecord {
     ...(configurationDigest && { configurationDigest }),
   } as EventHeader;
   const bytes = record.subarray(end);
-  return { at: record.readDoubleBE(places.at), item: { kind: 'EVENT', sequence, bytes, header } };
+  return { at: record.readDoubleBE(offsets.at), item: { kind: 'EVENT', sequence, bytes, header } };
 }
 
 function readGap(first: number, record: Buffer): StoredRecord {
-  const last = record.readDoubleBE(places.gapLast);
+  const last = record.readDoubleBE(offsets.gapLast);
   if (!Number.isSafeInteger(last) || last < first)
     throw new RecordError(`gap ${first} ends before it begins`);
-  return { at: record.readDoubleBE(places.at), item: { kind: 'GAP', first, last, reason: 'WRITE_FAILED' } };
+  return { at: record.readDoubleBE(offsets.at), item: { kind: 'GAP', first, last, reason: 'WRITE_FAILED' } };
 }
 
 /** Number of the first event of a record. */

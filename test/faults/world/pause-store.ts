@@ -1,15 +1,15 @@
 // What data_dir keeps of an operator's pause, in memory: it outlives the provisioners of its world.
 
-import type { PauseNote, PauseStore } from '../../../services/provisioner/store/pause-store.js';
+import type { PauseRecord, PauseStore } from '../../../services/provisioner/store/pause-store.js';
 
 export class PauseInMemory implements PauseStore {
-  #note: PauseNote | undefined;
+  #note: PauseRecord | undefined;
 
-  async load(): Promise<PauseNote | undefined> {
+  async load(): Promise<PauseRecord | undefined> {
     return this.#note;
   }
 
-  async save(note: PauseNote): Promise<void> {
+  async save(note: PauseRecord): Promise<void> {
     this.#note = note;
   }
 

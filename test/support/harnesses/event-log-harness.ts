@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { EventLog, type EventLogOptions } from '../../../services/provisioner/events/log/event-log.js';
 import type { LogItem } from '../../../services/provisioner/model/log-reader.js';
-import { judge } from '../../../services/provisioner/store/local/inspection/check-log.js';
+import { checkLog } from '../../../services/provisioner/store/local/inspection/check-log.js';
 import { openStore } from '../../../services/provisioner/store/local/open.js';
 import { type Change, type LogStore, StoreError } from '../../../services/provisioner/store/log-store.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
@@ -97,10 +97,10 @@ export function dataFolder(): string {
 export async function startEventLog(over: Partial<EventLogOptions> = {}, dataDir = dataFolder()) {
   const clock = new FakeClock();
   const log = silentLogger();
-  const disk = new Disk(await openStore({ dataDir, site: 'lab', clock, log, inspect: judge }));
+  const disk = new Disk(await openStore({ dataDir, site: 'lab', clock, log, inspect: checkLog }));
   const retention = { maxCount: 1_000_000, maxAgeMs: 7 * 86_400_000 };
   const encode: EventLogOptions['encode'] = (_event, { sequence }) => Buffer.from(`event ${sequence}`);
-  const events = new EventLog({ store: disk, clock, log, encode, retention, gatherMs: 0, ...over });
+  const events = new EventLog({ store: disk, clock, log, encode, retention, lingerMs: 0, ...over });
   onTestFinished(() => events.close());
   const publish = (count: number, name = 'a.example.net') => {
     for (let n = 0; n < count; n += 1) {

@@ -2,7 +2,7 @@
 
 import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
 import { Fleet, type FleetOptions } from '../../../services/provisioner/fleet/fleet.js';
-import { Freshness } from '../../../services/provisioner/fleet/staleness.js';
+import { StalenessPolicy } from '../../../services/provisioner/fleet/staleness.js';
 import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
 import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
 import type { FailureReason, Outcome } from '../../../services/provisioner/model/outcome.js';
@@ -17,7 +17,7 @@ export class FleetBench {
   readonly clock = new FakeClock();
   readonly runs = new FakeRuns();
   readonly sink = new RecordingSink();
-  readonly freshness = new Freshness(this.clock, intervalMs);
+  readonly freshness = new StalenessPolicy(this.clock, intervalMs);
   /** Incumbents that answer when they are asked. */
   readonly stillThere: SightedNode[] = [];
   readonly breaker: Breaker;
@@ -37,11 +37,11 @@ export class FleetBench {
       backoffMaxMs: 1_800_000,
       clock,
       random,
-      freshness: this.freshness,
+      staleness: this.freshness,
       breaker: this.breaker,
       startRun: this.runs.start,
       isStillThere: (incumbent) => Promise.resolve(this.stillThere.includes(incumbent)),
-      arrived: () => {},
+      onProvisioned: () => {},
       rolledBack: () => false,
       sink,
       ...over,

@@ -114,7 +114,7 @@ describe('an event log that cannot be written', () => {
   });
 
   it('loses the oldest where there are too many to keep, at once', async () => {
-    const { events, clock, disk, publish, committed } = await startEventLog({ pendingBytes: 1_000 });
+    const { events, clock, disk, publish, committed } = await startEventLog({ maxPendingBytes: 1_000 });
     disk.isFull = true;
     publish(10);
     await clock.advance(1_000);

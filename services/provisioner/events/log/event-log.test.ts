@@ -62,7 +62,7 @@ describe('the event log', () => {
   });
 
   it('writes at once after a quiet time, and what comes within 20 ms of that together', async () => {
-    const { events, clock, disk, publish, committed } = await startEventLog({ gatherMs: 20 });
+    const { events, clock, disk, publish, committed } = await startEventLog({ lingerMs: 20 });
     const written: number[] = [];
     disk.writing = ({ added }) => written.push(added.length);
     publish(1);

@@ -9,12 +9,12 @@ import type { EventHeader, EventLogReader, LogItem, ReadRange } from '../../mode
 import { type LogStore, StoreError } from '../../store/log-store.js';
 import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.js';
 import { headerOf } from './header.js';
-import { type Moment, Pending } from './pending.js';
+import { type Moment, PendingEvents } from './pending.js';
 import { readItems } from './reading.js';
 import { Retention, type RetentionLimits } from './retention.js';
 import type { EventLogStatus } from './status.js';
 import { readTimeline } from './timeline.js';
-import { Pace } from './write-pacer.js';
+import { WritePacer } from './write-pacer.js';
 
 /** What an event is told with. */
 export interface Envelope {
@@ -35,57 +35,62 @@ export interface EventLogOptions {
   readonly encode: EncodeEvent;
   readonly retention: RetentionLimits;
   /** What may wait to be written. */
-  readonly pendingBytes?: number;
+  readonly maxPendingBytes?: number;
   /** From one write to the next, at least: what comes meanwhile is written together. The first comes at once. */
-  readonly gatherMs?: number;
+  readonly lingerMs?: number;
 }
 
 /** Bytes that wait to be written, at most. */
-const defaultPendingBytes = 64 * 1024 * 1024;
+const defaultMaxPendingBytes = 64 * 1024 * 1024;
 /** Events that are written at once, and as many may be removed: fewer where there is no room for more. */
-const batch = { most: 1_000, least: 16 } as const;
+const batch = { max: 1_000, min: 16 } as const;
 /** A write costs about as much with one event as with fifty, and may wake readers: milliseconds between two. */
-const defaultGatherMs = 50;
+const defaultLingerMs = 50;
 const retryMs = 1_000;
 /** How long an event waits for a log that cannot be written: a short failure loses nothing. */
-const patienceMs = 5_000;
+const writeRetryTimeoutMs = 5_000;
 /** How often age is looked at while nothing happens. */
-const restLookMs = 60_000;
+const idleRetentionCheckMs = 60_000;
 
 export class EventLog implements EventSink, EventLogReader {
   readonly #options: EventLogOptions;
   readonly #store: LogStore;
-  readonly #pending: Pending;
+  readonly #pending: PendingEvents;
   readonly #retention: Retention;
-  readonly #pace: Pace;
+  readonly #pacer: WritePacer;
   readonly #listeners = new Set<() => void>();
-  #given: number;
+  #lastAssigned: number;
   #first: number;
   #last: number;
   #lost = 0;
   /** Why the last try failed; undefined where it did not. */
   #error: string | undefined;
   /** Events that are written at once, for the time being. */
-  #batchSize: number = batch.most;
+  #batchSize: number = batch.max;
   /** When tries began to fail, monotonic milliseconds. */
   #failingSince = 0;
   /** Whether something was lost since the last write. */
-  #losing = false;
-  #working: Promise<void> | undefined;
+  #lossLogged = false;
+  #flushing: Promise<void> | undefined;
   #timer: Timer | undefined;
   #closed = false;
 
   constructor(options: EventLogOptions) {
-    const { store, retention, pendingBytes = defaultPendingBytes, gatherMs = defaultGatherMs } = options;
+    const {
+      store,
+      retention,
+      maxPendingBytes = defaultMaxPendingBytes,
+      lingerMs = defaultLingerMs,
+    } = options;
     this.#options = options;
     this.#store = store;
-    this.#pending = new Pending(pendingBytes);
+    this.#pending = new PendingEvents(maxPendingBytes);
     this.#retention = new Retention(store, retention);
-    this.#pace = new Pace(options.clock, gatherMs);
-    this.#given = store.last;
+    this.#pacer = new WritePacer(options.clock, lingerMs);
+    this.#lastAssigned = store.last;
     this.#last = store.last;
     this.#first = store.removed + 1;
-    this.#lookAgainIn(restLookMs);
+    this.#scheduleWake(idleRetentionCheckMs);
     this.#wake();
   }
 
@@ -116,13 +121,13 @@ export class EventLog implements EventSink, EventLogReader {
   publish(event: ProvisioningEvent): void {
     if (this.#closed) return;
     const now = this.#now;
-    this.#given += 1;
-    const record = this.#encoded(event, this.#given, now.at);
+    this.#lastAssigned += 1;
+    const record = this.#encode(event, this.#lastAssigned, now.at);
     if (record === undefined) {
-      this.#pending.lose(this.#given, now);
+      this.#pending.lose(this.#lastAssigned, now);
       this.#lost += 1;
     } else {
-      this.#count(this.#pending.add(record, now));
+      this.#countLost(this.#pending.add(record, now));
     }
     if (this.#error === undefined) this.#wake();
   }
@@ -160,12 +165,12 @@ export class EventLog implements EventSink, EventLogReader {
     if (this.#closed) return;
     this.#closed = true;
     this.#timer?.cancel();
-    this.#pace.hurry();
-    await this.#working;
-    await this.#work();
+    this.#pacer.skipWait();
+    await this.#flushing;
+    await this.#flush();
     this.#timer?.cancel();
     if (this.#pending.size > 0) {
-      const unwritten = this.#given - this.#last;
+      const unwritten = this.#lastAssigned - this.#last;
       this.#options.log.error({ unwritten, why: this.#error }, 'the event log ends with events unwritten');
     }
     await this.#store.close();
@@ -176,7 +181,7 @@ export class EventLog implements EventSink, EventLogReader {
     return { at: clock.now(), monotonic: clock.monotonic() };
   }
 
-  #encoded(event: ProvisioningEvent, sequence: number, at: number): EventRecord | undefined {
+  #encode(event: ProvisioningEvent, sequence: number, at: number): EventRecord | undefined {
     try {
       const bytes = this.#options.encode(event, { sequence, id: randomUUID(), at });
       return eventRecord(sequence, at, headerOf(event), bytes);
@@ -190,11 +195,11 @@ export class EventLog implements EventSink, EventLogReader {
   }
 
   #wake(): void {
-    if (this.#working !== undefined || this.#closed) return;
-    this.#working = new Promise((resolve) => {
-      this.#pace.next(() => {
-        void this.#work().then((hasWritten) => {
-          this.#working = undefined;
+    if (this.#flushing !== undefined || this.#closed) return;
+    this.#flushing = new Promise((resolve) => {
+      this.#pacer.next(() => {
+        void this.#flush().then((hasWritten) => {
+          this.#flushing = undefined;
           resolve();
           // What was published meanwhile, and what is too much since.
           if ((hasWritten || this.#pending.size > 0) && this.#error === undefined) this.#wake();
@@ -204,42 +209,42 @@ export class EventLog implements EventSink, EventLogReader {
   }
 
   /** Writes until what waits is less than is written at once, or writing fails. @returns whether it wrote something */
-  async #work(): Promise<boolean> {
+  async #flush(): Promise<boolean> {
     let hasWritten = false;
     for (;;) {
       if (this.#pending.size > 0 && this.#error === undefined) await this.#store.prepare();
-      const most = this.#batchSize;
-      const added = this.#pending.take(most);
+      const max = this.#batchSize;
+      const added = this.#pending.take(max);
       let removed: readonly StoredRecord[];
       try {
-        removed = this.#expired(most);
+        removed = this.#expired(max);
         // While it fails an empty write is a try as well.
         if (added.length === 0 && removed.length === 0 && this.#error === undefined) return hasWritten;
         await this.#store.write({ added, removed });
       } catch (error) {
-        this.#count(this.#pending.giveBack(this.#now));
-        const isLeast = this.#batchSize === batch.least;
-        this.#batchSize = Math.max(batch.least, Math.floor(this.#batchSize / 4));
-        if (!isLeast) continue;
+        this.#countLost(this.#pending.writeFailed(this.#now));
+        const wasSmallest = this.#batchSize === batch.min;
+        this.#batchSize = Math.max(batch.min, Math.floor(this.#batchSize / 4));
+        if (!wasSmallest) continue;
         this.#failed(error);
         return false;
       }
       hasWritten = true;
-      this.#batchSize = Math.min(batch.most, this.#batchSize * 2);
+      this.#batchSize = Math.min(batch.max, this.#batchSize * 2);
       this.#pending.written();
       this.#first = this.#store.removed + 1;
       const newest = added.at(-1);
       if (newest !== undefined) this.#last = lastOf(newest);
       this.#succeeded();
       for (const listener of this.#listeners) listener();
-      if (added.length < most && removed.length < most) return true;
+      if (added.length < max && removed.length < max) return true;
     }
   }
 
   /** What cannot be read is not removed now: a store that is shut is opened by the write that follows. */
-  #expired(most: number): readonly StoredRecord[] {
+  #expired(max: number): readonly StoredRecord[] {
     try {
-      return this.#retention.expired(this.#options.clock.now(), most);
+      return this.#retention.expired(this.#options.clock.now(), max);
     } catch (error) {
       if (error instanceof StoreError) return [];
       throw error;
@@ -254,32 +259,32 @@ export class EventLog implements EventSink, EventLogReader {
     }
     if (this.#error === undefined) this.#failingSince = now.monotonic;
     this.#error = why;
-    const tooLong = now.monotonic - patienceMs;
-    if (this.#failingSince <= tooLong) this.#count(this.#pending.loseOlder(tooLong, now));
-    this.#lookAgainIn(retryMs);
+    const cutoff = now.monotonic - writeRetryTimeoutMs;
+    if (this.#failingSince <= cutoff) this.#countLost(this.#pending.loseOlder(cutoff, now));
+    this.#scheduleWake(retryMs);
   }
 
   #succeeded(): void {
-    this.#losing = false;
+    this.#lossLogged = false;
     if (this.#error === undefined) return;
     this.#error = undefined;
     this.#options.log.info({ lost: this.#lost }, 'the event log is written again');
-    this.#lookAgainIn(restLookMs);
+    this.#scheduleWake(idleRetentionCheckMs);
   }
 
-  #count(lost: number): void {
+  #countLost(lost: number): void {
     this.#lost += lost;
-    if (lost === 0 || this.#losing) return;
-    this.#losing = true;
+    if (lost === 0 || this.#lossLogged) return;
+    this.#lossLogged = true;
     const { log } = this.#options;
     const what = { lost: this.#lost };
     log.error(what, 'events are lost that could not be written; subscribers will be told which');
   }
 
-  #lookAgainIn(ms: number): void {
+  #scheduleWake(ms: number): void {
     this.#timer?.cancel();
     this.#timer = this.#options.clock.setTimer(ms, () => {
-      this.#lookAgainIn(restLookMs);
+      this.#scheduleWake(idleRetentionCheckMs);
       this.#wake();
     });
   }

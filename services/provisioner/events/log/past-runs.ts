@@ -7,7 +7,7 @@ import { RecordError } from '../../store/record.js';
 import type { EventLog } from './event-log.js';
 
 /** Events of a node that are looked at, from the newest on. */
-const mostLookedAt = 200;
+const maxScanned = 200;
 
 export class PastRuns {
   readonly #log: Pick<EventLog, 'newest'>;
@@ -30,7 +30,7 @@ export class PastRuns {
   }
 
   #isUnsettled(identity: Identity, runId: RunId): boolean {
-    for (const { header } of this.#log.newest(identity, mostLookedAt)) {
+    for (const { header } of this.#log.newest(identity, maxScanned)) {
       if (header.runId !== runId) continue;
       if (header.type === 'NODE_CONFIRMED' || header.type === 'ACTIVATION_FAILED') return false;
       if (header.type === 'RUN_FINISHED' && !header.configurationDigest) return false;
@@ -42,7 +42,7 @@ export class PastRuns {
 
   #find(identity: Identity, runId: RunId): PastRun | undefined {
     let ended: PastRun | undefined;
-    for (const { at, header } of this.#log.newest(identity, mostLookedAt)) {
+    for (const { at, header } of this.#log.newest(identity, maxScanned)) {
       if (header.runId !== runId) continue;
       if (header.type === 'NODE_CONFIRMED') return { confirmed: true };
       if (header.type === 'RUN_FINISHED') {

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type EventRecord, firstOf, type LogRecord, lastOf } from '../../store/record.js';
-import { Pending } from './pending.js';
+import { PendingEvents } from './pending.js';
 
 const later = { at: 2_000, monotonic: 1_000 };
 /** With what else an event costs, a quarter of the room. */
@@ -16,8 +16,8 @@ function at(monotonic: number) {
 }
 
 /** With so many events, of which each came a millisecond after the one before. */
-function waiting(events: number, limit = 1_000): Pending {
-  const pending = new Pending(limit);
+function waiting(events: number, limit = 1_000): PendingEvents {
+  const pending = new PendingEvents(limit);
   for (let n = 1; n <= events; n += 1) expect(pending.add(record(n), at(n))).toBe(0);
   return pending;
 }
@@ -28,13 +28,13 @@ function told(records: readonly LogRecord[]): string[] {
   );
 }
 
-const all = (pending: Pending) => told(pending.take(1_000));
+const all = (pending: PendingEvents) => told(pending.take(1_000));
 
 describe('events that wait to be written', () => {
   it('wait in order and are there until they are written', () => {
     const pending = waiting(4);
     expect(told(pending.take(2))).toEqual(['1', '2']);
-    pending.giveBack(later);
+    pending.writeFailed(later);
     expect(told(pending.take(3))).toEqual(['1', '2', '3']);
     pending.written();
     expect(all(pending)).toEqual(['4']);
@@ -63,7 +63,7 @@ describe('events that wait to be written', () => {
     expect(pending.loseOlder(2, at(11))).toBe(0);
     expect(pending.loseOlder(3, at(12))).toBe(1);
     expect(all(pending)).toEqual(['1-3 at 1012', '4']);
-    pending.giveBack(later);
+    pending.writeFailed(later);
     expect(pending.loseOlder(100, at(200))).toBe(1);
     expect(all(pending)).toEqual(['1-4 at 1200']);
     expect(pending.bytes).toBe(0);
@@ -75,7 +75,7 @@ describe('events that wait to be written', () => {
     pending.lose(3, at(3));
     pending.add(record(4), at(4));
     expect(all(pending)).toEqual(['1', '2-3 at 1003', '4']);
-    pending.giveBack(later);
+    pending.writeFailed(later);
     expect(pending.loseOlder(4, at(9))).toBe(2);
     expect(all(pending)).toEqual(['1-4 at 1009']);
   });
@@ -91,7 +91,7 @@ describe('events that wait to be written', () => {
     const failed = waiting(4);
     failed.take(2);
     failed.add(record(5), at(5));
-    expect(failed.giveBack(at(7))).toBe(2);
+    expect(failed.writeFailed(at(7))).toBe(2);
     expect(all(failed)).toEqual(['1-3 at 1007', '4', '5']);
   });
 
@@ -105,7 +105,7 @@ describe('events that wait to be written', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const limit = 2_000;
-        const pending = new Pending(limit);
+        const pending = new PendingEvents(limit);
         const log: LogRecord[] = [];
         let taken: readonly LogRecord[] = [];
         let [given, lost, now] = [0, 0, 0];
@@ -122,13 +122,13 @@ describe('events that wait to be written', () => {
             log.push(...taken);
             taken = [];
           } else {
-            lost += pending.giveBack(at(now));
+            lost += pending.writeFailed(at(now));
             taken = [];
             if (one.kind === 'age') lost += pending.loseOlder(now - one.ms, at(now));
           }
           expect(pending.bytes).toBeLessThanOrEqual(limit);
         }
-        lost += pending.giveBack(at(now));
+        lost += pending.writeFailed(at(now));
         log.push(...pending.take(1_000));
         let last = 0;
         for (const one of log) {

@@ -3,7 +3,7 @@
 
 import { type EventRecord, firstOf, type GapRecord, type LogRecord, lastOf } from '../../store/record.js';
 
-interface Waiting {
+interface PendingRecord {
   readonly record: LogRecord;
   /** When it began to wait, by a clock that never goes back: milliseconds. */
   readonly since: number;
@@ -18,17 +18,17 @@ export interface Moment {
 /** What an event costs besides its bytes, about. */
 const overheadBytes = 200;
 
-export class Pending {
-  readonly #limitBytes: number;
-  #waiting: Waiting[] = [];
+export class PendingEvents {
+  readonly #maxBytes: number;
+  #waiting: PendingRecord[] = [];
   /** So many of the first are being written: nothing happens to them until it is known what became of that. */
-  #taken = 0;
+  #inFlight = 0;
   /** What waits behind those that are being written begins with a gap to which they belong, if they are not written. */
-  #lostBehindTaken = false;
+  #gapAfterInFlight = false;
   #bytes = 0;
 
-  constructor(limitBytes: number) {
-    this.#limitBytes = limitBytes;
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
   get size(): number {
@@ -46,8 +46,8 @@ export class Pending {
    */
   add(record: EventRecord, now: Moment): number {
     const bytes = costOf(record);
-    const excess = this.#bytes + bytes - this.#limitBytes;
-    let index = this.#taken;
+    const excess = this.#bytes + bytes - this.#maxBytes;
+    let index = this.#inFlight;
     for (let freed = 0; freed < excess; index += 1) {
       const oldest = this.#waiting[index];
       if (oldest === undefined) {
@@ -56,8 +56,8 @@ export class Pending {
       }
       freed += costOf(oldest.record);
     }
-    const lost = index > this.#taken ? this.#loseUntil(index, now.at) : 0;
-    if (lost > 0) this.#lostBehindTaken = this.#taken > 0;
+    const lost = index > this.#inFlight ? this.#loseUntil(index, now.at) : 0;
+    if (lost > 0) this.#gapAfterInFlight = this.#inFlight > 0;
     this.#waiting.push({ record, since: now.monotonic });
     this.#bytes += bytes;
     return lost;
@@ -65,7 +65,7 @@ export class Pending {
 
   /** An event will never be written, whatever becomes of those before it. */
   lose(sequence: number, { at, monotonic }: Moment): void {
-    const newest = this.#waiting.length > this.#taken ? this.#waiting.at(-1) : undefined;
+    const newest = this.#waiting.length > this.#inFlight ? this.#waiting.at(-1) : undefined;
     const first = newest?.record.kind === 'GAP' ? newest.record.first : sequence;
     if (first < sequence) this.#waiting.pop();
     this.#waiting.push({ record: { kind: 'GAP', first, last: sequence, at }, since: monotonic });
@@ -77,22 +77,22 @@ export class Pending {
    * @returns how many events were lost
    */
   loseOlder(since: number, { at }: Moment): number {
-    const index = this.#waiting.findIndex((one) => one.since > since);
+    const index = this.#waiting.findIndex((entry) => entry.since > since);
     return this.#loseUntil(index < 0 ? this.#waiting.length : index, at);
   }
 
   /** The first ones, to be written: they stay until {@link written}. */
-  take(most: number): readonly LogRecord[] {
-    const records = this.#waiting.slice(0, most).map(({ record }) => record);
-    this.#taken = records.length;
+  take(max: number): readonly LogRecord[] {
+    const records = this.#waiting.slice(0, max).map(({ record }) => record);
+    this.#inFlight = records.length;
     return records;
   }
 
   /** What was taken is in the log. */
   written(): void {
-    for (const { record } of this.#waiting.splice(0, this.#taken)) this.#bytes -= costOf(record);
-    this.#taken = 0;
-    this.#lostBehindTaken = false;
+    for (const { record } of this.#waiting.splice(0, this.#inFlight)) this.#bytes -= costOf(record);
+    this.#inFlight = 0;
+    this.#gapAfterInFlight = false;
   }
 
   /**
@@ -100,16 +100,16 @@ export class Pending {
    *
    * @returns how many events were lost
    */
-  giveBack({ at }: Moment): number {
-    const end = this.#lostBehindTaken ? this.#taken + 1 : 0;
-    this.#taken = 0;
-    this.#lostBehindTaken = false;
+  writeFailed({ at }: Moment): number {
+    const end = this.#gapAfterInFlight ? this.#inFlight + 1 : 0;
+    this.#inFlight = 0;
+    this.#gapAfterInFlight = false;
     return this.#loseUntil(end, at);
   }
 
   /** Makes one gap of what waits from those that are being written up to an index. @returns how many events that are */
   #loseUntil(end: number, at: number): number {
-    const start = this.#taken;
+    const start = this.#inFlight;
     const lost = this.#waiting.slice(start, end);
     const [oldest, newest] = [lost.at(0), lost.at(-1)];
     if (oldest === undefined || newest === undefined) return 0;

@@ -4,7 +4,7 @@ import type { LogItem } from '../../model/log-reader.js';
 import type { LogStore } from '../../store/log-store.js';
 import { firstOf } from '../../store/record.js';
 
-export interface Wanted {
+export interface ReadRange {
   /** Number of the event that they come after. */
   readonly after: number;
   readonly max: number;
@@ -15,7 +15,7 @@ export interface Wanted {
 }
 
 /** @throws RecordError where the log is damaged */
-export function readItems(store: Pick<LogStore, 'read'>, { after, max, first, last }: Wanted): LogItem[] {
+export function readItems(store: Pick<LogStore, 'read'>, { after, max, first, last }: ReadRange): LogItem[] {
   if (after >= last || max < 1) return [];
   const items = store
     .read(Math.max(after + 1, first), max)

@@ -11,7 +11,7 @@ export interface RetentionLimits {
 }
 
 /** A log that is full loses as many as it gains, few at a time: not many more are read for that. */
-const readFirst = 16;
+const initialReadSize = 16;
 
 export class Retention {
   readonly #limits: RetentionLimits;
@@ -28,9 +28,9 @@ export class Retention {
    * What is to be removed now, oldest first: a part where it is a lot, so that removing it delays nobody.
    *
    * @param now Unix milliseconds
-   * @param most records that are removed at once
+   * @param max records that are removed at once
    */
-  expired(now: number, most: number): readonly StoredRecord[] {
+  expired(now: number, max: number): readonly StoredRecord[] {
     const { removed, last } = this.#store;
     if (last === removed) return [];
     if (this.#oldest === undefined || lastOf(this.#oldest.item) <= removed) {
@@ -39,8 +39,8 @@ export class Retention {
     if (this.#oldest === undefined || !this.#isExpired(this.#oldest, now)) return [];
     const expired: StoredRecord[] = [];
     let from = removed + 1;
-    for (let size = readFirst; expired.length < most; size *= 2) {
-      const records = this.#store.read(from, Math.min(size, most - expired.length));
+    for (let size = initialReadSize; expired.length < max; size *= 2) {
+      const records = this.#store.read(from, Math.min(size, max - expired.length));
       for (const record of records) {
         if (!this.#isExpired(record, now)) return expired;
         expired.push(record);

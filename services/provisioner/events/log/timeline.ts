@@ -7,7 +7,7 @@ import { firstOf, lastOf } from '../../store/record.js';
 type TimelineStore = Pick<LogStore, 'numbers' | 'record'>;
 
 /** What readers may see: from the oldest that is not removed to the last that is committed. */
-export interface Bounds {
+export interface VisibleRange {
   readonly first: number;
   readonly last: number;
 }
@@ -16,25 +16,27 @@ export interface Bounds {
 export function readTimeline(
   store: TimelineStore,
   identity: string,
-  stretch: ReadRange,
-  bounds: Bounds,
+  range: ReadRange,
+  visible: VisibleRange,
 ): LogItem[] {
-  return stretch.order === 'OLDEST_FIRST'
-    ? forward(store, identity, stretch, bounds)
-    : backward(store, identity, stretch, bounds);
+  return range.order === 'OLDEST_FIRST'
+    ? forward(store, identity, range, visible)
+    : backward(store, identity, range, visible);
 }
 
 function forward(
   store: TimelineStore,
   identity: string,
   { at, max }: ReadRange,
-  { first, last }: Bounds,
+  { first, last }: VisibleRange,
 ): LogItem[] {
   const from = Math.max(at + 1, first);
   const span = { from, max, order: 'OLDEST_FIRST' } as const;
   const numbers = [
-    ...store.numbers(gaps, { from: from - 1, max: 1, order: 'NEWEST_FIRST' }),
-    ...[...store.numbers(gaps, span), ...store.numbers(identity, span)].sort((one, other) => one - other),
+    ...store.numbers(gapIdentity, { from: from - 1, max: 1, order: 'NEWEST_FIRST' }),
+    ...[...store.numbers(gapIdentity, span), ...store.numbers(identity, span)].sort(
+      (one, other) => one - other,
+    ),
   ];
   const items = itemsAt(store, numbers)
     .filter((item) => lastOf(item) >= from && firstOf(item) <= last)
@@ -47,11 +49,11 @@ function backward(
   store: TimelineStore,
   identity: string,
   { at, max }: ReadRange,
-  { first, last }: Bounds,
+  { first, last }: VisibleRange,
 ): LogItem[] {
   const from = Math.min(at, last);
   const span = { from, max, order: 'NEWEST_FIRST' } as const;
-  const numbers = [...store.numbers(gaps, span), ...store.numbers(identity, span)];
+  const numbers = [...store.numbers(gapIdentity, span), ...store.numbers(identity, span)];
   return itemsAt(
     store,
     numbers.sort((one, other) => other - one),
@@ -62,7 +64,7 @@ function backward(
 }
 
 /** Gaps are of no node. */
-const gaps = '';
+const gapIdentity = '';
 
 function itemsAt(store: TimelineStore, numbers: readonly number[]): LogItem[] {
   return numbers.flatMap((number) => store.record(number)?.item ?? []);

@@ -3,39 +3,39 @@
 
 import type { Clock } from '../../../../shared/async/clock.js';
 
-export class Pace {
+export class WritePacer {
   readonly #clock: Clock;
-  readonly #ms: number;
-  #begunAt = Number.NEGATIVE_INFINITY;
-  #hurry: (() => void) | undefined;
+  readonly #minIntervalMs: number;
+  #lastStartedAt = Number.NEGATIVE_INFINITY;
+  #startNow: (() => void) | undefined;
 
-  /** @param ms from the begin of one write to that of the next, at least */
-  constructor(clock: Clock, ms: number) {
+  /** @param minIntervalMs from the begin of one write to that of the next, at least */
+  constructor(clock: Clock, minIntervalMs: number) {
     this.#clock = clock;
-    this.#ms = ms;
+    this.#minIntervalMs = minIntervalMs;
   }
 
   /** Calls back when the next write is due, in another turn of the event loop. Only one waits at a time. */
   next(write: () => void): void {
     const begin = () => {
-      this.#hurry = undefined;
-      this.#begunAt = this.#clock.monotonic();
+      this.#startNow = undefined;
+      this.#lastStartedAt = this.#clock.monotonic();
       write();
     };
-    const left = this.#begunAt + this.#ms - this.#clock.monotonic();
+    const left = this.#lastStartedAt + this.#minIntervalMs - this.#clock.monotonic();
     if (left <= 0) {
       setImmediate(begin);
       return;
     }
     const timer = this.#clock.setTimer(left, begin);
-    this.#hurry = () => {
+    this.#startNow = () => {
       timer.cancel();
       begin();
     };
   }
 
   /** What waits for its time has waited enough. */
-  hurry(): void {
-    this.#hurry?.();
+  skipWait(): void {
+    this.#startNow?.();
   }
 }

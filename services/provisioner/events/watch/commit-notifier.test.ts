@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
-import { Commits, lingerMs } from './commit-notifier.js';
+import { CommitNotifier, lingerMs } from './commit-notifier.js';
 
 function setUp() {
   const log = new FakeEventLog();
   const clock = new FakeClock();
-  const commits = new Commits(log, clock);
+  const commits = new CommitNotifier(log, clock);
   const flushes: { readonly at: number; readonly last: number }[] = [];
   const subscribe = () =>
     commits.onFlush(() => flushes.push({ at: clock.monotonic(), last: commits.flushed }));

@@ -2,7 +2,7 @@
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { EventLogReader } from '../../model/log-reader.js';
-import { mostEvents } from './log-slice.js';
+import { maxBatchEvents } from './log-slice.js';
 
 /** Minimum time between a flush and the next flush of a partial batch. */
 export const lingerMs = 100;
@@ -11,7 +11,7 @@ export const lingerMs = 100;
  * Flushes full batches immediately, and a partial batch once `lingerMs` have passed since the previous flush.
  * All watches of a log share one instance.
  */
-export class Commits {
+export class CommitNotifier {
   readonly #log: EventLogReader;
   readonly #clock: Clock;
   readonly #listeners = new Set<() => void>();
@@ -48,7 +48,7 @@ export class Commits {
     const pending = last - this.#flushed;
     if (pending <= 0) return;
     if (this.#listeners.size === 0 || this.#remainingLingerMs <= 0) this.#flush(last);
-    else if (pending >= mostEvents) this.#flush(last - (pending % mostEvents));
+    else if (pending >= maxBatchEvents) this.#flush(last - (pending % maxBatchEvents));
     if (this.#flushed < last) {
       this.#timer ??= this.#clock.setTimer(this.#remainingLingerMs, () => this.#flush(this.#log.last));
     }

@@ -6,7 +6,7 @@ import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
 import type { Order } from '../../model/log-reader.js';
 import { type EventFilter, everyEvent } from './filter.js';
-import { firstPlace, list, mostLookedAt, type Page, type Place } from './listing.js';
+import { type Cursor, firstCursor, list, maxScanned, type Page } from './listing.js';
 
 const { signal } = new AbortController();
 
@@ -16,13 +16,13 @@ class Lister {
   readonly #turns = new TimeSlicer(new FakeClock());
   readonly #filter: EventFilter;
   readonly #size: number;
-  place: Place | undefined;
+  place: Cursor | undefined;
 
   constructor(log: FakeEventLog, order: Order, options: { size?: number; filter?: EventFilter } = {}) {
     this.log = log;
     this.#size = options.size ?? 100;
     this.#filter = options.filter ?? everyEvent;
-    this.place = firstPlace(log, order);
+    this.place = firstCursor(log, order);
   }
 
   async page(): Promise<Page> {
@@ -31,7 +31,7 @@ class Lister {
       log: this.log,
       turns: this.#turns,
       filter: this.#filter,
-      place: this.place,
+      cursor: this.place,
       size: this.#size,
       signal,
     });
@@ -112,7 +112,7 @@ describe('a listing', () => {
   it('looks at so many events for one page, whatever matches', async () => {
     const log = new FakeEventLog();
     log.append([{ type: 'PAUSED' }]);
-    log.append(plain(4 * mostLookedAt));
+    log.append(plain(4 * maxScanned));
     const filter = { ...everyEvent, types: new Set(['PAUSED']) };
     for (const order of ['OLDEST_FIRST', 'NEWEST_FIRST'] as const) {
       expect(await new Lister(log, order, { filter }).all()).toEqual({ events: [1], gaps: [], pages: 4 });
@@ -122,11 +122,11 @@ describe('a listing', () => {
   it('of one node looks at its events alone, and at gaps', async () => {
     const log = new FakeEventLog();
     log.append([{ identity: 'a' }]);
-    log.append(plain(4 * mostLookedAt));
+    log.append(plain(4 * maxScanned));
     log.lose(3);
     log.append([{ identity: 'a' }]);
     const filter = { ...everyEvent, identity: 'a' };
-    const newest = 4 * mostLookedAt + 5;
+    const newest = 4 * maxScanned + 5;
     const gaps = [`WRITE_FAILED ${newest - 3}-${newest - 1}`];
     const forward = { events: [1, newest], gaps, pages: 1 };
     expect(await new Lister(log, 'OLDEST_FIRST', { filter }).all()).toEqual(forward);

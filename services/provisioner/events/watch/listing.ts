@@ -4,10 +4,10 @@
 import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import type { EventLogReader, LogItem, Order } from '../../model/log-reader.js';
 import { type EventFilter, matches } from './filter.js';
-import { lastOf, type Missing, mostBytes, mostEvents, readItems } from './log-slice.js';
+import { type Gap, lastOf, maxBatchBytes, maxBatchEvents, readItems } from './log-slice.js';
 
 /** Where a page begins. */
-export interface Place {
+export interface Cursor {
   readonly order: Order;
   /** Oldest first: number of the event after which it goes on. Newest first: that of the next to look at. */
   readonly at: number;
@@ -18,86 +18,92 @@ export interface Place {
 export interface Page {
   /** Serialised, in the order asked for. */
   readonly events: readonly Buffer[];
-  readonly gaps: readonly Missing[];
+  readonly gaps: readonly Gap[];
   /** Where the next page begins; undefined after the last. */
-  readonly next: Place | undefined;
+  readonly next: Cursor | undefined;
 }
 
 export interface ListingOptions {
   readonly log: EventLogReader;
   readonly turns: TimeSlicer;
   readonly filter: EventFilter;
-  readonly place: Place;
+  readonly cursor: Cursor;
   /** The most events on the page. */
   readonly size: number;
   readonly signal: AbortSignal;
 }
 
 /** The most events that one page looks at. */
-export const mostLookedAt = 10_000;
+export const maxScanned = 10_000;
 
 /** Where a listing of all that the log has begins. */
-export function firstPlace({ first, last }: EventLogReader, order: Order): Place {
+export function firstCursor({ first, last }: EventLogReader, order: Order): Cursor {
   const oldest = Math.max(first, 1);
   return { order, oldest, at: order === 'OLDEST_FIRST' ? oldest - 1 : last };
 }
 
 /** @throws the signal's reason; what reading the log throws */
 export async function list(options: ListingOptions): Promise<Page> {
-  const page = new Filling(options);
-  return options.place.order === 'OLDEST_FIRST' ? forward(options, page) : backward(options, page);
+  const page = new PageBuilder(options);
+  return options.cursor.order === 'OLDEST_FIRST' ? forward(options, page) : backward(options, page);
 }
 
-async function forward({ log, turns, filter, place, signal }: ListingOptions, page: Filling): Promise<Page> {
-  let { at } = place;
+async function forward(
+  { log, turns, filter, cursor, signal }: ListingOptions,
+  page: PageBuilder,
+): Promise<Page> {
+  let { at } = cursor;
   while (at < log.last) {
-    if (page.hasLookedEnough) return page.until({ ...place, at });
+    if (page.scanLimitReached) return page.build({ ...cursor, at });
     const items = await turns.run(() => {
       signal.throwIfAborted();
       return itemsAfter(log, filter, at);
     });
     if (items.length === 0) break;
     for (const item of items) {
-      if (!page.take(item)) return page.until({ ...place, at });
+      if (!page.add(item)) return page.build({ ...cursor, at });
       at = lastOf(item);
     }
   }
-  return page.until(undefined);
+  return page.build(undefined);
 }
 
-async function backward({ log, turns, filter, place, signal }: ListingOptions, page: Filling): Promise<Page> {
-  let { at } = place;
+async function backward(
+  { log, turns, filter, cursor, signal }: ListingOptions,
+  page: PageBuilder,
+): Promise<Page> {
+  let { at } = cursor;
   while (at >= Math.max(log.first, 1)) {
-    if (page.hasLookedEnough) return page.until({ ...place, at });
+    if (page.scanLimitReached) return page.build({ ...cursor, at });
     const items = await turns.run(() => {
       signal.throwIfAborted();
       return itemsBefore(log, filter, at);
     });
     if (items.length === 0) break;
     for (const item of items) {
-      if (!page.take(item)) return page.until({ ...place, at });
+      if (!page.add(item)) return page.build({ ...cursor, at });
       at = firstOf(item) - 1;
     }
   }
   const removed = Math.min(at, log.first - 1);
-  if (removed >= place.oldest)
-    page.take({ kind: 'GAP', first: place.oldest, last: removed, reason: 'RETENTION' });
-  return page.until(undefined);
+  if (removed >= cursor.oldest)
+    page.add({ kind: 'GAP', first: cursor.oldest, last: removed, reason: 'RETENTION' });
+  return page.build(undefined);
 }
 
 /** Items, oldest first, that follow a place: where one node is asked about, its own and gaps. */
 function itemsAfter(log: EventLogReader, { identity }: EventFilter, at: number): LogItem[] {
-  if (identity === '') return readItems(log, at, mostEvents);
-  return log.readOf(identity, { order: 'OLDEST_FIRST', at, max: mostEvents });
+  if (identity === '') return readItems(log, at, maxBatchEvents);
+  return log.readOf(identity, { order: 'OLDEST_FIRST', at, max: maxBatchEvents });
 }
 
 /** Items, newest first, of which the first one ends at a place, or before it where one node is asked about. */
 function itemsBefore(log: EventLogReader, { identity }: EventFilter, at: number): LogItem[] {
-  if (identity !== '') return log.readOf(identity, { order: 'NEWEST_FIRST', at, max: mostEvents });
+  if (identity !== '') return log.readOf(identity, { order: 'NEWEST_FIRST', at, max: maxBatchEvents });
   const items: LogItem[] = [];
-  let after = Math.max(at - mostEvents, log.first - 1, 0);
+  let after = Math.max(at - maxBatchEvents, log.first - 1, 0);
   while (after < at) {
-    const more = readItems(log, after, mostEvents).filter((item) => firstOf(item) <= at);
+    const more = readItems(log, after, maxBatchEvents).filter((item) => firstOf(item) <= at);
     const end = more.at(-1);
     if (end === undefined) break;
     items.push(...more.map((item) => (item.kind === 'GAP' && item.last > at ? { ...item, last: at } : item)));
@@ -111,26 +117,26 @@ function firstOf(item: LogItem): number {
 }
 
 /** A page while it fills. */
-class Filling {
+class PageBuilder {
   readonly #filter: EventFilter;
   readonly #size: number;
   readonly #events: Buffer[] = [];
-  readonly #gaps: Missing[] = [];
+  readonly #gaps: Gap[] = [];
   #bytes = 0;
-  #lookedAt = 0;
+  #scanned = 0;
 
   constructor({ filter, size }: ListingOptions) {
     this.#filter = filter;
     this.#size = size;
   }
 
-  get hasLookedEnough(): boolean {
-    return this.#lookedAt >= mostLookedAt;
+  get scanLimitReached(): boolean {
+    return this.#scanned >= maxScanned;
   }
 
   /** @returns false where the page is full and does not take it */
-  take(item: LogItem): boolean {
-    this.#lookedAt += 1;
+  add(item: LogItem): boolean {
+    this.#scanned += 1;
     if (item.kind === 'GAP') {
       this.#addGap(item);
       return true;
@@ -138,18 +144,18 @@ class Filling {
     if (!matches(this.#filter, item.header)) return true;
     const { bytes } = item;
     if (this.#events.length >= this.#size) return false;
-    if (this.#events.length > 0 && this.#bytes + bytes.length > mostBytes) return false;
+    if (this.#events.length > 0 && this.#bytes + bytes.length > maxBatchBytes) return false;
     this.#events.push(bytes);
     this.#bytes += bytes.length;
     return true;
   }
 
-  until(next: Place | undefined): Page {
+  build(next: Cursor | undefined): Page {
     return { events: this.#events, gaps: this.#gaps, next };
   }
 
   /** One that was read in pieces is put together again. */
-  #addGap(gap: Missing): void {
+  #addGap(gap: Gap): void {
     const before = this.#gaps.at(-1);
     const joins = before?.reason === gap.reason && touches(before, gap);
     if (!joins) {
@@ -162,6 +168,6 @@ class Filling {
   }
 }
 
-function touches(one: Missing, other: Missing): boolean {
+function touches(one: Gap, other: Gap): boolean {
   return one.last + 1 === other.first || other.last + 1 === one.first;
 }

@@ -14,17 +14,17 @@ export interface Batch {
 }
 
 /** Events that are missing, first and last included. */
-export interface Missing {
+export interface Gap {
   readonly kind: 'GAP';
   readonly first: number;
   readonly last: number;
   readonly reason: GapCause;
 }
 
-export type Part = Batch | Missing;
+export type Part = Batch | Gap;
 
 /** Everything after one place and up to another. */
-export interface Passage {
+export interface LogSlice {
   /** Number of the last event that it covers. */
   readonly last: number;
   /** In order, without holes. */
@@ -34,10 +34,10 @@ export interface Passage {
 }
 
 /** The most events in one message (design, section 10). */
-export const mostEvents = 256;
+export const maxBatchEvents = 256;
 
 /** The most bytes of events in one message, unless a single event has more: gRPC clients take 4 MiB by default. */
-export const mostBytes = 1 << 20;
+export const maxBatchBytes = 1 << 20;
 
 /**
  * Reads on from a place: up to the last event that may be told where one message takes them all, or as much as one takes
@@ -45,21 +45,21 @@ export const mostBytes = 1 << 20;
  *
  * @returns undefined where nothing is to be told yet
  */
-export function readPassage(log: EventLogReader, after: number, last: number): Passage | undefined {
+export function readSlice(log: EventLogReader, after: number, last: number): LogSlice | undefined {
   if (after >= last) return undefined;
   const rest = last - after;
-  const isWhole = rest <= mostEvents || rest % mostEvents === 0;
-  const most = isWhole ? mostEvents : mostEvents - (after % mostEvents);
-  const items = readItems(log, after, Math.min(rest, most));
+  const isWhole = rest <= maxBatchEvents || rest % maxBatchEvents === 0;
+  const max = isWhole ? maxBatchEvents : maxBatchEvents - (after % maxBatchEvents);
+  const items = readItems(log, after, Math.min(rest, max));
   const end = items.at(-1);
   if (end === undefined) return undefined;
   return { last: lastOf(end), items, parts: partsOf(items, () => true) };
 }
 
 /** What of a passage a filter lets through. A gap is always told, for nobody knows what is missing. */
-export function selected(passage: Passage, filter: EventFilter): readonly Part[] {
-  if (matchesAll(filter)) return passage.parts;
-  return partsOf(passage.items, (item) => matches(filter, item.header));
+export function filterSlice(slice: LogSlice, filter: EventFilter): readonly Part[] {
+  if (matchesAll(filter)) return slice.parts;
+  return partsOf(slice.items, (item) => matches(filter, item.header));
 }
 
 /**
@@ -103,7 +103,7 @@ function partsOf(
       close();
       parts.push(item);
     } else if (wanted(item)) {
-      if (bytes + item.bytes.length > mostBytes) close();
+      if (bytes + item.bytes.length > maxBatchBytes) close();
       events.push(item.bytes);
       bytes += item.bytes.length;
       last = item.sequence;

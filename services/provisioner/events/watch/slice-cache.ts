@@ -3,18 +3,18 @@
 
 import { LRUCache } from 'lru-cache';
 import type { EventLogReader } from '../../model/log-reader.js';
-import { type Passage, readPassage } from './log-slice.js';
+import { type LogSlice, readSlice } from './log-slice.js';
 
 /** What is kept: passages, and bytes of their events. */
-const bounds = { passages: 32, bytes: 1 << 20 } as const;
+const limits = { slices: 32, bytes: 1 << 20 } as const;
 
 /** One for all watches of a log: bounded in passages and in bytes. */
-export class RecentPassages {
+export class SliceCache {
   readonly #log: EventLogReader;
   /** By the place that they follow, oldest first. What was committed does not change, so they stay true. */
-  readonly #kept = new LRUCache<number, Passage>({
-    max: bounds.passages,
-    maxSize: bounds.bytes,
+  readonly #cache = new LRUCache<number, LogSlice>({
+    max: limits.slices,
+    maxSize: limits.bytes,
     sizeCalculation: sizeOf,
   });
 
@@ -23,22 +23,22 @@ export class RecentPassages {
   }
 
   /** @returns what follows a place, where it was read a moment ago: nothing else is to be read for it */
-  kept(place: number): Passage | undefined {
-    return this.#kept.peek(place);
+  peek(after: number): LogSlice | undefined {
+    return this.#cache.peek(after);
   }
 
   /** @returns what follows a place, as readPassage has it */
-  between(place: number, last: number): Passage | undefined {
-    const kept = this.kept(place);
-    if (kept !== undefined) return kept;
-    const passage = readPassage(this.#log, place, last);
-    if (passage !== undefined) this.#kept.set(place, passage);
-    return passage;
+  read(after: number, last: number): LogSlice | undefined {
+    const cached = this.peek(after);
+    if (cached !== undefined) return cached;
+    const slice = readSlice(this.#log, after, last);
+    if (slice !== undefined) this.#cache.set(after, slice);
+    return slice;
   }
 }
 
 /** Returns the size of the passage's events in bytes, but at least 1, as lru-cache requires. */
-function sizeOf({ items }: Passage): number {
+function sizeOf({ items }: LogSlice): number {
   return Math.max(
     1,
     items.reduce((sum, item) => sum + (item.kind === 'EVENT' ? item.bytes.length : 0), 0),

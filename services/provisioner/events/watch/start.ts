@@ -14,7 +14,7 @@ export type Start =
   | { readonly kind: 'AFTER'; readonly position: Position };
 
 /** The log of a consumer's position is no more: what followed it there cannot be given. */
-export interface Replaced {
+export interface LogReplaced {
   readonly kind: 'GAP';
   readonly reason: 'LOG_REPLACED';
   /** The log that is no more. */
@@ -24,10 +24,10 @@ export interface Replaced {
   readonly last: 0;
 }
 
-export interface Beginning {
+export interface ResolvedStart {
   /** From which the watch can be begun again as it is now. */
-  readonly place: Position;
-  readonly replaced: Replaced | undefined;
+  readonly position: Position;
+  readonly replaced: LogReplaced | undefined;
   /** Number in this log after which the watch goes on. */
   readonly after: number;
 }
@@ -44,7 +44,7 @@ export class NotReachedError extends Error {
 }
 
 /** @throws NotReachedError */
-export function beginningOf(log: EventLogReader, start: Start): Beginning {
+export function resolveStart(log: EventLogReader, start: Start): ResolvedStart {
   switch (start.kind) {
     case 'EARLIEST':
       return at(log, Math.max(log.first - 1, 0));
@@ -61,7 +61,7 @@ export function beginningOf(log: EventLogReader, start: Start): Beginning {
           first: sequence + 1,
           last: 0,
         } as const;
-        return { place: start.position, replaced, after: 0 };
+        return { position: start.position, replaced, after: 0 };
       }
       if (sequence > log.last) throw new NotReachedError(sequence, logId, log.last);
       return at(log, sequence);
@@ -69,6 +69,6 @@ export function beginningOf(log: EventLogReader, start: Start): Beginning {
   }
 }
 
-function at({ logId }: EventLogReader, sequence: number): Beginning {
-  return { place: { logId, sequence }, replaced: undefined, after: sequence };
+function at({ logId }: EventLogReader, sequence: number): ResolvedStart {
+  return { position: { logId, sequence }, replaced: undefined, after: sequence };
 }

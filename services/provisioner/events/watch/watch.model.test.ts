@@ -6,7 +6,7 @@ import { EventReader, sequenceOf, Watching } from '../../../../test/support/even
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog } from '../../../../test/support/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
-import { mostEvents } from './log-slice.js';
+import { maxBatchEvents } from './log-slice.js';
 import type { WatchItem } from './watch.js';
 
 type Move =
@@ -50,7 +50,7 @@ class Ledger {
   take(item: WatchItem): void {
     switch (item.kind) {
       case 'EVENTS':
-        expect(item.events.length).toBeLessThanOrEqual(mostEvents);
+        expect(item.events.length).toBeLessThanOrEqual(maxBatchEvents);
         for (const sequence of item.events.map(sequenceOf)) {
           expect(sequence).toBeGreaterThan(this.at);
           this.told.push(sequence);
@@ -73,7 +73,7 @@ class Ledger {
 
 /** Lets a reader come to the end of the log: it reads one part of it in each turn of the event loop. */
 async function settled(): Promise<void> {
-  const mostParts = mostMoves * Math.ceil(mostAppended / mostEvents);
+  const mostParts = mostMoves * Math.ceil(mostAppended / maxBatchEvents);
   for (let turn = 0; turn < mostParts; turn++) await settle();
 }
 

@@ -3,8 +3,8 @@ import { EventReader, Watching } from '../../../../test/support/event-reader.js'
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
-import { mostBytes } from './log-slice.js';
-import { beginningOf, NotReachedError, type Start } from './start.js';
+import { maxBatchBytes } from './log-slice.js';
+import { NotReachedError, resolveStart, type Start } from './start.js';
 
 const earliest: Start = { kind: 'EARLIEST' };
 const now: Start = { kind: 'NOW' };
@@ -93,8 +93,8 @@ describe('a watch begins', () => {
 
   it('nowhere where its log has not come to', () => {
     const { log, since } = setUp(3);
-    expect(() => beginningOf(log, since(4))).toThrow(NotReachedError);
-    expect(beginningOf(log, since(3)).after).toBe(3);
+    expect(() => resolveStart(log, since(4))).toThrow(NotReachedError);
+    expect(resolveStart(log, since(3)).after).toBe(3);
   });
 });
 
@@ -118,8 +118,8 @@ describe('a watch', () => {
 
   it('is given up to 256 events at once, and no more bytes than its consumer takes', async () => {
     const { read, log } = setUp(600);
-    log.append(plain(5), mostBytes / 2 - 100);
-    log.append(plain(2), 2 * mostBytes);
+    log.append(plain(5), maxBatchBytes / 2 - 100);
+    log.append(plain(2), 2 * maxBatchBytes);
     const reader = read(earliest);
     await settled();
     const sizes = reader.items.map((item) => (item.kind === 'EVENTS' ? item.events.length : item.kind));
@@ -190,7 +190,7 @@ describe('a watch', () => {
     reader.stop();
     expect(await reader.ended).toMatchObject({ message: 'stopped' });
     expect(watching.clock.pendingTimers).toBe(0);
-    watching.commits.close();
+    watching.notifier.close();
     expect(log.listeners).toBe(0);
   });
 

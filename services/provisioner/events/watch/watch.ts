@@ -5,26 +5,26 @@
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import type { EventLogReader } from '../../model/log-reader.js';
-import type { Commits } from './commit-notifier.js';
+import type { CommitNotifier } from './commit-notifier.js';
 import type { EventFilter } from './filter.js';
-import { type Batch, type Missing, selected } from './log-slice.js';
-import type { RecentPassages } from './slice-cache.js';
-import type { Beginning, Position, Replaced } from './start.js';
+import { type Batch, filterSlice, type Gap } from './log-slice.js';
+import type { SliceCache } from './slice-cache.js';
+import type { LogReplaced, Position, ResolvedStart } from './start.js';
 
 export type WatchItem =
   | Batch
-  | Missing
-  | Replaced
+  | Gap
+  | LogReplaced
   /** A place to resume from, at which everything before it was told. */
   | { readonly kind: 'BOOKMARK'; readonly position: Position };
 
 export interface WatchOptions {
   readonly log: EventLogReader;
-  readonly passages: RecentPassages;
-  readonly commits: Commits;
+  readonly slices: SliceCache;
+  readonly notifier: CommitNotifier;
   readonly turns: TimeSlicer;
   readonly clock: Clock;
-  readonly beginning: Beginning;
+  readonly start: ResolvedStart;
   readonly filter: EventFilter;
   /** Resolves when the consumer can take more. */
   readonly send: (item: WatchItem) => Promise<void>;
@@ -40,10 +40,10 @@ const bookmarkMs = 9_000;
  * @throws the signal's reason; what `send` throws, and what reading the log does
  */
 export async function watch(options: WatchOptions): Promise<never> {
-  const { log, passages, commits, turns, clock, beginning, filter, send, signal } = options;
+  const { log, slices, notifier, turns, clock, start, filter, send, signal } = options;
   let resume: (() => void) | undefined;
   const wake = () => resume?.();
-  let { after } = beginning;
+  let { after } = start;
   let due = false;
   let timer: Timer | undefined;
   const bookmark = async (position: Position) => {
@@ -57,26 +57,26 @@ export async function watch(options: WatchOptions): Promise<never> {
   };
   const read = () => {
     signal.throwIfAborted();
-    return passages.between(after, commits.flushed);
+    return slices.read(after, notifier.flushed);
   };
-  const unsubscribe = commits.onFlush(wake);
+  const unsubscribe = notifier.onFlush(wake);
   signal.addEventListener('abort', wake);
   try {
-    await bookmark(beginning.place);
-    if (beginning.replaced !== undefined) {
-      await send(beginning.replaced);
+    await bookmark(start.position);
+    if (start.replaced !== undefined) {
+      await send(start.replaced);
       due = true;
     }
     for (;;) {
       if (due) await bookmark({ logId: log.logId, sequence: after });
-      const passage = after < commits.flushed ? (passages.kept(after) ?? (await turns.run(read))) : undefined;
-      if (passage === undefined) {
+      const slice = after < notifier.flushed ? (slices.peek(after) ?? (await turns.run(read))) : undefined;
+      if (slice === undefined) {
         signal.throwIfAborted();
         // While a bookmark was sent the next may have fallen due.
         if (!due) await new Promise<void>((resolve) => (resume = resolve));
       } else {
-        for (const part of selected(passage, filter)) await send(part);
-        after = passage.last;
+        for (const part of filterSlice(slice, filter)) await send(part);
+        after = slice.last;
       }
     }
   } finally {

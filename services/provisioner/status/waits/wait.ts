@@ -1,6 +1,6 @@
 // What a host waits for, and what has to be known to say so. All times are Unix milliseconds.
 
-import type { BreakerStanding } from '../../fleet/breaker.js';
+import type { BreakerStatus } from '../../fleet/breaker.js';
 import type { RunProgress } from '../../run/progress.js';
 import type { HostHistory, RunRecord } from '../host-history.js';
 
@@ -59,7 +59,7 @@ export interface HostFacts {
 export interface WaitContext {
   readonly now: number;
   readonly pause: { readonly since: number; readonly by: string; readonly message: string } | undefined;
-  readonly breaker: BreakerStanding;
+  readonly breaker: BreakerStatus;
   readonly workers: { readonly busy: number; readonly total: number };
   /** Runs that have finished per second of late. */
   readonly runsPerSecond: number;

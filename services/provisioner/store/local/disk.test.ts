@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { makeLockFile, tryToWrite, whyNotWritten } from './disk.js';
+import { describeWriteError, makeLockFile, tryToWrite } from './disk.js';
 
 let folder: string;
 
@@ -21,7 +21,7 @@ describe('a disk that does not take the log', () => {
     [{ code: 'EIO', errno: -5 }, 'the disk of /log fails (input/output error)'],
     [{ code: 'EMFILE', errno: -24 }, '/log cannot be written: no'],
   ])('says why: %j', (error, why) => {
-    expect(whyNotWritten('/log', Object.assign(new Error('no'), error))).toBe(why);
+    expect(describeWriteError('/log', Object.assign(new Error('no'), error))).toBe(why);
   });
 
   it('is tried without a trace', async () => {

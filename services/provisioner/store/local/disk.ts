@@ -4,7 +4,7 @@ import { appendFile, mkdir, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from './errno.js';
 
-const trialName = 'trial';
+const probeFileName = 'trial';
 const lockName = 'lock.mdb';
 /** LMDB's lock file has 8,272 bytes for its usual number of readers. */
 const lockBytes = 12 * 1024;
@@ -24,7 +24,7 @@ const failures = new Map<number | undefined, 'full' | 'quota' | 'read-only' | 'f
  * @throws what the system throws
  */
 export async function tryToWrite(folder: string, bytes: number): Promise<void> {
-  const path = join(folder, trialName);
+  const path = join(folder, probeFileName);
   try {
     const file = await open(path, 'w');
     try {
@@ -46,7 +46,7 @@ export async function tryToWrite(folder: string, bytes: number): Promise<void> {
  */
 export async function makeLockFile(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
-  await rm(join(folder, trialName), { force: true }).catch(() => {});
+  await rm(join(folder, probeFileName), { force: true }).catch(() => {});
   const path = join(folder, lockName);
   const size = await stat(path).then(
     (found) => found.size,
@@ -63,7 +63,7 @@ export function isFull(error: unknown): boolean {
 }
 
 /** @returns a sentence for people */
-export function whyNotWritten(folder: string, error: unknown): string {
+export function describeWriteError(folder: string, error: unknown): string {
   switch (failureOf(error)) {
     case 'full':
       return `no space is left on the disk of ${folder}`;

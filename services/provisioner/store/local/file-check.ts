@@ -13,7 +13,14 @@ export type FileCheck =
   | { readonly kind: 'DAMAGED'; readonly why: string };
 
 /** Places in a page that describes the file: LMDB's MDB_meta, version 2, with 64 bits. */
-const places = { magic: 24, version: 28, pageSize: 48, lastPage: 144, transaction: 152, end: 160 } as const;
+const metaOffsets = {
+  magic: 24,
+  version: 28,
+  pageSize: 48,
+  lastPage: 144,
+  transaction: 152,
+  end: 160,
+} as const;
 const magic = 0xbeefc0de;
 const version = 2;
 
@@ -29,15 +36,15 @@ export async function checkFile(folder: string): Promise<FileCheck> {
     const { size } = await file.stat();
     if (size === 0) return { kind: 'NEW' };
     const pageAt = async (position: number) => {
-      const page = Buffer.alloc(places.end);
+      const page = Buffer.alloc(metaOffsets.end);
       await file.read(page, 0, page.length, position);
       return page;
     };
     const one = await pageAt(0);
-    if (!describes(one)) return damaged('it is not a file of LMDB, or of another version');
-    const pageSize = one.readUInt32LE(places.pageSize);
+    if (!isMetaPage(one)) return damaged('it is not a file of LMDB, or of another version');
+    const pageSize = one.readUInt32LE(metaOffsets.pageSize);
     const other = await pageAt(pageSize);
-    if (!describes(other)) return damaged('its second page is damaged');
+    if (!isMetaPage(other)) return damaged('its second page is damaged');
     const pages = 1n + lastPageOf(one, other);
     if (BigInt(size) >= pages * BigInt(pageSize)) return { kind: 'USABLE' };
     // Pages at its end may be missing that are not in use, which is well.
@@ -49,15 +56,17 @@ export async function checkFile(folder: string): Promise<FileCheck> {
   }
 }
 
-function describes(page: Buffer): boolean {
-  return page.readUInt32LE(places.magic) === magic && page.readUInt32LE(places.version) === version;
+function isMetaPage(page: Buffer): boolean {
+  return page.readUInt32LE(metaOffsets.magic) === magic && page.readUInt32LE(metaOffsets.version) === version;
 }
 
 /** As of the newer one. */
 function lastPageOf(one: Buffer, other: Buffer): bigint {
   const newer =
-    one.readBigUInt64LE(places.transaction) > other.readBigUInt64LE(places.transaction) ? one : other;
-  return newer.readBigUInt64LE(places.lastPage);
+    one.readBigUInt64LE(metaOffsets.transaction) > other.readBigUInt64LE(metaOffsets.transaction)
+      ? one
+      : other;
+  return newer.readBigUInt64LE(metaOffsets.lastPage);
 }
 
 function damaged(why: string): FileCheck {

@@ -5,9 +5,9 @@ import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { dataFolder, numbers, untilCommitted } from '../../../../test/support/harnesses/event-log-harness.js';
 import { event } from '../../../../test/support/provisioning-events.js';
 import { EventLog } from '../../events/log/event-log.js';
-import { beginningOf } from '../../events/watch/start.js';
-import { HeadNote } from './high-water-mark.js';
-import { judge } from './inspection/check-log.js';
+import { resolveStart } from '../../events/watch/start.js';
+import { HighWaterMarkWriter } from './high-water-mark.js';
+import { checkLog } from './inspection/check-log.js';
 import { openStore } from './open.js';
 
 const retention = { maxCount: 1_000_000, maxAgeMs: 86_400_000 };
@@ -21,10 +21,10 @@ async function start(dataDir: string) {
     info: () => {},
     error: () => {},
   } as never;
-  const store = await openStore({ dataDir, site: 'lab', clock, log, inspect: judge });
+  const store = await openStore({ dataDir, site: 'lab', clock, log, inspect: checkLog });
   const encode = () => Buffer.from('event');
   const events = new EventLog({ store, clock, log, encode, retention });
-  const note = new HeadNote(dataDir, events, clock);
+  const note = new HighWaterMarkWriter(dataDir, events, clock);
   onTestFinished(() => events.close());
   const append = async (count: number) => {
     const last = events.last + count;
@@ -74,7 +74,7 @@ test('a log that is put back from an older copy goes on under a new id: who was 
   await three.append(20);
   expect(three.events.logId).not.toBe(logId);
   expect(three.warnings).toMatchObject([{ last: 10, was_at: 15, log_id: three.events.logId }]);
-  expect(beginningOf(three.events, { kind: 'AFTER', position })).toMatchObject({
+  expect(resolveStart(three.events, { kind: 'AFTER', position })).toMatchObject({
     replaced: { reason: 'LOG_REPLACED', logId, first: 16 },
     after: 0,
   });

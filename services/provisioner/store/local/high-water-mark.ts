@@ -8,7 +8,7 @@ import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { EventLogReader } from '../../model/log-reader.js';
 
 /** Where a log was, at least. */
-export interface Head {
+export interface HighWaterMark {
   readonly logId: string;
   /** Number of an event that was committed. */
   readonly last: number;
@@ -18,12 +18,12 @@ const fileName = 'events.head';
 /** From a commit until it is noted: so much of the log nobody misses after a crash. */
 const delayMs = 2_000;
 
-const shape = z.object({ log_id: z.string(), last: z.int() });
+const schema = z.object({ log_id: z.string(), last: z.int() });
 
 /** @returns undefined where there is no note, or none that makes sense: then nothing is known */
-export async function readHead(dataDir: string): Promise<Head | undefined> {
+export async function readHighWaterMark(dataDir: string): Promise<HighWaterMark | undefined> {
   try {
-    const { log_id: logId, last } = shape.parse(JSON.parse(await readFile(join(dataDir, fileName), 'utf8')));
+    const { log_id: logId, last } = schema.parse(JSON.parse(await readFile(join(dataDir, fileName), 'utf8')));
     return { logId, last };
   } catch {
     return undefined;
@@ -31,10 +31,10 @@ export async function readHead(dataDir: string): Promise<Head | undefined> {
 }
 
 /** Keeps the note of an open log. What goes wrong with it is passed over: it is only of use where a copy is put back. */
-export class HeadNote {
+export class HighWaterMarkWriter {
   readonly #path: string;
   readonly #log: Pick<EventLogReader, 'logId' | 'last'>;
-  readonly #off: () => void;
+  readonly #unsubscribe: () => void;
   #timer: Timer | undefined;
   /** One is written after the other. */
   #writing: Promise<void> = Promise.resolve();
@@ -42,20 +42,20 @@ export class HeadNote {
   constructor(dataDir: string, log: Pick<EventLogReader, 'logId' | 'last' | 'onCommitted'>, clock: Clock) {
     this.#path = join(dataDir, fileName);
     this.#log = log;
-    this.#off = log.onCommitted(() => {
-      this.#timer ??= clock.setTimer(delayMs, () => this.#note());
+    this.#unsubscribe = log.onCommitted(() => {
+      this.#timer ??= clock.setTimer(delayMs, () => this.#enqueueWrite());
     });
   }
 
   /** To be called when the log is closed: notes where it ended. */
   close(): Promise<void> {
-    this.#off();
+    this.#unsubscribe();
     this.#timer?.cancel();
-    this.#note();
+    this.#enqueueWrite();
     return this.#writing;
   }
 
-  #note(): void {
+  #enqueueWrite(): void {
     this.#timer = undefined;
     this.#writing = this.#writing.then(() => this.#write()).catch(() => {});
   }

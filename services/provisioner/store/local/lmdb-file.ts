@@ -54,7 +54,7 @@ export class LmdbFile {
    *
    * LMDB keeps a table of readers, with a lock that the system takes from a process that dies.
    */
-  isTaken(): boolean {
+  isOpenElsewhere(): boolean {
     this.root.get('origin');
     return readersOf(this.root) > 1;
   }

@@ -6,7 +6,7 @@ import { usedBytes } from '../../../../test/support/log-file.js';
 import { eventRecord } from '../record.js';
 import { LmdbFile } from './lmdb-file.js';
 import { LmdbStore } from './lmdb-store.js';
-import { Reserve } from './preallocator.js';
+import { Preallocator } from './preallocator.js';
 
 async function setUp() {
   const folder = dataFolder();
@@ -60,8 +60,8 @@ it('does not write after a failed commit until no other process has the file ope
   await write(10);
   await expect(write(1, oversizedIdentity)).rejects.toThrow('cannot be written');
   onTestFinished(() => void vi.restoreAllMocks());
-  const isTaken = vi.spyOn(LmdbFile.prototype, 'isTaken').mockReturnValue(true);
-  const take = vi.spyOn(Reserve.prototype, 'take');
+  const isTaken = vi.spyOn(LmdbFile.prototype, 'isOpenElsewhere').mockReturnValue(true);
+  const take = vi.spyOn(Preallocator.prototype, 'reserve');
 
   await store.prepare();
   await expect(write(1)).rejects.toThrow('is open in another process');

@@ -11,9 +11,9 @@ import {
   readRecord,
   type StoredRecord,
 } from '../record.js';
-import { whyNotWritten } from './disk.js';
+import { describeWriteError } from './disk.js';
 import { committed, LmdbFile, type Tables, type TimelineKey } from './lmdb-file.js';
-import { Reserve } from './preallocator.js';
+import { Preallocator } from './preallocator.js';
 
 const present = Buffer.from([1]);
 
@@ -24,11 +24,11 @@ export class LmdbStore implements LogStore {
   #opened: { readonly file: LmdbFile; readonly tables: Tables } | undefined;
   #removed: number;
   #last: number;
-  readonly #reserve: Reserve;
+  readonly #preallocator: Preallocator;
   /** Whether LMDB was given something and has not said that it was written. */
   #mayBeBroken = false;
   /** The last number that may be in the file: LMDB may have written what it was given, and not have said so. */
-  #given: number;
+  #lastSubmitted: number;
   /** Whether the disk was tried for the next write, and took it. */
   #isPrepared = false;
 
@@ -38,10 +38,10 @@ export class LmdbStore implements LogStore {
     this.logId = logId;
     this.#folder = file.folder;
     this.#opened = { file, tables };
-    this.#reserve = new Reserve(file.folder);
+    this.#preallocator = new Preallocator(file.folder);
     this.#removed = removedIn(tables);
     this.#last = this.#lastIn(tables);
-    this.#given = this.#last;
+    this.#lastSubmitted = this.#last;
     this.read(this.#removed + 1, 1);
   }
 
@@ -75,7 +75,7 @@ export class LmdbStore implements LogStore {
   }
 
   async prepare(): Promise<void> {
-    this.#isPrepared = await this.#diskTakesWrites();
+    this.#isPrepared = await this.#isDiskWritable();
   }
 
   async write(change: Change): Promise<void> {
@@ -85,14 +85,15 @@ export class LmdbStore implements LogStore {
     this.#isPrepared = false;
     try {
       if (this.#mayBeBroken) {
-        await this.#reserve.close();
+        await this.#preallocator.close();
         await this.#reopen();
       }
       const { file, tables } = this.#usable;
       const { extent } = file;
-      if (!isPrepared || !this.#reserve.fits(extent, change)) await this.#reserve.take(extent, change);
+      if (!isPrepared || !this.#preallocator.fits(extent, change))
+        await this.#preallocator.reserve(extent, change);
       this.#mayBeBroken = true;
-      if (newest !== undefined) this.#given = Math.max(this.#given, lastOf(newest));
+      if (newest !== undefined) this.#lastSubmitted = Math.max(this.#lastSubmitted, lastOf(newest));
       await committed(tables.root.batch(() => put(tables, added, removed)));
       this.#mayBeBroken = false;
     } catch (error) {
@@ -127,7 +128,7 @@ export class LmdbStore implements LogStore {
   }
 
   async close(): Promise<void> {
-    await this.#reserve.close();
+    await this.#preallocator.close();
     await this.#closeFile();
   }
 
@@ -147,10 +148,10 @@ export class LmdbStore implements LogStore {
   }
 
   /** False without a try where the file is not ours to write to just now. */
-  async #diskTakesWrites(): Promise<boolean> {
+  async #isDiskWritable(): Promise<boolean> {
     if (this.#mayBeBroken) return false;
     try {
-      await this.#reserve.take(this.#usable.file.extent, { added: [], removed: [] });
+      await this.#preallocator.reserve(this.#usable.file.extent, { added: [], removed: [] });
       return true;
     } catch {
       return false;
@@ -165,9 +166,9 @@ export class LmdbStore implements LogStore {
     await this.#closeFile();
     const file = new LmdbFile(this.#folder);
     try {
-      if (file.isTaken()) throw new StoreError(`${this.#folder} is open in another process`);
+      if (file.isOpenElsewhere()) throw new StoreError(`${this.#folder} is open in another process`);
       const tables = file.tables();
-      this.#mustBeOurs(tables);
+      this.#assertUnchanged(tables);
       this.#opened = { file, tables };
     } catch (error) {
       await file.close();
@@ -176,9 +177,9 @@ export class LmdbStore implements LogStore {
   }
 
   /** @throws StoreError where another process has written to it, or it is another: numbers would be given twice */
-  #mustBeOurs(tables: Tables): void {
+  #assertUnchanged(tables: Tables): void {
     const last = this.#lastIn(tables);
-    if (last >= this.#last && last <= this.#given) return;
+    if (last >= this.#last && last <= this.#lastSubmitted) return;
     throw new StoreError(`${this.#folder} was changed by others; start the provisioner again`);
   }
 
@@ -231,5 +232,7 @@ function endOf(records: readonly StoredRecord[]): number | undefined {
 function ignore(_written: Promise<boolean>): void {}
 
 function storeError(folder: string, error: unknown): StoreError {
-  return error instanceof StoreError ? error : new StoreError(whyNotWritten(folder, error), { cause: error });
+  return error instanceof StoreError
+    ? error
+    : new StoreError(describeWriteError(folder, error), { cause: error });
 }

@@ -8,14 +8,14 @@ import type { Clock } from '../../../../shared/async/clock.js';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { LogStore } from '../log-store.js';
-import { isFull, makeLockFile, tryToWrite, whyNotWritten } from './disk.js';
+import { describeWriteError, isFull, makeLockFile, tryToWrite } from './disk.js';
 import { checkFile } from './file-check.js';
-import { readHead } from './high-water-mark.js';
-import { inspect as inspectApart } from './inspection/inspect.js';
-import type { Verdict } from './inspection/result.js';
+import { readHighWaterMark } from './high-water-mark.js';
+import { inspect as inspectInChildProcess } from './inspection/inspect.js';
+import type { InspectionResult } from './inspection/result.js';
 import { LmdbFile } from './lmdb-file.js';
 import { LmdbStore } from './lmdb-store.js';
-import { believableLogId, format, isDamage, UnusableError } from './origin.js';
+import { format, isDamage, UnusableError, validateOrigin } from './origin.js';
 
 export interface OpenOptions {
   readonly dataDir: string;
@@ -23,7 +23,7 @@ export interface OpenOptions {
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn' | 'info'>;
   /** Reads all of what is there. Default: a process of its own, which a damaged file may end. */
-  readonly inspect?: (folder: string, site: string) => Promise<Verdict>;
+  readonly inspect?: (folder: string, site: string) => Promise<InspectionResult>;
 }
 
 const folderName = 'events';
@@ -38,8 +38,8 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
     return await openIn(folder, options);
   } catch (error) {
     if (error instanceof StartError) throw error;
-    if (!isDamage(error)) throw notOpened(folder, error);
-    const aside = await setAside(folder, options, error);
+    if (!isDamage(error)) throw openError(folder, error);
+    const aside = await quarantine(folder, options, error);
     log.warn(
       { folder, aside, why: messageOf(error) },
       'the event log cannot be used and was set aside; a new one begins, and its numbers start at 1',
@@ -48,22 +48,22 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
   try {
     return await openIn(folder, options);
   } catch (error) {
-    throw error instanceof StartError ? error : notOpened(folder, error);
+    throw error instanceof StartError ? error : openError(folder, error);
   }
 }
 
 async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
-  const { site, log, inspect = inspectApart } = options;
+  const { site, log, inspect = inspectInChildProcess } = options;
   const check = await checkFile(folder);
   if (check.kind === 'DAMAGED') throw new UnusableError(check.why);
   await makeLockFile(folder);
   // A file that is begun and not finished would be taken for a damaged one.
   if (check.kind === 'NEW') await tryToWrite(folder, newLogBytes);
-  if (check.kind === 'USABLE') believe(await inspect(folder, site), folder);
+  if (check.kind === 'USABLE') assertUsable(await inspect(folder, site), folder);
   const file = new LmdbFile(folder);
   try {
-    if (file.isTaken()) throw taken(folder);
-    if (!file.isEmpty) return await resumed(file, options);
+    if (file.isOpenElsewhere()) throw inUseError(folder);
+    if (!file.isEmpty) return await resumeLog(file, options);
     const logId = randomUUID();
     await file.writeOrigin({ format, logId, site });
     log.info({ folder, log_id: logId }, 'a new event log begins');
@@ -80,36 +80,36 @@ async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
  *
  * @throws UnusableError; what the system throws where the new id cannot be written
  */
-async function resumed(file: LmdbFile, { dataDir, site, log }: OpenOptions): Promise<LogStore> {
-  const store = new LmdbStore(file, believableLogId(file.readOrigin(), site));
-  const head = await readHead(dataDir);
-  if (head?.logId !== store.logId || head.last <= store.last) return store;
+async function resumeLog(file: LmdbFile, { dataDir, site, log }: OpenOptions): Promise<LogStore> {
+  const store = new LmdbStore(file, validateOrigin(file.readOrigin(), site));
+  const mark = await readHighWaterMark(dataDir);
+  if (mark?.logId !== store.logId || mark.last <= store.last) return store;
   const { folder } = file;
   await tryToWrite(folder, newLogBytes);
   const logId = randomUUID();
   await file.writeOrigin({ format, logId, site });
   log.warn(
-    { folder, last: store.last, was_at: head.last, log_id: logId },
+    { folder, last: store.last, was_at: mark.last, log_id: logId },
     'the event log has fallen back, as an older copy that was put back does; it goes on under a new id, and subscribers start over',
   );
   return new LmdbStore(file, logId);
 }
 
 /** @throws UnusableError, StartError */
-function believe(verdict: Verdict, folder: string): void {
-  switch (verdict.kind) {
+function assertUsable(result: InspectionResult, folder: string): void {
+  switch (result.kind) {
     case 'SOUND':
       return;
     case 'TAKEN':
-      throw taken(folder);
+      throw inUseError(folder);
     case 'UNUSABLE':
-      throw new UnusableError(verdict.why);
+      throw new UnusableError(result.why);
   }
 }
 
-function notOpened(folder: string, error: unknown): StartError {
+function openError(folder: string, error: unknown): StartError {
   const full = isFull(error);
-  const why = full ? whyNotWritten(folder, error) : messageOf(error);
+  const why = full ? describeWriteError(folder, error) : messageOf(error);
   const remedy = full ? 'make room' : 'mend that';
   return new StartError(
     `the event log in ${folder} cannot be opened: ${why}; ${remedy}, or set another data_dir`,
@@ -117,14 +117,14 @@ function notOpened(folder: string, error: unknown): StartError {
   );
 }
 
-function taken(folder: string): StartError {
+function inUseError(folder: string): StartError {
   return new StartError(
     `the event log in ${folder} is open in another process; stop that one, or set another data_dir`,
   );
 }
 
 /** @returns where it is now */
-async function setAside(folder: string, { clock }: OpenOptions, cause: unknown): Promise<string> {
+async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown): Promise<string> {
   const time = new Date(clock.now()).toISOString().replaceAll(/[:.]/g, '-');
   const aside = `${folder}.damaged-${time}`;
   try {

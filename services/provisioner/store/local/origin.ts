@@ -21,7 +21,7 @@ export class UnusableError extends Error {
  * @returns the log's id
  * @throws UnusableError
  */
-export function believableLogId(origin: LogOrigin | undefined, site: string): string {
+export function validateOrigin(origin: LogOrigin | undefined, site: string): string {
   if (typeof origin?.logId !== 'string') throw new UnusableError('it is not an event log');
   if (origin.format !== format) {
     throw new UnusableError(`it is in format ${origin.format}, and this version knows format ${format}`);
@@ -31,7 +31,7 @@ export function believableLogId(origin: LogOrigin | undefined, site: string): st
 }
 
 /** LMDB's own errors that are no news of the file: its bounds are met with. */
-const bounds: readonly unknown[] = [-30792, -30791, -30790, -30789];
+const lmdbLimitCodes: readonly unknown[] = [-30792, -30791, -30790, -30789];
 /** The system's word, or number, for a folder that is none. */
 const notAFolder: readonly unknown[] = ['ENOTDIR', 20];
 
@@ -39,6 +39,6 @@ const notAFolder: readonly unknown[] = ['ENOTDIR', 20];
 export function isDamage(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   if (notAFolder.includes(code)) return true;
-  const isOfSystem = errnoOf(error) !== undefined || /^E[A-Z0-9]+$/.test(String(code));
-  return !isOfSystem && !bounds.includes(code);
+  const isSystemError = errnoOf(error) !== undefined || /^E[A-Z0-9]+$/.test(String(code));
+  return !isSystemError && !lmdbLimitCodes.includes(code);
 }

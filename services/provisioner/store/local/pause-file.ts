@@ -4,7 +4,7 @@
 import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { StartError } from '../../../../shared/process/start-error.js';
-import type { PauseNote, PauseStore } from '../pause-store.js';
+import type { PauseRecord, PauseStore } from '../pause-store.js';
 
 const fileName = 'paused.json';
 
@@ -20,7 +20,7 @@ export class PauseFile implements PauseStore {
    *
    * @throws StartError where it cannot be read: whether an operator paused is then not known
    */
-  async load(): Promise<PauseNote | undefined> {
+  async load(): Promise<PauseRecord | undefined> {
     let text: string;
     try {
       text = await readFile(this.#path, 'utf8');
@@ -31,15 +31,15 @@ export class PauseFile implements PauseStore {
         cause: error,
       });
     }
-    return parseNote(text);
+    return parseRecord(text);
   }
 
-  async save(note: PauseNote): Promise<void> {
+  async save(record: PauseRecord): Promise<void> {
     const staged = `${this.#path}.new`;
     await mkdir(dirname(this.#path), { recursive: true });
     const file = await open(staged, 'w', 0o644);
     try {
-      await file.writeFile(`${JSON.stringify(note)}\n`);
+      await file.writeFile(`${JSON.stringify(record)}\n`);
       await file.sync();
     } finally {
       await file.close();
@@ -66,8 +66,8 @@ export class PauseFile implements PauseStore {
   }
 }
 
-function parseNote(text: string): PauseNote {
-  let read: Partial<Record<keyof PauseNote, unknown>> | null;
+function parseRecord(text: string): PauseRecord {
+  let read: Partial<Record<keyof PauseRecord, unknown>> | null;
   try {
     read = JSON.parse(text) as typeof read;
   } catch {

@@ -8,7 +8,7 @@ import type { Change } from '../log-store.js';
 import { eventRecord } from '../record.js';
 import { LmdbFile } from './lmdb-file.js';
 import { LmdbStore } from './lmdb-store.js';
-import { pagesFor, Reserve } from './preallocator.js';
+import { Preallocator, pagesFor } from './preallocator.js';
 
 it('takes at least the room that LMDB takes for a change', async () => {
   const change = fc.record({
@@ -60,27 +60,27 @@ it('leaves alone what LMDB has written beyond the room that was taken for it', a
   const pageBytes = 4_096;
   const nothing: Change = { added: [], removed: [] };
   writeFileSync(path, Buffer.alloc(pageBytes, 1));
-  const reserve = new Reserve(folder);
+  const reserve = new Preallocator(folder);
   onTestFinished(() => reserve.close());
-  await reserve.take({ lastPage: 0, pageBytes }, nothing);
+  await reserve.reserve({ lastPage: 0, pageBytes }, nothing);
 
   const more = Buffer.alloc(1_000 * pageBytes, 2);
   writeFileSync(path, more);
-  await reserve.take({ lastPage: 999, pageBytes }, nothing);
+  await reserve.reserve({ lastPage: 999, pageBytes }, nothing);
   expect(readFileSync(path).subarray(0, more.length).equals(more)).toBe(true);
 });
 
 it('takes room for thousands of events in one turn of a busy event loop', async () => {
   const folder = dataFolder();
   writeFileSync(join(folder, 'data.mdb'), '');
-  const reserve = new Reserve(folder);
+  const reserve = new Preallocator(folder);
   onTestFinished(() => reserve.close());
-  await reserve.take({ lastPage: 0, pageBytes: 4_096 }, { added: [], removed: [] });
+  await reserve.reserve({ lastPage: 0, pageBytes: 4_096 }, { added: [], removed: [] });
   // Whoever waits for the disk loses a turn each time, however fast that is.
   let waits = 0;
   const hook = createHook({ init: (_id, type) => void (type === 'FSREQPROMISE' && waits++) }).enable();
   onTestFinished(() => void hook.disable());
-  await reserve.take({ lastPage: 2_000, pageBytes: 4_096 }, { added: [], removed: [] });
+  await reserve.reserve({ lastPage: 2_000, pageBytes: 4_096 }, { added: [], removed: [] });
   expect(statSync(join(folder, 'data.mdb')).size).toBeGreaterThan(2_000 * 4_096);
   expect(waits).toBe(1);
 });

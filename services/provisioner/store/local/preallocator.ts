@@ -14,10 +14,10 @@ export interface Extent {
 }
 
 /** The file grows by a share more than it must, so that it seldom has to: subscribers wait for that. */
-const spare = { share: 0.25, leastBytes: 128 * 1024, mostBytes: 4 * 1024 * 1024 } as const;
+const headroom = { share: 0.25, minBytes: 128 * 1024, maxBytes: 4 * 1024 * 1024 } as const;
 const zeros = Buffer.alloc(64 * 1024);
 
-export class Reserve {
+export class Preallocator {
   readonly #path: string;
   #file: FileHandle | undefined;
   /** Bytes, at least: LMDB makes it longer and never shorter. */
@@ -32,20 +32,20 @@ export class Reserve {
    *
    * @throws what the system throws where not
    */
-  async take(extent: Extent, change: Change): Promise<void> {
+  async reserve(extent: Extent, change: Change): Promise<void> {
     const file = await this.#opened();
     const used = (extent.lastPage + 1) * extent.pageBytes;
     // LMDB may have written more than there was room for: zeros must go behind that.
     this.#size = Math.max(this.#size, used);
     // Growing tries the disk as well.
-    if (!this.fits(extent, change)) return await this.#grow(file, bytesWith(change, extent));
+    if (!this.fits(extent, change)) return await this.#grow(file, requiredBytes(change, extent));
     // Of a page that is not in use. A disk that was mounted read-only, or has failed, says so here.
     await file.write(zeros, 0, 1, used);
   }
 
   /** Whether the room for a change is taken already. */
   fits(extent: Extent, change: Change): boolean {
-    return bytesWith(change, extent) <= this.#size;
+    return requiredBytes(change, extent) <= this.#size;
   }
 
   async close(): Promise<void> {
@@ -64,7 +64,7 @@ export class Reserve {
 
   async #grow(file: FileHandle, needed: number): Promise<void> {
     const before = this.#size;
-    const target = needed + Math.min(Math.max(spare.leastBytes, needed * spare.share), spare.mostBytes);
+    const target = needed + Math.min(Math.max(headroom.minBytes, needed * headroom.share), headroom.maxBytes);
     let size = before;
     try {
       while (size < target) {
@@ -82,7 +82,7 @@ export class Reserve {
 }
 
 /** How long the file may have to be for a change. */
-function bytesWith(change: Change, extent: Extent): number {
+function requiredBytes(change: Change, extent: Extent): number {
   return (extent.lastPage + 1 + pagesFor(change, extent)) * extent.pageBytes;
 }
 
@@ -95,7 +95,7 @@ function zerosOf(bytes: number): Buffer[] {
 /** Pages of which something is always written anew: roots, branches, lists of free pages. */
 const fixedPages = 16;
 /** What the fewest events take that are written at once, and a single one as well: a log does not fail and go on in turns. */
-const leastPages = 64;
+const minPages = 64;
 
 /** The most pages that a change can add to the file, about: those that it touches are written to other places. */
 export function pagesFor({ added, removed }: Change, { lastPage, pageBytes }: Extent): number {
@@ -103,13 +103,13 @@ export function pagesFor({ added, removed }: Change, { lastPage, pageBytes }: Ex
   // Of a record one in the events and one in a timeline, but never more than there are.
   const touched = Math.min(2 * records, lastPage);
   const values = added.reduce((sum, record) => sum + pagesOf(record, pageBytes), 0);
-  return Math.max(leastPages, fixedPages + touched + Math.ceil(values + records / 16));
+  return Math.max(minPages, fixedPages + touched + Math.ceil(values + records / 16));
 }
 
 /** What a value takes, where pages that were split are as empty as that leaves them; large ones have pages of their own. */
 function pagesOf(record: LogRecord, pageBytes: number): number {
   const bytes = valueLength(record) + 32;
   if (bytes > pageBytes / 2) return 1 + Math.ceil(bytes / pageBytes);
-  const fitIn = Math.floor(pageBytes / bytes);
-  return 1 / Math.floor((fitIn + 1) / 2);
+  const perPage = Math.floor(pageBytes / bytes);
+  return 1 / Math.floor((perPage + 1) / 2);
 }

@@ -1,6 +1,6 @@
 // Reads a whole log and says on stdout whether it can be used: `main FOLDER SITE`. Started by inspect.ts.
 
-import { judge } from '../../../store/local/inspection/check-log.js';
+import { checkLog } from '../../../store/local/inspection/check-log.js';
 
 const [folder = '', site = ''] = process.argv.slice(2);
-process.stdout.write(JSON.stringify(await judge(folder, site)));
+process.stdout.write(JSON.stringify(await checkLog(folder, site)));

@@ -3,16 +3,16 @@
 
 import { LmdbFile } from '../lmdb-file.js';
 import { LmdbStore } from '../lmdb-store.js';
-import { believableLogId, isDamage } from '../origin.js';
-import type { Verdict } from './result.js';
+import { isDamage, validateOrigin } from '../origin.js';
+import type { InspectionResult } from './result.js';
 
 /** @throws what the system throws where the file cannot be looked at */
-export async function judge(folder: string, site: string): Promise<Verdict> {
+export async function checkLog(folder: string, site: string): Promise<InspectionResult> {
   try {
     const file = new LmdbFile(folder);
     try {
-      if (file.isTaken()) return { kind: 'TAKEN' };
-      if (!file.isEmpty) new LmdbStore(file, believableLogId(file.readOrigin(), site)).verify();
+      if (file.isOpenElsewhere()) return { kind: 'TAKEN' };
+      if (!file.isEmpty) new LmdbStore(file, validateOrigin(file.readOrigin(), site)).verify();
       return { kind: 'SOUND' };
     } finally {
       await file.close();

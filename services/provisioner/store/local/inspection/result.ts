@@ -1,6 +1,6 @@
 // What comes of looking at the file of a log.
 
-export type Verdict =
+export type InspectionResult =
   | { readonly kind: 'SOUND' }
   /** Another process has it open. */
   | { readonly kind: 'TAKEN' }
