@@ -27,6 +27,8 @@ RUN install -d -o node -g node /var/lib/slipway
 COPY --from=dependencies /slipway/node_modules node_modules
 COPY package.json ./
 COPY proto proto
+# The helper of "slipway demo".
+COPY examples/helpers/minimal.sh examples/helpers/minimal.sh
 COPY deploy/containers/health.js health.js
 COPY deploy/containers/slipway /usr/local/bin/slipway
 COPY --from=build /slipway/dist dist
