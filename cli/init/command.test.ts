@@ -66,6 +66,16 @@ describe('slipway init', () => {
     expect(/^[\d.]+$|:/.test(host) ? certificate.checkIP(host) : certificate.checkHost(host)).toBeDefined();
   });
 
+  test.each([
+    ['localhost', '127.0.0.1:7430'],
+    ['127.0.0.2', '127.0.0.1:7430'],
+    ['::1', '[::1]:7430'],
+    ['192.0.2.1', undefined],
+  ])('makes the local agent listen on the address that it reports from: %s', async (host, listen) => {
+    const site = await createdSite(host);
+    expect(parse(site.read('agent.yaml')).listen).toBe(listen);
+  });
+
   test('issues a token that pins the CA and does not force provisioning mode', async () => {
     const site = await createdSite();
     expect(decodeJwt(site.read('provisioning.jwt'))).toMatchObject({

@@ -46,7 +46,9 @@ token_file: ${sitePaths.secret}
 
 /** Returns agent.yaml for an unprivileged agent on the site's own machine. */
 export function agentYaml(network: SiteNetwork): string {
-  const listen = network.isLoopback ? `listen: ${address(network.listenHost, ports.agent)}\n` : '';
+  // The provisioner dials the source address of the agent's reports, which is 127.0.0.1 for all of 127.0.0.0/8.
+  const source = network.listenHost === '::1' ? '::1' : '127.0.0.1';
+  const listen = network.isLoopback ? `listen: ${address(source, ports.agent)}\n` : '';
   return `# An agent for trying the site on this machine. It needs no root and writes only below this directory.
 # The configuration for other machines is in ${sitePaths.userData}.
 

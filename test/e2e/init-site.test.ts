@@ -1,0 +1,70 @@
+// Runs the commands that `slipway init` prints, as real processes on the default ports.
+
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { release } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { builtFile } from '../../cli/launch/project.js';
+import { until } from '../../cli/launch/until.js';
+import { testFolder } from '../fakes/fake-terminal.js';
+
+test('the three commands confirm this machine and write only inside the site', async () => {
+  const root = testFolder();
+  const site = join(root, `Ann's "first" site`);
+  const elsewhere = join(root, 'elsewhere');
+  mkdirSync(elsewhere);
+  const main = builtFile('cli/main.js');
+  const options = { cwd: elsewhere, env: { PATH: process.env.PATH, HOME: elsewhere, TMPDIR: elsewhere } };
+  const slipway = async (...args: string[]) =>
+    (await promisify(execFile)(process.execPath, [main, ...args], options)).stdout;
+
+  await slipway('init', site, '--host', '127.0.0.1');
+  const helper = join(site, 'helper.sh');
+  const recordInput = '\nprintf %s "$input" >"$(dirname "$0")/input.json"\n';
+  writeFileSync(helper, readFileSync(helper, 'utf8') + recordInput);
+
+  let log = '';
+  for (const service of ['discovery', 'provisioner', 'agent']) {
+    const child = spawn(
+      process.execPath,
+      [main, service, '--config', join(site, `${service}.yaml`)],
+      options,
+    );
+    const closed = once(child, 'close');
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on('data', (chunk) => {
+        log += chunk;
+      });
+    }
+    onTestFinished(async () => {
+      child.kill('SIGTERM');
+      await closed;
+    });
+  }
+
+  const certs = join(site, 'certs');
+  const listConfirmed = [
+    ...['events', '--earliest', '--json', '--type', 'node-confirmed', '--tls-ca', join(certs, 'ca.pem')],
+    ...['--tls-cert', join(certs, 'operator.pem'), '--tls-key', join(certs, 'operator-key.pem')],
+  ];
+  // The command fails until the provisioner is listening.
+  const isConfirmed = () =>
+    slipway(...listConfirmed).then(
+      (output) => JSON.parse(output).events.length > 0,
+      () => false,
+    );
+  await until(isConfirmed, { what: 'confirmation', timeoutMs: 90_000, everyMs: 500 }).catch((error) =>
+    expect.fail(`${error}\n${log}`),
+  );
+
+  const { identity, inventory } = JSON.parse(readFileSync(join(site, 'input.json'), 'utf8'));
+  expect(JSON.parse(inventory).facts.kernel.release).toBe(release());
+  expect(readFileSync(join(site, 'node/hello.txt'), 'utf8')).toBe(
+    `${identity} was provisioned by Slipway.\n`,
+  );
+  expect(readdirSync(elsewhere)).toEqual([]);
+  expect(readdirSync(root)).toHaveLength(2);
+});
