@@ -77,6 +77,16 @@ export default defineConfig({
       },
       {
         test: {
+          name: 'machine',
+          include: ['test/machine/**/*.test.ts'],
+          exclude: generated,
+          testTimeout: 300_000,
+          hookTimeout: 900_000,
+          fileParallelism: false,
+        },
+      },
+      {
+        test: {
           name: 'containers',
           include: ['test/containers/**/*.test.ts'],
           exclude: generated,

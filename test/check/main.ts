@@ -1,6 +1,6 @@
 // Proves everything, one part after the other, also after one has failed, and ends with a line
 // "N passed, N failed". What each part does is a script in package.json. What takes long, or needs a container
-// engine, is left out unless it is asked for: --faults, --fleets, --package, --containers.
+// engine, is left out unless it is asked for: --faults, --fleets, --package, --containers, --machine.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -28,6 +28,7 @@ const onRequest: ReadonlyMap<string, Part> = new Map([
   ['--fleets', { script: 'test:fleets', kind: 'suite' }],
   ['--package', { script: 'test:package', kind: 'suite' }],
   ['--containers', { script: 'test:containers', kind: 'suite' }],
+  ['--machine', { script: 'test:machine', kind: 'suite' }],
 ]);
 
 /** Of each suite, in the summary: the end of a long output may be all that is kept of it. */

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { builtFile } from '../../cli/launch/project.js';
 import { until } from '../../cli/launch/until.js';
-import { testFolder } from '../fakes/fake-terminal.js';
+import { testFolder } from '../support/fakes/fake-terminal.js';
 
 test('the three commands confirm this machine and write only inside the site', async () => {
   const root = testFolder();

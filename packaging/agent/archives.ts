@@ -1,0 +1,116 @@
+// Builds the agent's .deb and .tar.gz. Both contain the same tree, which works under any prefix.
+
+import { execFileSync } from 'node:child_process';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { projectRoot } from '../../cli/launch/project.js';
+import { bundleAgent } from './bundle.js';
+import { PackagingError, type Runtime } from './runtime.js';
+
+export interface PackageOptions {
+  readonly runtime: Runtime;
+  readonly version: string;
+  readonly outputDirectory: string;
+}
+
+/**
+ * Builds both packages.
+ *
+ * @returns their paths
+ * @throws PackagingError if tar or dpkg-deb is missing or fails
+ */
+export async function buildPackages(options: PackageOptions): Promise<readonly string[]> {
+  const staging = mkdtempSync(join(tmpdir(), 'slipway-agent-'));
+  try {
+    mkdirSync(options.outputDirectory, { recursive: true });
+    await stageTree(join(staging, 'usr'), options);
+    return [buildTarball(join(staging, 'usr'), options), buildDeb(staging, options)];
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+async function stageTree(prefix: string, { runtime, version }: PackageOptions): Promise<void> {
+  const root = projectRoot();
+  const executables = {
+    'bin/slipway-agent': join(root, 'packaging/agent/bin/slipway-agent'),
+    'sbin/slipway': join(root, 'packaging/agent/bin/slipway'),
+    'lib/slipway-agent/node': runtime.binary,
+  };
+  const others = {
+    'lib/systemd/system/slipway-agent.service': join(root, 'deploy/systemd/slipway-agent.service'),
+    'share/doc/slipway-agent/copyright': join(root, 'LICENSE'),
+    'share/doc/slipway-agent/LICENSE.node': runtime.licenseFile,
+  };
+  for (const [path, source] of Object.entries({ ...executables, ...others })) {
+    cpSync(source, join(prefix, path), { dereference: true });
+  }
+  const notices = await bundleAgent(join(prefix, 'lib/slipway-agent'), version);
+  writeFileSync(join(prefix, 'share/doc/slipway-agent/LICENSE.third-party'), notices);
+
+  // The modes must not depend on the builder's umask.
+  for (const path of ['.', ...listTree(prefix)]) {
+    const isExecutable = path in executables || statSync(join(prefix, path)).isDirectory();
+    chmodSync(join(prefix, path), isExecutable ? 0o755 : 0o644);
+  }
+}
+
+function buildTarball(prefix: string, { runtime, version, outputDirectory }: PackageOptions): string {
+  const output = resolve(outputDirectory, `slipway-agent-${version}-linux-${runtime.architecture}.tar.gz`);
+  // Without directory entries, extraction leaves the modes and symlinks of existing directories unchanged.
+  const files = listTree(prefix).filter((path) => statSync(join(prefix, path)).isFile());
+  run('tar', ['-czf', output, '--owner=0', '--group=0', '--numeric-owner', '-C', prefix, ...files]);
+  return output;
+}
+
+function buildDeb(staging: string, { runtime, version, outputDirectory }: PackageOptions): string {
+  // In Debian versions, a tilde marks a pre-release.
+  const debianVersion = version.replace('-', '~');
+  const bytes = listTree(staging).reduce((sum, path) => sum + statSync(join(staging, path)).size, 0);
+  const control = join(staging, 'DEBIAN');
+  cpSync(join(projectRoot(), 'packaging/agent/debian'), control, { recursive: true });
+  for (const path of ['..', '.', ...listTree(control)]) chmodSync(join(control, path), 0o755);
+  writeFileSync(
+    join(control, 'control'),
+    `Package: slipway-agent
+Version: ${debianVersion}
+Architecture: ${runtime.architecture}
+Maintainer: The Slipway authors
+Installed-Size: ${Math.ceil(bytes / 1024)}
+Depends: ${[...runtime.depends, 'init-system-helpers'].join(', ')}
+Section: admin
+Priority: optional
+Description: Slipway provisioning agent
+ Reports this machine to a Slipway site and applies the configuration that it
+ receives. Includes its own Node.js runtime.
+`,
+  );
+  const output = resolve(outputDirectory, `slipway-agent_${debianVersion}_${runtime.architecture}.deb`);
+  // Every dpkg reads gzip, and it compresses the runtime much faster than xz does.
+  run('dpkg-deb', ['--build', '--root-owner-group', '-Zgzip', '-z6', staging, output]);
+  return output;
+}
+
+function listTree(directory: string): string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).toSorted();
+}
+
+function run(program: string, args: readonly string[]): void {
+  try {
+    execFileSync(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+  } catch (cause) {
+    throw new PackagingError(`${program} is missing or failed. The build needs GNU tar and dpkg-deb.`, {
+      cause,
+    });
+  }
+}

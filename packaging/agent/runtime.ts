@@ -1,0 +1,91 @@
+// Inspects the Node.js binary that goes into the agent packages.
+
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+/** The packages cannot be built. The message says how to fix that. */
+export class PackagingError extends Error {
+  override readonly name = 'PackagingError';
+}
+
+export interface Runtime {
+  readonly binary: string;
+  readonly licenseFile: string;
+  /** Debian's name for the CPU architecture. */
+  readonly architecture: string;
+  /** Debian packages that provide the shared libraries that the binary needs. */
+  readonly depends: readonly string[];
+}
+
+/** By ELF `e_machine`. */
+const architectures: Readonly<Record<number, string>> = { 62: 'amd64', 183: 'arm64' };
+
+/** The shared libraries that official Node.js builds use, and their Debian packages. */
+const libraryPackages: readonly (readonly [RegExp, string])[] = [
+  [/^(lib(c|m|dl|rt|pthread)\.so\.|ld-linux)/, 'libc6 (>= 2.28)'],
+  [/^libstdc\+\+\.so\./, 'libstdc++6'],
+  [/^libgcc_s\.so\./, 'libgcc-s1'],
+  [/^libatomic\.so\./, 'libatomic1'],
+];
+
+/**
+ * Reads a binary without running it, so it may be for another architecture.
+ *
+ * @throws PackagingError if it is not a self-contained Linux build, or its license is not found
+ */
+export function inspectRuntime(path: string, licenseFile?: string): Runtime {
+  const binary = realpathSync(path);
+  const elf = readFileSync(binary);
+  const isElf64 = elf.toString('latin1', 0, 6) === '\x7fELF\x02\x01';
+  const architecture = isElf64 ? architectures[elf.readUInt16LE(0x12)] : undefined;
+  const advice = 'Pass --node with bin/node from an official Linux build of Node.js.';
+  if (architecture === undefined) {
+    throw new PackagingError(`${binary} is not a Linux executable for x64 or arm64. ${advice}`);
+  }
+  const depends = neededLibraries(elf).map((library) => {
+    const known = libraryPackages.find(([pattern]) => pattern.test(library));
+    if (known === undefined)
+      throw new PackagingError(`${binary} needs ${library}, which nodes may lack. ${advice}`);
+    return known[1];
+  });
+  return {
+    binary,
+    architecture,
+    depends: [...new Set(depends)],
+    licenseFile: licenseFile ?? findLicense(binary),
+  };
+}
+
+function findLicense(binary: string): string {
+  const found = ['LICENSE', 'share/doc/nodejs/LICENSE']
+    .map((name) => join(dirname(binary), '..', name))
+    .find((path) => existsSync(path));
+  if (found === undefined)
+    throw new PackagingError(`found no license for ${binary}. Pass --node-license FILE.`);
+  return found;
+}
+
+/** Returns the DT_NEEDED entries of a little-endian ELF64 file. The offsets are those of elf(5). */
+function neededLibraries(elf: Buffer): string[] {
+  const [sectionDynamic, tagNeeded] = [6, 1];
+  const uint64 = (offset: number) => Number(elf.readBigUInt64LE(offset));
+  const sections = Array.from({ length: elf.readUInt16LE(0x3c) }, (_, index) => {
+    const header = uint64(0x28) + index * elf.readUInt16LE(0x3a);
+    return {
+      type: elf.readUInt32LE(header + 0x04),
+      offset: uint64(header + 0x18),
+      size: uint64(header + 0x20),
+      link: elf.readUInt32LE(header + 0x28),
+    };
+  });
+  const dynamic = sections.find(({ type }) => type === sectionDynamic);
+  const strings = dynamic && sections[dynamic.link];
+  if (dynamic === undefined || strings === undefined) return [];
+  const names: string[] = [];
+  for (let entry = dynamic.offset; entry < dynamic.offset + dynamic.size; entry += 16) {
+    if (uint64(entry) !== tagNeeded) continue;
+    const start = strings.offset + uint64(entry + 8);
+    names.push(elf.toString('latin1', start, elf.indexOf(0, start)));
+  }
+  return names;
+}

@@ -1,0 +1,24 @@
+# Debian machines for the machine test, with systemd as PID 1.
+# The base image is the one that the other container tests use, so no further image has to be pulled.
+
+FROM node:24-bookworm-slim AS base
+RUN apt-get update -qq \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
+      systemd curl openssl libatomic1 >/dev/null \
+ && rm -f /usr/sbin/policy-rc.d \
+ && systemctl mask getty.target console-getty.service systemd-binfmt.service systemd-sysctl.service \
+      proc-sys-fs-binfmt_misc.automount systemd-modules-load.service systemd-pstore.service
+ENV container=docker
+STOPSIGNAL SIGRTMIN+3
+# The engine mounts the container's own cgroup read-only, and systemd needs to write to it (cgroup v1 or v2).
+CMD ["sh", "-c", "mount -o remount,bind,rw /sys/fs/cgroup/systemd || mount -o remount,bind,rw /sys/fs/cgroup; exec /lib/systemd/systemd"]
+
+# Runs discovery and the provisioner. The test mounts the checkout at /opt/slipway.
+FROM base AS site
+RUN printf '#!/bin/sh\nexec node /opt/slipway/dist/cli/main.js "$@"\n' >/usr/local/bin/slipway \
+ && chmod 755 /usr/local/bin/slipway
+
+# The machine to provision: it has nginx and no Node.js.
+FROM base AS node
+RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nginx >/dev/null \
+ && rm -rf /usr/local/bin/* /usr/local/lib/node_modules /usr/local/include/node /opt/yarn*
