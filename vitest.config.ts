@@ -1,100 +1,83 @@
-import { defineConfig } from 'vitest/config';
+// Defines the test suites as vitest projects. test/check/main.ts groups them into tiers.
 
-const generated = ['**/node_modules/**', '**/dist/**'];
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 
-// Unit tests stand beside what they test; the other suites have folders of their own under test/.
+/** Tests of the wire contracts, the test vectors and the manual. */
+const contractTests = [
+  'test/integration/*-contract.test.ts',
+  'test/integration/manual*.test.ts',
+  'test/vectors/**/*.test.ts',
+];
+
+/** These tests are beside their source, but start too many child processes for `npm test`. */
+const slowUnitTests = [
+  'services/agent/platform/activation.test.ts',
+  'services/provisioner/store/local/{open,inspection/inspect}.test.ts',
+  'shared/process/{heap,run-process,run-service}.test.ts',
+];
+
+/** Runs `npm run demo`, which rebuilds dist/, so no other test may run at the same time. */
+const smokeTest = 'test/e2e/smoke.test.ts';
+
+/** End-to-end tests that depend on real deadlines, and so must not share the CPU with another file. */
+const serialE2eTests = ['test/e2e/{bad-readers,dead-nodes,demo,helper-faults,shutdown}.test.ts'];
+
+const serial = { fileParallelism: false };
+
+/** Skips the process per file, which takes longer than the tests. Only for tests that leave no global state. */
+const sharedProcess = { isolate: false };
+
+/** The default timeouts only catch hangs. They are long so that tests pass on a busy machine. */
+function project(
+  name: string,
+  include: string[],
+  { exclude = [], ...options }: NonNullable<TestProjectInlineConfiguration['test']> = {},
+): TestProjectInlineConfiguration {
+  return {
+    test: {
+      name,
+      include,
+      exclude: ['**/node_modules/**', '**/dist/**', ...exclude],
+      testTimeout: 180_000,
+      hookTimeout: 180_000,
+      expect: { poll: { timeout: 60_000 } },
+      ...options,
+    },
+  };
+}
+
 export default defineConfig({
   test: {
-    // By default one core is left out, which on two is half of the machine.
+    // By default vitest leaves one core unused, which is half of a two-core machine.
     maxWorkers: '100%',
     projects: [
-      {
-        test: {
-          name: 'unit',
-          // Nothing here has state that outlives a test: a process for each file would take longer than its tests.
-          isolate: false,
-          include: ['{services,shared,cli}/**/*.test.ts', 'test/{support,vectors,check,bench}/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 10_000,
-        },
-      },
-      {
-        test: {
-          name: 'integration',
-          include: ['test/integration/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 30_000,
-        },
-      },
-      {
-        test: {
-          name: 'e2e',
-          include: ['test/e2e/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 120_000,
-          hookTimeout: 60_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: 'matrix',
-          isolate: false,
-          include: ['test/faults/{matrix,model}/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 60_000,
-        },
-      },
-      {
-        test: {
-          name: 'faults',
-          include: ['test/faults/{processes,sites}/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 120_000,
-          hookTimeout: 60_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: 'fleets',
-          include: ['test/fleets/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 600_000,
-          hookTimeout: 60_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: 'package',
-          include: ['test/package/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 600_000,
-          hookTimeout: 600_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: 'machine',
-          include: ['test/machine/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 300_000,
-          hookTimeout: 900_000,
-          fileParallelism: false,
-        },
-      },
-      {
-        test: {
-          name: 'containers',
-          include: ['test/containers/**/*.test.ts'],
-          exclude: generated,
-          testTimeout: 900_000,
-          hookTimeout: 900_000,
-          fileParallelism: false,
-        },
-      },
+      project('unit', ['{services,shared,cli}/**/*.test.ts', 'test/{support,check,bench}/**/*.test.ts'], {
+        ...sharedProcess,
+        exclude: slowUnitTests,
+      }),
+      project('matrix', ['test/faults/{matrix,model}/**/*.test.ts'], sharedProcess),
+      project('contract', contractTests),
+      project('smoke', [smokeTest], { ...serial, testTimeout: 300_000 }),
+      project('integration', ['test/integration/**/*.test.ts', ...slowUnitTests], { exclude: contractTests }),
+      project('e2e', ['test/e2e/**/*.test.ts'], { exclude: [smokeTest, ...serialE2eTests] }),
+      project('e2e-serial', serialE2eTests, serial),
+      project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], serial),
+      project('fleets', ['test/fleets/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
+      project('package', ['test/package/**/*.test.ts'], {
+        ...serial,
+        testTimeout: 600_000,
+        hookTimeout: 600_000,
+      }),
+      project('machine', ['test/machine/**/*.test.ts'], {
+        ...serial,
+        testTimeout: 300_000,
+        hookTimeout: 900_000,
+      }),
+      project('containers', ['test/containers/**/*.test.ts'], {
+        ...serial,
+        testTimeout: 900_000,
+        hookTimeout: 900_000,
+      }),
     ],
   },
 });

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { addCounts, countSuite, failuresOf, formatCounts } from './counts.js';
+import { addCounts, countSuite, formatCounts, listFailures } from './counts.js';
 
 let folder: string;
 
@@ -30,11 +30,11 @@ function report(
   return path;
 }
 
-test('a suite counts its own tests', () => {
+test('counts the tests in the report', () => {
   expect(countSuite(report(7, 2, 1), false)).toEqual({ passed: 7, failed: 2, skipped: 1 });
 });
 
-test('a suite that ended badly without a failed test counts as one failure', () => {
+test('a suite that exited with an error but without a failed test counts as one failure', () => {
   expect(countSuite(report(7, 0, 0), false)).toEqual({ passed: 7, failed: 1, skipped: 0 });
 });
 
@@ -42,7 +42,7 @@ test('a suite that wrote no report counts as one failure', () => {
   expect(countSuite(join(folder, 'none.json'), false)).toEqual({ passed: 0, failed: 1, skipped: 0 });
 });
 
-test('skipped tests are named only where there are any', () => {
+test('shows the skipped count only if it is not zero', () => {
   const some = { passed: 2, failed: 0, skipped: 0 };
   expect(formatCounts(some)).toBe('2 passed, 0 failed');
   expect(formatCounts(addCounts(some, { passed: 1, failed: 1, skipped: 3 }))).toBe(
@@ -50,7 +50,7 @@ test('skipped tests are named only where there are any', () => {
   );
 });
 
-test('each error is named once, by the first test or the file that failed by it', () => {
+test('lists each error once, with the first test or file that hit it', () => {
   const assertionResults = [
     { fullName: 'one', failureMessages: [] },
     { fullName: 'two', failureMessages: ['Error: no port\n    at listen'] },
@@ -60,5 +60,5 @@ test('each error is named once, by the first test or the file that failed by it'
     { name: 'a.test.ts', message: '', assertionResults },
     { name: 'b.test.ts', message: 'cannot be loaded', assertionResults: [] },
   ]);
-  expect(failuresOf(path)).toEqual(['two: Error: no port at listen', 'b.test.ts: cannot be loaded']);
+  expect(listFailures(path)).toEqual(['two: Error: no port at listen', 'b.test.ts: cannot be loaded']);
 });

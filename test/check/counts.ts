@@ -1,4 +1,4 @@
-// Counts what ran, and names what failed. Reading a report of vitest is all it knows of any runner.
+// Reads test counts and failures from vitest's JSON report.
 
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
@@ -23,7 +23,7 @@ const reportSchema = z.object({
   testResults: z.array(
     z.object({
       name: z.string(),
-      /** Of a file that failed outside its tests. */
+      /** The error of a file that failed outside its tests. */
       message: z.string(),
       assertionResults: z.array(
         z.object({ fullName: z.string(), failureMessages: z.array(z.string()).nullable() }),
@@ -32,42 +32,41 @@ const reportSchema = z.object({
   ),
 });
 
-const longestLine = 300;
+const maxLineLength = 300;
 
-/** @returns the sums */
 export function addCounts(a: Counts, b: Counts): Counts {
   return { passed: a.passed + b.passed, failed: a.failed + b.failed, skipped: a.skipped + b.skipped };
 }
 
-/** @returns "N passed, N failed", with ", N skipped" where any was */
+/** Returns "N passed, N failed", followed by ", N skipped" if any test was skipped. */
 export function formatCounts(counts: Counts): string {
   const skipped = counts.skipped === 0 ? '' : `, ${counts.skipped} skipped`;
   return `${counts.passed} passed, ${counts.failed} failed${skipped}`;
 }
 
 /**
- * Counts a suite from its JSON report at `path`. A suite that did not end well has at least one failure,
- * also where no test says so (a file that does not load, an error outside tests) or no report was written.
+ * Counts a suite from its JSON report at `path`. A suite that exited with an error counts at least one
+ * failure, even if no test failed (an import error, an unhandled rejection) or no report was written.
  */
-export function countSuite(path: string, endedWell: boolean): Counts {
+export function countSuite(path: string, succeeded: boolean): Counts {
   const report = readReport(path);
   const counts = {
     passed: report?.numPassedTests ?? 0,
     failed: report?.numFailedTests ?? 0,
     skipped: (report?.numPendingTests ?? 0) + (report?.numTodoTests ?? 0),
   };
-  return endedWell || counts.failed > 0 ? counts : { ...counts, failed: 1 };
+  return succeeded || counts.failed > 0 ? counts : { ...counts, failed: 1 };
 }
 
-/** @returns a line for each error in the JSON report at `path`: the first test that failed by it, and its beginning */
-export function failuresOf(path: string): string[] {
+/** Returns one truncated line for each distinct error in the report at `path`, with the first test that hit it. */
+export function listFailures(path: string): string[] {
   const failures = (readReport(path)?.testResults ?? []).flatMap(({ name, message, assertionResults }) => [
-    { what: name, error: message },
-    ...assertionResults.map((test) => ({ what: test.fullName, error: test.failureMessages?.[0] ?? '' })),
+    { source: name, error: message },
+    ...assertionResults.map((test) => ({ source: test.fullName, error: test.failureMessages?.[0] ?? '' })),
   ]);
   return failures
     .filter(({ error }, index) => error !== '' && failures.findIndex((one) => one.error === error) === index)
-    .map(({ what, error }) => `${what}: ${error.replace(/\s+/g, ' ')}`.slice(0, longestLine));
+    .map(({ source, error }) => `${source}: ${error.replace(/\s+/g, ' ')}`.slice(0, maxLineLength));
 }
 
 function readReport(path: string): z.infer<typeof reportSchema> | undefined {

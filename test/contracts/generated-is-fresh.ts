@@ -1,5 +1,5 @@
-// Proves that shared/gen is what `npm run generate` makes of proto/ now: generates into a folder of its
-// own and compares. Exits 1 and names the files where it is not.
+// Checks that shared/gen is up to date: generates proto/ into a temporary folder and compares the two.
+// Lists the files that differ and exits with 1 if there are any.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { join } from 'node:path';
 
 const committed = 'shared/gen';
 
-/** @returns the content of each file below `root`, by its path relative to `root` */
+/** Returns the content of each file below `root`, keyed by relative path. */
 function contents(root: string): ReadonlyMap<string, string> {
   const files = readdirSync(root, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   return new Map(
@@ -19,14 +19,14 @@ function contents(root: string): ReadonlyMap<string, string> {
   );
 }
 
-/** @returns one line for each file that differs, sorted; empty where all are the same */
+/** Returns one line for each file that differs, sorted by path. */
 function differences(
   fresh: ReadonlyMap<string, string>,
   present: ReadonlyMap<string, string>,
 ): readonly string[] {
   return [...new Set([...fresh.keys(), ...present.keys()])].sort().flatMap((path) => {
     if (!present.has(path)) return [`missing:  ${committed}/${path}`];
-    if (!fresh.has(path)) return [`left over: ${committed}/${path}`];
+    if (!fresh.has(path)) return [`obsolete: ${committed}/${path}`];
     return fresh.get(path) === present.get(path) ? [] : [`outdated: ${committed}/${path}`];
   });
 }
@@ -38,7 +38,7 @@ function main(): void {
     const stale = differences(contents(join(folder, committed)), contents(committed));
     if (stale.length === 0) return;
     process.stderr.write(
-      `The generated code does not fit proto/. Run "npm run generate" and commit the result.\n${stale.join('\n')}\n`,
+      `shared/gen does not match proto/. Run "npm run generate" and commit the result.\n${stale.join('\n')}\n`,
     );
     process.exitCode = 1;
   } finally {

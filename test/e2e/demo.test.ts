@@ -50,13 +50,6 @@ async function untilSaid({ output }: Demo, text: string): Promise<string> {
   return directoryIn(output()) ?? expect.fail('it names no folder');
 }
 
-test('npm run demo ends with all 25 nodes confirmed, and leaves nothing behind', async () => {
-  const demo = run('npm', ['run', 'demo']);
-  expect(await demo.exited, demo.output()).toBe(0);
-  expect(demo.output()).toContain('25 of 25 nodes confirmed');
-  expect(processesWith(directoryIn(demo.output()) ?? 'slipway-demo-')).toEqual([]);
-});
-
 test('a helper that fails every node: exit code 1, soon, with the reason and what the helper said', async () => {
   const began = performance.now();
   const demo = startDemo('--nodes', '10', '--helper', testHelper('refusing.sh'));

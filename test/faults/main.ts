@@ -10,7 +10,7 @@ import { missingCells, printTable, readVerdicts } from './verdicts.js';
 const reportOption = '--outputFile.json=';
 
 function run(options: readonly string[], report: string): boolean {
-  const projects = ['--project', 'matrix', '--project', 'faults'];
+  const projects = options.includes('--project') ? [] : ['--project', 'matrix', '--project', 'faults'];
   const { status } = spawnSync('npx', ['vitest', 'run', ...projects, ...options], {
     stdio: ['ignore', 'inherit', 'inherit'],
   });

@@ -3,6 +3,7 @@ import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { withoutCredentials } from '../support/e2e/credentials-on-disk.js';
 import { mixedStamps, nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { size } from './sizes.js';
 
 /** A tenth of it on a quiet machine with two cores. */
 const patienceMs = 360_000;
@@ -10,10 +11,10 @@ const patienceMs = 360_000;
 /** A node is not lost because one process plays two thousand of them and others want its core. */
 const patient = { identify_timeout: '10s' };
 
-test('2,000 nodes that start within a second are all confirmed, each configured exactly once', {
+test('nodes that start within a second are all confirmed, each configured exactly once', {
   timeout: patienceMs + 60_000,
 }, async () => {
-  const nodes = 2_000;
+  const nodes = size('FLEET_NODES', 2_000);
   const stack = await prepareStack({
     nodes,
     helper: testHelper('stamped.sh'),

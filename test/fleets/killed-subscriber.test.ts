@@ -23,7 +23,7 @@ const patienceMs = 480_000;
 
 const program = fileURLToPath(new URL('./subscribers/recording-subscriber.ts', import.meta.url));
 
-test('a subscriber killed 50 times and a provisioner killed five times: every event once, in order', {
+test('a subscriber and a provisioner killed repeatedly: every event once, in order', {
   timeout: patienceMs + 60_000,
 }, async () => {
   const stack = await prepareStack({

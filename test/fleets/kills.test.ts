@@ -5,6 +5,7 @@ import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
 import { withoutCredentials } from '../support/e2e/credentials-on-disk.js';
 import { mixedStamps, nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { size } from './sizes.js';
 
 /** A tenth of it on a quiet machine with two cores. */
 const patienceMs = 360_000;
@@ -12,7 +13,7 @@ const patienceMs = 360_000;
 test('discovery and the provisioner killed twice each on the way: all confirmed, none configured twice but on the brink', {
   timeout: patienceMs + 60_000,
 }, async () => {
-  const nodes = 2_000;
+  const nodes = size('FLEET_NODES', 2_000);
   const stack = await prepareStack({
     nodes,
     helper: testHelper('stamped.sh'),

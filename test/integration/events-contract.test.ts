@@ -225,7 +225,7 @@ describe('a consumer that stands still', () => {
       const watch = eventsClient(proxy.address).watch();
       await watch.count(1);
       proxy.set({ kind: 'BLACK_HOLE' });
-      await expect.poll(() => service.subscribers, { timeout: 10_000 }).toBe(0);
+      await expect.poll(() => service.subscribers).toBe(0);
     } finally {
       await proxy[Symbol.asyncDispose]();
     }

@@ -113,6 +113,36 @@ describe('GetStatus', () => {
   });
 });
 
+describe('the circuit breaker', () => {
+  it('appears in GetStatus, GetHost and the log while it is open, and closes when the helper works', async () => {
+    const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
+    const fixed = `${site.folder}/fixed`;
+    const reply = `echo '{"configuration": {"a": "b"}}'`;
+    site.write('helper.sh', `#!/bin/sh\n[ -e '${fixed}' ] || { echo no database >&2; exit 1; }\n${reply}\n`);
+    const fleet = ['a', 'b', 'c', 'd'].map((name) => nodes.add(`${name}.example.net`));
+    discovery.greet = snapshotOf(nodes, ...fleet);
+    const call = contractClient(await site.start([discovery.address], { workers: 1, helper_breaker: 2 }));
+    await site.line(({ msg }) => msg.startsWith('the helper fails for every node'));
+    expect(await call('GetStatus')).toMatchObject({
+      ready: true,
+      breaker: {
+        open: true,
+        limit: 2,
+        since: { seconds: expect.any(String) },
+        reason: 'HELPER_EXIT',
+        message: expect.stringContaining('no database'),
+      },
+    });
+    await expect
+      .poll(async () => (await call('GetHost', { identity: 'd.example.net' })).waits)
+      .toContainEqual(expect.objectContaining({ cause: 'WAIT_CAUSE_BREAKER' }));
+
+    site.write('fixed', '');
+    await site.line(({ msg }) => msg === 'the helper works again');
+    expect((await call('GetStatus')).breaker).toMatchObject({ open: false, failures: 0, since: null });
+  });
+});
+
 /** A provisioner whose one worker is kept by a node that does not answer GetInventory. */
 async function startBusy(settings: Readonly<Record<string, unknown>> = {}) {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];

@@ -28,11 +28,11 @@ class Side {
   }
 
   async hears(text: string): Promise<void> {
-    await until(() => this.heard === text, { what: `${text} is heard`, timeoutMs: 5_000, everyMs: 1 });
+    await until(() => this.heard === text, { what: `${text} is heard`, timeoutMs: 60_000, everyMs: 1 });
   }
 
   async becomes(state: Side['state']): Promise<void> {
-    await until(() => this.state === state, { what: `it is ${state}`, timeoutMs: 5_000, everyMs: 1 });
+    await until(() => this.state === state, { what: `it is ${state}`, timeoutMs: 60_000, everyMs: 1 });
   }
 }
 
@@ -70,7 +70,7 @@ class Bench {
     const client = this.connect();
     const place = this.#accepted.length;
     client.socket.write('hello');
-    const server = await until(() => this.#accepted[place], { what: 'accepted', timeoutMs: 5_000 });
+    const server = await until(() => this.#accepted[place], { what: 'accepted', timeoutMs: 60_000 });
     await server.hears('hello');
     server.socket.write('welcome');
     await client.hears('welcome');
@@ -83,7 +83,7 @@ class Bench {
 
   swallows(bytes: number): Promise<unknown> {
     const look = () => this.proxy.counts.swallowed === bytes;
-    return until(look, { what: `${bytes} bytes are swallowed`, timeoutMs: 5_000, everyMs: 1 });
+    return until(look, { what: `${bytes} bytes are swallowed`, timeoutMs: 60_000, everyMs: 1 });
   }
 }
 
@@ -115,7 +115,7 @@ test('a reset of one side reaches the other', async () => {
   const { client, server } = await bench.pair();
   server.socket.resetAndDestroy();
   await client.becomes('RESET');
-  await until(() => bench.proxy.counts.open === 0, { what: 'nothing is open', timeoutMs: 5_000 });
+  await until(() => bench.proxy.counts.open === 0, { what: 'nothing is open', timeoutMs: 60_000 });
 });
 
 test('where nobody listens, whoever connects is cut off', async () => {
@@ -135,7 +135,7 @@ test('a latency delays each direction by its own time, and keeps the order when 
   await client.hears('welcome!');
 
   client.socket.write(' a');
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 5_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
   bench.proxy.set({ kind: 'PASS' });
   client.socket.end(' b');
   await clock.advance(99);
@@ -151,7 +151,7 @@ test('jitter makes a latency longer, by up to as much as was said', async () => 
   const { client, server } = await bench.pair();
   bench.proxy.set({ kind: 'LATENCY', toServerMs: 0, toClientMs: 100, jitterMs: 40 });
   server.socket.write('!');
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 5_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
   await clock.advance(119);
   expect(bench.proxy.counts.toClient).toBe(7);
   await clock.advance(1);
@@ -165,7 +165,7 @@ test('a sender that is faster than the line waits, and nothing is lost', async (
   bench.proxy.set({ kind: 'LATENCY', toServerMs: 10, toClientMs: 0 });
   const bytes = 32 << 20;
   client.socket.end(Buffer.alloc(bytes, 'x'));
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 5_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
   expect(client.socket.writableLength).toBeGreaterThan(0);
   while (server.state === 'OPEN') await clock.advance(10);
   expect(server.heard.length).toBe(bytes + 'hello'.length);
@@ -236,7 +236,7 @@ test('what is on its way into a black hole is lost, and its timer is gone', asyn
   const bench = await Bench.start({ clock, mode: { kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 } });
   const client = bench.connect();
   client.socket.write('hello');
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 5_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
   bench.proxy.set({ kind: 'BLACK_HOLE' });
   expect([clock.pendingTimers, bench.proxy.counts.swallowed]).toEqual([0, 5]);
 });
@@ -249,7 +249,7 @@ for (const mode of [{ kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 }, { kin
     bench.proxy.set(mode);
     client.socket.write('on its way');
     const late = bench.connect();
-    await until(() => bench.proxy.counts.open === 2, { what: 'it is accepted', timeoutMs: 5_000 });
+    await until(() => bench.proxy.counts.open === 2, { what: 'it is accepted', timeoutMs: 60_000 });
     await bench.proxy[Symbol.asyncDispose]();
     for (const side of [client, server, late]) await side.becomes('RESET');
     expect([bench.proxy.counts.open, clock.pendingTimers]).toEqual([0, 0]);

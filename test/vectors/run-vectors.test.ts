@@ -122,4 +122,4 @@ test('the exit code says whether all passed, a case failed, or the folder is unu
     stderr: expect.stringContaining('missing'),
   });
   expect(await command('--help')).toMatchObject({ code: 2, stderr: expect.stringContaining('usage') });
-}, 60_000);
+});

@@ -140,7 +140,7 @@ describe('what signs server tokens', () => {
     files.watch();
     rmSync(key);
     // The disk takes its time, whatever the clock says.
-    const end = performance.now() + 5_000;
+    const end = performance.now() + 60_000;
     while (said.length === 0 && performance.now() < end) await clock.advance(10_000);
     expect(said).toHaveLength(1);
     files.close();

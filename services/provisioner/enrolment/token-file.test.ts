@@ -27,7 +27,7 @@ function open(content: string) {
   /** Time passes until the file was looked at and what was to be said of it is said, or nothing was. */
   const becomes = async (done: () => boolean) => {
     // The disk takes its time, whatever the clock says.
-    const end = performance.now() + 5_000;
+    const end = performance.now() + 60_000;
     while (!done() && performance.now() < end) await clock.advance(1_000);
     expect(done()).toBe(true);
   };

@@ -244,4 +244,4 @@ it('keeps its promises whatever happens in whatever order', async () => {
     }),
     { numRuns: 300 },
   );
-}, 60_000);
+});

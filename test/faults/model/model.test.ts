@@ -7,8 +7,8 @@ import { action, settings } from './action.js';
 import { mustEndWell } from './ending.js';
 import { Trial } from './trial.js';
 
-const runs = Number(process.env.FC_RUNS ?? 100);
-const seconds = Number(process.env.FC_SECONDS ?? 25);
+const seconds = process.env.FC_SECONDS === undefined ? undefined : Number(process.env.FC_SECONDS);
+const runs = Number(process.env.FC_RUNS ?? (seconds === undefined ? 20 : Number.MAX_SAFE_INTEGER));
 
 const rejections: unknown[] = [];
 const onRejection = (reason: unknown) => rejections.push(reason);
@@ -33,12 +33,11 @@ test(
       ),
       {
         numRuns: runs,
-        // What is found by then is told, as short as it has become.
-        interruptAfterTimeLimit: seconds * 1_000,
+        ...(seconds !== undefined && { interruptAfterTimeLimit: seconds * 1_000 }),
         ...(process.env.FC_SEED !== undefined && { seed: Number(process.env.FC_SEED) }),
         ...(process.env.FC_PATH !== undefined && { path: process.env.FC_PATH }),
       },
     );
   },
-  (seconds + 30) * 1_000,
+  ((seconds ?? runs * 5) + 120) * 1_000,
 );

@@ -58,7 +58,7 @@ function noted(dataDir: string): { readonly log_id: string; readonly last: numbe
 }
 
 async function untilNoted(dataDir: string, last: number): Promise<void> {
-  await vi.waitFor(() => expect(noted(dataDir).last).toBe(last), { timeout: 5_000 });
+  await vi.waitFor(() => expect(noted(dataDir).last).toBe(last), { timeout: 60_000 });
 }
 
 test('a log that is put back from an older copy goes on under a new id: who was further on starts over', async () => {

@@ -52,7 +52,7 @@ it('takes at least the room that LMDB takes for a change', async () => {
       ],
     },
   );
-}, 30_000);
+});
 
 it('leaves alone what LMDB has written beyond the room that was taken for it', async () => {
   const folder = dataFolder();

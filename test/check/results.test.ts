@@ -1,0 +1,24 @@
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { temporaryDirectory } from '../support/temporary-directory.js';
+import { formatSummary, runParts } from './results.js';
+
+function part(name: string, passed: number, failed: number) {
+  return { name, run: vi.fn(() => ({ counts: { passed, failed, skipped: 0 }, failures: [] })) };
+}
+
+test('a second invocation runs only the remaining parts and totals both', () => {
+  const file = join(temporaryDirectory(), 'results.json');
+  const quick = [part('types', 0, 1), part('unit', 5, 2)];
+  runParts(quick, { file });
+  const summary = formatSummary(runParts([...quick, part('e2e', 3, 0)], { file }));
+  for (const { run } of quick) expect(run).toHaveBeenCalledOnce();
+  expect(summary.split('\n').at(-1)).toBe('8 passed, 3 failed');
+});
+
+test('a part that did not finish counts as failed in the next invocation', () => {
+  const file = join(temporaryDirectory(), 'results.json');
+  const interrupted = { name: 'unit', run: () => expect.fail('killed') };
+  expect(() => runParts([interrupted], { file })).toThrow('killed');
+  expect(runParts([part('unit', 5, 0)], { file })).toMatchObject([{ counts: { passed: 0, failed: 1 } }]);
+});
