@@ -1,4 +1,4 @@
-// How a command ends that cannot do what it was asked to.
+// Exit codes, and the errors that map to them.
 
 /** Exit codes, the same for every command. */
 export const exitCodes = {
@@ -12,7 +12,7 @@ export const exitCodes = {
 
 export type ExitCode = (typeof exitCodes)[keyof typeof exitCodes];
 
-/** The command cannot be carried out; the message says why in a sentence, and what to do. Exit code 1 by default. */
+/** An expected failure. The message gives the cause and the next step. The default exit code is 1. */
 export class CommandError extends Error {
   override readonly name: string = 'CommandError';
   readonly exitCode: ExitCode;
@@ -23,7 +23,7 @@ export class CommandError extends Error {
   }
 }
 
-/** The command line cannot be used, or what it names cannot be read. Exit code 2. */
+/** The command line is invalid, or a file that it names cannot be read. Exit code 2. */
 export class UsageError extends CommandError {
   override readonly name = 'UsageError';
 
@@ -32,7 +32,7 @@ export class UsageError extends CommandError {
   }
 }
 
-/** All that there is to say has been said; what is left is the exit code. */
+/** Sets the exit code without printing anything, for commands that have already printed their result. */
 export class SilentExitError extends CommandError {
   override readonly name = 'SaidError';
 

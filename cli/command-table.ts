@@ -1,15 +1,14 @@
-// Every command, in the order in which help lists them. What a command takes and does is loaded when it is called: a
-// command that asks one question starts at once.
+// Lists all commands in the order of `--help`. Each command's module is loaded on demand, to keep startup fast.
 
 import type { Command } from 'commander';
 import { serviceCommand } from './services/commands.js';
 import type { Terminal } from './terminal.js';
 
-/** Gives a command its options and what it does. The words are those of the whole command line. */
+/** Adds options and an action to a command. `args` is the whole command line. */
 type DefineCommand = (command: Command, terminal: Terminal, words: readonly string[]) => void;
 
 export interface CommandEntry {
-  /** Name and arguments, as commander reads them. */
+  /** Name and arguments in Commander syntax. */
   readonly signature: string;
   readonly summary: string;
   readonly load: () => Promise<DefineCommand>;

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The slipway command's process: the only place of it that touches `process`.
+// Entry point of the `slipway` command. Adapts `process` to the Terminal interface that commands use.
 
 import { buffer } from 'node:stream/consumers';
 import { exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
@@ -7,14 +7,14 @@ import { serviceNames } from './terminal.js';
 
 const words = process.argv.slice(2);
 
-// What runs a service is stopped like one from its first moment.
+// A service must handle stop signals from the start, while its modules are still loading.
 if (serviceNames.some((name) => name === words[0])) exitOnSignals(process);
 
-// npm runs scripts in the project's folder; paths are meant from where it was called.
+// npm runs scripts in the project folder, but relative paths refer to the caller's directory.
 const { INIT_CWD: calledFrom, npm_lifecycle_event: script } = process.env;
 if (script === 'slipway' && calledFrom !== undefined) process.chdir(calledFrom);
 
-// Whoever read along has had enough.
+// Exit quietly if the reader of standard output has closed the pipe.
 process.stdout.on('error', () => process.exit());
 
 const { runSlipway } = await import('./slipway.js');

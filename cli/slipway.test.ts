@@ -4,7 +4,7 @@ import { commandTable } from './command-table.js';
 import { serviceNames } from './terminal.js';
 
 describe('the slipway command', () => {
-  test('--help lists the commands, and so does each group', async () => {
+  test('lists commands and subcommands in --help', async () => {
     const { code, out } = await slipway(['--help']);
     expect(code).toBe(0);
     const names = commandTable.flatMap(({ commands }) =>
@@ -19,7 +19,7 @@ describe('the slipway command', () => {
     });
   });
 
-  test('--version prints the version', async () => {
+  test('prints the version with --version', async () => {
     expect(await slipway(['--version'])).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^\d+\.\d+\.\d+/),
@@ -40,7 +40,7 @@ describe('the slipway command', () => {
     { words: ['crets'], said: 'certs' },
     { words: ['keys', 'nwe'], said: 'new' },
     { words: ['keys', 'new', 'a', 'b'], said: 'too many arguments' },
-  ])('$words: exit code 2, and what is meant', async ({ words, said }) => {
+  ])('exits with code 2 and a hint for $words', async ({ words, said }) => {
     const { code, out, err } = await slipway(words);
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(err).toContain(said);

@@ -1,4 +1,4 @@
-// The slipway command: it reads the command line, and says what became of it.
+// Parses the command line, runs the command, and maps errors to messages and exit codes.
 
 import { Command, CommanderError } from 'commander';
 import { printable } from '../shared/telemetry/printable.js';
@@ -9,10 +9,9 @@ import { commandTable } from './command-table.js';
 import type { Terminal } from './terminal.js';
 
 /**
- * Runs one command.
+ * Runs one command and returns its exit code (see command-error.ts).
  *
- * @param words what follows the program's name
- * @returns the exit code (command-error.ts)
+ * @param args the arguments after the program name
  */
 export async function runSlipway(words: readonly string[], terminal: Terminal): Promise<number> {
   try {
@@ -20,18 +19,18 @@ export async function runSlipway(words: readonly string[], terminal: Terminal): 
     await slipway.parseAsync([...words], { from: 'user' });
     return exitCodes.done;
   } catch (error) {
-    // Commander has said already what is wrong, or printed the help that was asked for.
+    // Commander has already printed the error or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage;
     if (error instanceof SilentExitError) return error.exitCode;
     const message = sentence(error);
     if (message === undefined) throw error;
-    // Some of it may be another's word: of a service, a node, a file.
+    // The message may contain untrusted text from a service, a node or a file.
     terminal.err(`slipway: ${message.split('\n').map(printable).join('\n')}\n`);
     return error instanceof CommandError ? error.exitCode : exitCodes.failed;
   }
 }
 
-/** All commands by name; the one that is called with all that it takes. */
+/** Builds the program. All commands are listed, but only the invoked one gets its options and action. */
 export async function slipwayCommand(words: readonly string[], terminal: Terminal): Promise<Command> {
   const slipway = new Command('slipway')
     .description('Provisions nodes: runs the services, shows what they do, and steers them.')
@@ -60,10 +59,10 @@ slipway COMMAND --help tells more.
 Exit codes: 0 done, 1 it could not be done, 2 the command line or a configuration is wrong, 3 nothing was found,
 4 the service, or the node that it asks, cannot be reached, 5 not allowed.`;
 
-/** What to say of an error; undefined where it is a fault of the program. */
+/** Returns the message of an expected error, or undefined for a bug. */
 function sentence(error: unknown): string | undefined {
   if (error instanceof CommandError || error instanceof TrustError) return error.message;
-  // What the system says of a file: "ENOENT: no such file or directory, open '/x'".
+  // System errors, such as "ENOENT: no such file or directory, open '/x'".
   if (error instanceof Error && 'syscall' in error) return error.message;
   return undefined;
 }

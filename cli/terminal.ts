@@ -1,28 +1,27 @@
-// What commands need of the process that they run in.
+// The interface between commands and their process, which tests replace with a fake.
 
 export interface Terminal {
-  /** Results: what a script would read. */
+  /** Writes results to standard output. */
   out(text: string): void;
-  /** Resolves when there is room for more results; undefined where there is now. What is printed without waits in memory. */
+  /** Resolves when standard output has drained. Undefined if it is not full. Writes that do not wait are buffered. */
   drained(): Promise<void> | undefined;
-  /** What is told beside them, and errors. */
+  /** Writes notices and errors to standard error. */
   err(text: string): void;
-  /** Standard input, to its end. */
+  /** Reads all of standard input. */
   readInput(): Promise<string>;
   now(): Date;
-  /** What options are taken from that the command line has not. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Characters in a line where standard output is a terminal. */
+  /** The terminal width, or undefined if standard output is not a terminal. */
   readonly columns: number | undefined;
-  /** IANA name of the zone that times are shown in; undefined for that of the machine. */
+  /** The IANA time zone for displayed times, or undefined for the system's zone. */
   readonly timeZone: string | undefined;
-  /** Calls back with the first signal to stop, which then does not end the process. */
+  /** Calls back on the first stop signal, instead of letting that signal end the process. */
   onStop(callback: () => void): void;
-  /** Runs a service in this process, until it ends it. */
+  /** Runs a service, which exits the process when it stops. */
   runService(name: ServiceName, flags: readonly string[]): Promise<void>;
 }
 
-/** Services that the command runs. */
+/** The services that the CLI can run. */
 export const serviceNames = ['discovery', 'provisioner', 'agent', 'mock-node'] as const;
 
 export type ServiceName = (typeof serviceNames)[number];

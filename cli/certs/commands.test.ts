@@ -17,7 +17,7 @@ function certificate(folder: string, name: string): X509Certificate {
   return new X509Certificate(readFileSync(join(folder, `${name}.pem`)));
 }
 
-/** The text of every file, by name. */
+/** Returns the contents of every file in the folder, by name. */
 function contents(folder: string): Record<string, string> {
   return Object.fromEntries(
     readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), 'utf8')]),
@@ -25,7 +25,7 @@ function contents(folder: string): Record<string, string> {
 }
 
 describe('slipway certs dev', () => {
-  test('makes a CA and certificates that OpenSSL verifies, with keys for their owner alone', async () => {
+  test('creates a CA and certificates that OpenSSL verifies, with owner-only keys', async () => {
     const folder = await made();
     expect(readdirSync(folder).sort()).toEqual(
       ['ca', ...names].flatMap((name) => [`${name}.pem`, `${name}-key.pem`]).sort(),
@@ -45,7 +45,7 @@ describe('slipway certs dev', () => {
     }
   });
 
-  test('names roles, hosts and usages, each where they belong', async () => {
+  test('puts the right role, hosts and key usages in each certificate', async () => {
     const folder = await made(
       '--host',
       'GW.example.net',
@@ -72,7 +72,7 @@ describe('slipway certs dev', () => {
     expect(certificate(folder, 'operator').subjectAltName).toBe('URI:slipway:role:operator');
   });
 
-  test('--days bounds their life, and they never outlive the CA', async () => {
+  test('limits validity to --days and to the expiry of the CA', async () => {
     const now = new Date('2026-12-01T00:00:00Z');
     const folder = join(testFolder(), 'certs');
     await slipway(['certs', 'dev', folder, '--days', '30'], { now });
@@ -83,14 +83,14 @@ describe('slipway certs dev', () => {
     expect(end('viewer')).toBe(end('ca'));
   });
 
-  test("says the CA's SHA-256, which is that of its DER", async () => {
+  test('prints the SHA-256 of the DER-encoded CA certificate', async () => {
     const folder = join(testFolder(), 'certs');
     const { out } = await slipway(['certs', 'dev', folder]);
     expect(out).toContain(createHash('sha256').update(certificate(folder, 'ca').raw).digest('hex'));
     expect(out).toContain(`${folder}/discovery-key.pem`);
   });
 
-  test('what is there is kept; only what is missing is made', async () => {
+  test('keeps existing certificates and creates only the missing ones', async () => {
     const folder = await made();
     const before = contents(folder);
     rmSync(join(folder, 'viewer.pem'));
@@ -105,7 +105,7 @@ describe('slipway certs dev', () => {
     expect(certificate(folder, 'viewer').verify(certificate(folder, 'ca').publicKey)).toBe(true);
   });
 
-  test('--force renews all of the same CA', async () => {
+  test('renews all certificates with --force and keeps the CA', async () => {
     const folder = await made();
     const before = contents(folder);
     const { out } = await slipway(['certs', 'dev', folder, '--force']);
@@ -118,7 +118,7 @@ describe('slipway certs dev', () => {
   });
 });
 
-describe('slipway certs dev changes nothing and says why', () => {
+describe('slipway certs dev fails without changing files', () => {
   async function refused(folder: string, ...options: string[]): Promise<string> {
     const before = contents(folder);
     const { code, out, err } = await slipway(['certs', 'dev', folder, ...options]);
@@ -127,14 +127,14 @@ describe('slipway certs dev changes nothing and says why', () => {
     return err;
   }
 
-  test('where a certificate that is there does not name a host', async () => {
+  test('if an existing certificate does not cover a host', async () => {
     const err = await refused(await made(), '--host', 'gw.example.net');
     expect(err).toMatch(/discovery\.pem does not name gw\.example\.net: --force/);
     expect(err).toMatch(/provisioner\.pem does not name/);
     expect(err).not.toContain('viewer');
   });
 
-  test('where a certificate is of another CA, and --force mends it', async () => {
+  test('if a certificate is from another CA, unless --force is set', async () => {
     const folder = await made();
     rmSync(join(folder, 'ca.pem'));
     rmSync(join(folder, 'ca-key.pem'));
@@ -143,13 +143,13 @@ describe('slipway certs dev changes nothing and says why', () => {
     expect(certificate(folder, 'discovery').checkIssued(certificate(folder, 'ca'))).toBe(true);
   });
 
-  test('where a certificate has expired', async () => {
+  test('if a certificate has expired', async () => {
     const folder = join(testFolder(), 'certs');
     await slipway(['certs', 'dev', folder, '--days', '1'], { now: new Date('2026-01-01T00:00:00Z') });
     expect(await refused(folder)).toMatch(/viewer\.pem expired on .*--force/);
   });
 
-  test('where half of a pair is missing, or is not of the other half', async () => {
+  test('if a key is missing or does not match its certificate', async () => {
     const folder = await made();
     rmSync(join(folder, 'operator-key.pem'));
     writeFileSync(join(folder, 'viewer.pem'), readFileSync(join(folder, 'discovery.pem')));
@@ -158,20 +158,20 @@ describe('slipway certs dev changes nothing and says why', () => {
     expect(err).toMatch(/viewer\.pem and .*viewer-key\.pem are not a certificate and its key/);
   });
 
-  test("where the CA's key is missing, unless nothing is to be made of it", async () => {
+  test('if the CA key is missing and a certificate must be issued', async () => {
     const folder = await made();
     rmSync(join(folder, 'ca-key.pem'));
     expect(await slipway(['certs', 'dev', folder])).toMatchObject({ code: 0 });
     expect(await refused(folder, '--force')).toMatch(/ca-key\.pem is not there/);
   });
 
-  test('where the CA is none', async () => {
+  test('if the CA certificate is invalid', async () => {
     const folder = await made();
     writeFileSync(join(folder, 'ca.pem'), 'junk');
     expect(await refused(folder, '--force')).toMatch(/ca\.pem and .*ca-key\.pem are not a CA certificate/);
   });
 
-  test('where its options are wrong, with exit code 2', async () => {
+  test('with exit code 2 if an option is invalid', async () => {
     const folder = join(testFolder(), 'certs');
     for (const wrong of [
       ['--days', '0'],

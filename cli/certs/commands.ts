@@ -1,4 +1,4 @@
-// slipway certs …: certificates to try Slipway with.
+// The `slipway certs` commands, which create development certificates.
 
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Terminal } from '../terminal.js';
@@ -7,7 +7,7 @@ import { parseHost } from './hosts.js';
 import { report } from './report.js';
 
 const defaultDays = 365;
-/** Longer than any certificate should live, and short of the end of time in X.509. */
+/** Ten years: longer than any certificate needs, and well within the X.509 date range. */
 const mostDays = 3650;
 
 export function defineCerts(certs: Command, terminal: Terminal): void {

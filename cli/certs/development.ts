@@ -1,5 +1,4 @@
-// A development CA and the certificates that come of it: what is made, what is kept, and what is in the way.
-// Nothing is written before all of it has been looked at.
+// Creates or renews a development CA and its certificates. Validates all existing files before writing any.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
@@ -15,17 +14,17 @@ import { inspectAuthority, inspectCertificate, pathsOf } from './inspect.js';
 
 export interface DevelopmentOptions {
   readonly directory: string;
-  /** How long certificates are valid; never longer than the CA. */
+  /** Certificate validity, capped at the expiry of the CA. */
   readonly days: number;
-  /** Names and addresses of the services, beside those of this machine. */
+  /** Host names and IP addresses of the services, in addition to localhost. */
   readonly hosts: readonly string[];
-  /** Makes anew what is there, but for the CA. */
+  /** Renews existing certificates. The CA is always kept. */
   readonly force: boolean;
   readonly now: Date;
 }
 
 export interface DevelopmentFile {
-  /** In the folder: `NAME.pem`, and `NAME-key.pem` beside it. */
+  /** Base name of the files `NAME.pem` and `NAME-key.pem`. */
   readonly name: string;
   readonly state: 'new' | 'renewed' | 'kept';
   readonly certificatePem: string;
@@ -38,11 +37,11 @@ export interface DevelopmentCertificates {
 }
 
 const dayMs = 86_400_000;
-/** For machines whose clocks are not quite of one mind. */
+/** Allows for clock skew between machines. */
 const backdatedMs = 5 * 60_000;
 const authorityDays = 3650;
 
-/** Who gets a certificate; services are reached by name, the others only reach out. */
+/** The certificates to issue. Services get server and client usage; the others are clients only. */
 const members = [
   { name: 'discovery', isService: true },
   { name: 'provisioner', isService: true },
@@ -58,7 +57,7 @@ export function certificateFiles(directory: string): string[] {
   return names.flatMap((name) => Object.values(pathsOf(directory, name)));
 }
 
-/** @throws CommandError with a line for each thing that is in the way; nothing has been written then */
+/** @throws CommandError with one line per problem, before any file is written */
 export async function makeDevelopmentCertificates(
   options: DevelopmentOptions,
 ): Promise<DevelopmentCertificates> {
@@ -76,7 +75,7 @@ export async function makeDevelopmentCertificates(
   );
   const missing = found.filter(({ kept }) => force || kept.kind === 'MISSING');
   const problems = [
-    // A CA of which nothing is to be made may lack its key.
+    // The CA key is only required if a certificate must be issued.
     ...(authority.problem !== undefined && missing.length > 0 ? [authority.problem] : []),
     ...found.flatMap(({ kept }) => (kept.kind === 'UNUSABLE' && !force ? [kept.problem] : [])),
   ];
@@ -102,7 +101,7 @@ export async function makeDevelopmentCertificates(
 
 async function newAuthority({ directory, now }: DevelopmentOptions): Promise<IssuedCertificate> {
   const issued = await issueCertificate({
-    // A name of its own: who looks issuers up by name never mixes up two development CAs.
+    // A unique name keeps clients that look up issuers by name from confusing two development CAs.
     commonName: `Slipway development CA ${randomBytes(4).toString('hex')}`,
     ...validity(now, authorityDays),
     ca: true,
@@ -139,7 +138,7 @@ function validity(
   };
 }
 
-/** The key first: what watches the certificate finds the key that belongs to it. */
+/** Writes the key first, so that a service that watches the certificate finds the matching key. */
 async function writePair(
   directory: string,
   name: string,

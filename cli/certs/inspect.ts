@@ -1,4 +1,4 @@
-// What a folder of certificates holds already, and what is wrong with it.
+// Reads and validates the existing certificates and keys in a folder.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import type { IssuedCertificate } from '../../shared/trust/issue-certificate.js';
 import { parseHost } from './hosts.js';
 
-/** The CA of a folder; all undefined where there is none. */
+/** The CA in a folder. All fields are undefined if there is none. */
 export interface ExistingAuthority {
   readonly certificatePem: string | undefined;
-  /** Defined where certificates can be made of it. */
+  /** Set if the CA can issue certificates. */
   readonly issuer: IssuedCertificate | undefined;
-  /** Why nothing can be made of it. */
+  /** Why the CA cannot issue certificates. */
   readonly problem: string | undefined;
 }
 
@@ -21,13 +21,13 @@ export type ExistingCertificate =
   | { readonly kind: 'UNUSABLE'; readonly problem: string };
 
 export interface ExpectedCertificate {
-  /** PEM of the CA that it must be of; undefined where there is none. */
+  /** PEM of the CA that must have issued the certificate, if the folder has a CA. */
   readonly authority: string | undefined;
   readonly hosts: readonly string[];
   readonly now: Date;
 }
 
-/** Looks at `ca.pem` and `ca-key.pem`. @throws the system's error where one of them cannot be read */
+/** Validates `ca.pem` and `ca-key.pem`. Throws the system error if a file exists but cannot be read. */
 export async function inspectAuthority(directory: string, now: Date): Promise<ExistingAuthority> {
   const paths = pathsOf(directory, 'ca');
   const [certificatePem, keyPem] = await readPair(directory, 'ca');
@@ -55,7 +55,7 @@ export async function inspectAuthority(directory: string, now: Date): Promise<Ex
   return { certificatePem, issuer: { certificatePem, keyPem }, problem: undefined };
 }
 
-/** Looks at a certificate and its key. @throws the system's error where one of them cannot be read */
+/** Validates a certificate and its key. Throws the system error if a file exists but cannot be read. */
 export async function inspectCertificate(
   directory: string,
   name: string,
@@ -88,7 +88,7 @@ export async function inspectCertificate(
   return { kind: 'THERE', certificatePem };
 }
 
-/** @returns where a certificate and its key are kept */
+/** Returns the paths of a certificate and its key. */
 export function pathsOf(directory: string, name: string): { certificate: string; key: string } {
   return { certificate: join(directory, `${name}.pem`), key: join(directory, `${name}-key.pem`) };
 }

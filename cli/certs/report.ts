@@ -1,11 +1,10 @@
-// What is told of certificates that were made: what they are, and how they are used.
+// Formats the output of `slipway certs dev`: the files and how to use them.
 
 import { X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
 import type { DevelopmentCertificates, DevelopmentFile } from './development.js';
 
-/** @returns lines for people */
 export function report({ directory, authority, members }: DevelopmentCertificates): string {
   const folder = resolve(directory);
   const hash = certificateSha256(new X509Certificate(authority.certificatePem).raw);

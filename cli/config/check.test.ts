@@ -12,14 +12,14 @@ function file(text: string): string {
 const insecure = 'tls: {mode: insecure}\n';
 
 describe('slipway config check', () => {
-  test('says that a configuration can be used, and what the service would warn about', async () => {
+  test('accepts a valid configuration and prints its warnings', async () => {
     const { code, out, err } = await slipway(['config', 'check', 'discovery', file(insecure)]);
     expect({ code, out }).toEqual({ code: 0, out: 'ok: discovery can start with it\n' });
     expect(err).toMatch(/^warning: tls\.mode is insecure: /m);
     expect(err).toMatch(/^warning: jwt_verify_cert is not set/m);
   });
 
-  test('warns of a helper that cannot be started, which stops no service', async () => {
+  test('warns, but succeeds, if the helper cannot be started', async () => {
     const text = `${insecure}discovery: [d:1]\nhelper: no-such-helper.py --all\n`;
     const { code, err } = await slipway(['config', 'check', 'provisioner', file(text)]);
     expect(code).toBe(0);
@@ -35,7 +35,7 @@ describe('slipway config check', () => {
       expect(err).toContain(problem);
   });
 
-  test('opens the files that it names, all of them', async () => {
+  test('opens every file that the configuration names', async () => {
     const text = 'tls: {cert: c.pem, key: k.pem, ca: ca.pem}\njwt_verify_cert: v.pem\ntargets: [list.txt]\n';
     const { code, err } = await slipway(['config', 'check', 'discovery', file(text)]);
     expect(code).toBe(2);
@@ -44,14 +44,14 @@ describe('slipway config check', () => {
     }
   });
 
-  test('the environment counts', async () => {
+  test('applies environment variables', async () => {
     const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_CONFIG: file(''), SLIPWAY_INTERVAL: 'often' };
     const { code, err } = await slipway(['config', 'check', 'discovery'], { env });
     expect(code).toBe(2);
     expect(err).toMatch(/interval: .*SLIPWAY_INTERVAL/);
   });
 
-  test('a file that the environment names is told with the variable', async () => {
+  test('names the environment variable that set an unreadable file', async () => {
     const env = { SLIPWAY_TLS_CERT: '/no/such.pem' };
     const text = 'tls: {key: k.pem, ca: ca.pem}\n';
     const { code, err } = await slipway(['config', 'check', 'discovery', file(text)], { env });
@@ -60,14 +60,14 @@ describe('slipway config check', () => {
     expect(err).toMatch(/ {2}tls\.key: [^\n]*ENOENT[^()]*$/m);
   });
 
-  test('--json is for programs', async () => {
+  test('prints JSON with --json', async () => {
     const words = ['config', 'check', 'provisioner', file(`${insecure}discovery: [d:1]\n`), '--json'];
     const { code, out } = await slipway(words);
     expect(code).toBe(2);
     expect(JSON.parse(out)).toMatchObject({ ok: false, problems: [{ path: 'helper' }] });
   });
 
-  test('a file that is not there, and a service that has none', async () => {
+  test('rejects a missing file, and a service that has no configuration file', async () => {
     expect(await slipway(['config', 'check', 'discovery', '/no/such.yaml'])).toMatchObject({
       code: 2,
       out: '',

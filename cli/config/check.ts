@@ -1,5 +1,5 @@
-// Loads a configuration as its service does when it starts, and opens the files that it names: certificates, keys,
-// tokens, secrets.
+// Validates a configuration by loading it, and the certificates, keys, tokens and secrets that it names, with the
+// service's own startup code.
 
 import { readFile } from 'node:fs/promises';
 import { systemClock } from '../../shared/async/clock.js';
@@ -7,7 +7,7 @@ import type { ConfigSource } from '../../shared/config/load.js';
 import type { Problem } from '../../shared/config-error.js';
 import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
 
-/** Those that have a configuration; the mock node has flags. */
+/** Services that have a configuration file. The mock node only has flags. */
 export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
 
 export type CheckedService = (typeof checkedServices)[number];
@@ -15,13 +15,13 @@ export type CheckedService = (typeof checkedServices)[number];
 export interface CheckResult {
   readonly problems: readonly Problem[];
   readonly warnings: readonly string[];
-  /** As the service prints it; empty where there is no problem. */
+  /** The error as the service would print it. Empty if there are no problems. */
   readonly message: string;
 }
 
 /**
- * @param warn is told what the service would warn about when it starts
- * @throws ConfigError with every problem
+ * @param warn receives each warning that the service would log at startup
+ * @throws ConfigError listing every problem
  */
 export async function checkService(
   service: CheckedService,
@@ -54,7 +54,7 @@ export async function checkService(
   }
 }
 
-/** A log that has only its warnings heard. */
+/** Returns a logger that passes warning and error messages to `warn`. */
 function warningsTo(service: string, warn: (warning: string) => void): Logger {
   const write = (line: string) => {
     const { msg } = JSON.parse(line) as { readonly msg?: unknown };

@@ -1,4 +1,4 @@
-// slipway config check: whether a service would start with a configuration.
+// The `slipway config check` command.
 
 import { Argument, type Command } from 'commander';
 import { withVariableOrigins } from '../../shared/config/origin.js';

@@ -1,4 +1,4 @@
-// The result of a check of a configuration: every problem as the service would print it, and every warning.
+// Formats the problems and warnings of a configuration check.
 
 import { printable } from '../../shared/telemetry/printable.js';
 import { colourise } from '../text/style.js';
@@ -10,7 +10,7 @@ export interface CheckOutput {
   readonly errors: readonly string[];
 }
 
-/** @returns what goes to standard output, and what to standard error */
+/** Returns the lines for standard output (`results`) and standard error (`errors`). */
 export function formatCheckResult(
   service: string,
   { problems, warnings, message }: CheckResult,

@@ -1,4 +1,4 @@
-// Connections to services, for as long as one command lasts.
+// Opens a gRPC client for the duration of one command.
 
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
 import { NodeDiscoveryServiceClient } from '../../shared/gen/slipway/discovery/v1/discovery.js';
@@ -12,11 +12,10 @@ import { toCommandError } from './failure.js';
 import type { Identity } from './identity.js';
 import { type ConnectionOptions, type Peer, resolveTarget, type Target } from './options.js';
 
-/** One connection. */
 export interface Connection<Client> {
   readonly client: Client;
   readonly target: Target;
-  /** @throws CommandError */
+  /** Makes a unary call with the `--timeout` deadline. Throws CommandError if it fails. */
   call<Req, Res>(method: UnaryMethod<Req, Res>, request: Req): Promise<Res>;
 }
 
@@ -34,7 +33,7 @@ type ClientClass<Client> = new (
   options: ChannelOptions,
 ) => Client;
 
-/** @throws CommandError */
+/** Calls `use` with a ProvisionerService connection, then closes it. */
 export function withProvisioner<T>(
   options: ConnectionOptions,
   terminal: Terminal,
@@ -43,7 +42,7 @@ export function withProvisioner<T>(
   return withClient(ProvisionerServiceClient, 'provisioner', options, terminal, use);
 }
 
-/** @throws CommandError */
+/** Calls `use` with a ProvisioningEventService connection, then closes it. */
 export function withEvents<T>(
   options: ConnectionOptions,
   terminal: Terminal,
@@ -52,7 +51,7 @@ export function withEvents<T>(
   return withClient(ProvisioningEventServiceClient, 'provisioner', options, terminal, use);
 }
 
-/** @throws CommandError */
+/** Calls `use` with a NodeDiscoveryService connection, then closes it. */
 export function withDiscovery<T>(
   options: ConnectionOptions,
   terminal: Terminal,
@@ -85,7 +84,7 @@ async function withClient<Client extends { close(): void }, T>(
   }
 }
 
-/** What reads certificates takes longer to load than all else: it is loaded where there are some. */
+/** Imports the certificate code only if TLS is used, because it dominates the startup time. */
 async function identityFor(target: Target, terminal: Terminal): Promise<Identity> {
   const { tls, peer } = target;
   if (tls === undefined) return { credentials: credentials.createInsecure(), close: () => {} };

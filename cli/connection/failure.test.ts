@@ -9,7 +9,7 @@ function said(target: Partial<Target>, error = new RpcError(status.UNAVAILABLE, 
   return toCommandError(error, { ...usual, ...target }).message;
 }
 
-test('who has not said where the service is hears how to', () => {
+test('suggests the address option if the default address is unreachable', () => {
   expect(said({})).toBe(
     'cannot reach the provisioner at 127.0.0.1:7420: nobody there; if it is elsewhere, say where with --provisioner or ' +
       'SLIPWAY_PROVISIONER',
@@ -18,7 +18,7 @@ test('who has not said where the service is hears how to', () => {
   expect(said({ address: '10.0.0.7:7420' })).toMatch(/nobody there$/);
 });
 
-test('nothing that a service says moves the cursor', () => {
+test('escapes terminal control sequences in a service error', () => {
   expect(said({}, new RpcError(status.FAILED_PRECONDITION, 'n1 says \u001b[2J\u009b1m'))).toBe(
     'n1 says \\u{1b}[2J\\u{9b}1m',
   );

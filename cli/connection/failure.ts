@@ -1,4 +1,4 @@
-// What to say of a call that failed, and which exit code it comes to.
+// Maps a failed RPC to an error message and an exit code.
 
 import { status } from '@grpc/grpc-js';
 import { formatDuration } from '../../shared/config/durations.js';
@@ -8,7 +8,6 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
 import { addressVariable, defaultAddress, type Peer, type Target } from './options.js';
 
-/** The error of a call, for whoever called the command. */
 export function toCommandError(error: RpcError, target: Target): CommandError {
   return new CommandError(sentence(error, target), { exitCode: exitCodeOf(error.code), cause: error });
 }
@@ -18,7 +17,7 @@ function sentence(error: RpcError, { peer, address, timeoutMs }: Target): string
   const service = `${peer === 'provisioner' ? 'the provisioner' : 'discovery'} at ${address}`;
   switch (error.code) {
     case status.UNAVAILABLE:
-      // With a reason it is the service's own word on something else that is away.
+      // If a reason is set, the service itself answered and reports that something else is unreachable.
       return error.reason === '' ? `cannot reach ${service}: ${said}${whereElse(peer, address)}` : said;
     case status.DEADLINE_EXCEEDED:
       return `no answer from ${service} within ${formatDuration(timeoutMs)} (--timeout)`;
@@ -35,7 +34,7 @@ function sentence(error: RpcError, { peer, address, timeoutMs }: Target): string
   }
 }
 
-/** Perhaps nobody has said where the service is. */
+/** Suggests the address option if the default address was used. */
 function whereElse(peer: Peer, address: string): string {
   if (address !== defaultAddress[peer]) return '';
   return `; if it is elsewhere, say where with --${peer} or ${addressVariable[peer]}`;
@@ -43,7 +42,7 @@ function whereElse(peer: Peer, address: string): string {
 
 function exitCodeOf(code: status): ExitCode {
   switch (code) {
-    // What a command sends was on its command line.
+    // Every request field comes from the command line.
     case status.INVALID_ARGUMENT:
       return exitCodes.usage;
     case status.NOT_FOUND:

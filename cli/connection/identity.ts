@@ -1,4 +1,4 @@
-// The certificate that whoever calls a command shows to a service, and the CA that the service is verified with.
+// Loads the CLI's client certificate and the CA that verifies services.
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { systemClock } from '../../shared/async/clock.js';
@@ -12,7 +12,7 @@ import type { Peer } from './options.js';
 
 export interface Identity {
   readonly credentials: ChannelCredentials;
-  /** Looks at no file any more. */
+  /** Stops watching the files. */
   close(): void;
 }
 
@@ -35,7 +35,7 @@ async function openFiles(paths: TlsPaths, terminal: Terminal): Promise<TlsFiles>
   }
 }
 
-/** What is odd about the files is told; that they have changed is not of interest here. */
+/** Prints warnings and errors about the TLS files, and drops info messages such as reloads. */
 function warningsTo(terminal: Terminal): TlsFilesOptions['log'] {
   const warn = (...words: readonly unknown[]) => {
     const said = words.filter((word) => typeof word === 'string').join(' ');

@@ -12,7 +12,7 @@ function target(
   return resolveTarget(peer, { timeout: 5, ...options }, { env });
 }
 
-describe('where a service is', () => {
+describe('the service address', () => {
   test.each([
     ['provisioner', {}, {}, '127.0.0.1:7420'],
     ['discovery', {}, {}, '127.0.0.1:7412'],
@@ -27,12 +27,12 @@ describe('where a service is', () => {
     [{ provisioner: 'p' }, {}, '--provisioner: '],
     [{ provisioner: 'p:0' }, {}, '--provisioner: p:0: port 0 cannot be dialled'],
     [{}, { SLIPWAY_PROVISIONER: 'a:1,b:1' }, 'SLIPWAY_PROVISIONER names several services'],
-  ])('%j, %j is told', (options, env, said) => {
+  ])('rejects %j with environment %j', (options, env, said) => {
     expect(() => target({ ...tls, ...options }, env)).toThrow(said);
   });
 });
 
-describe('how it is spoken to', () => {
+describe('the TLS settings', () => {
   test.each([
     [tls, variables, { cert: 'c.pem', key: 'k.pem', ca: 'ca.pem' }],
     [{}, variables, { cert: 'C.pem', key: 'K.pem', ca: 'CA.pem' }],
@@ -40,7 +40,7 @@ describe('how it is spoken to', () => {
     [{ insecure: true }, variables, undefined],
     [{}, { ...variables, SLIPWAY_TLS_MODE: 'insecure' }, undefined],
     [tls, { SLIPWAY_TLS_MODE: 'insecure' }, { cert: 'c.pem', key: 'k.pem', ca: 'ca.pem' }],
-  ])('%j, %j', (options, env, expected) => {
+  ])('resolves %j with environment %j', (options, env, expected) => {
     expect(target(options, env).tls).toEqual(expected);
   });
 
@@ -51,7 +51,7 @@ describe('how it is spoken to', () => {
       { tlsCert: 'c.pem' },
       '--tls-key and --tls-ca must be given too (or SLIPWAY_TLS_KEY and SLIPWAY_TLS_CA)',
     ],
-  ])('%j is told', (options, said) => {
+  ])('rejects %j', (options, said) => {
     expect(() => target(options)).toThrow(said);
   });
 });

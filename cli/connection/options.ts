@@ -1,5 +1,5 @@
-// The options of commands that ask a service: where it is, who asks, how long they wait. What the command line has not
-// is taken from the environment.
+// Defines and resolves the connection options: address, TLS files and timeout. Flags override environment
+// variables.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
@@ -9,7 +9,7 @@ import type { Terminal } from '../terminal.js';
 
 export type Peer = 'provisioner' | 'discovery';
 
-/** As commander gives them. */
+/** The options as parsed by Commander. */
 export interface ConnectionOptions {
   readonly provisioner?: string;
   readonly discovery?: string;
@@ -21,29 +21,28 @@ export interface ConnectionOptions {
   readonly timeout: number;
 }
 
-/** Where the service is, and how it is spoken to. */
+/** The resolved connection settings for one service. */
 export interface Target {
   readonly peer: Peer;
   /** host:port. */
   readonly address: string;
-  /** Paths; undefined: without TLS. */
+  /** File paths, or undefined for plaintext. */
   readonly tls: { readonly cert: string; readonly key: string; readonly ca: string } | undefined;
   readonly timeoutMs: number;
 }
 
-/** Where a service is sought of which nobody has said where it is. */
+/** Used if neither the flag nor the environment variable is set. */
 export const defaultAddress: Readonly<Record<Peer, string>> = {
   provisioner: '127.0.0.1:7420',
   discovery: '127.0.0.1:7412',
 };
 
-/** The variable that says where a service is. */
 export const addressVariable: Readonly<Record<Peer, string>> = {
   provisioner: 'SLIPWAY_PROVISIONER',
   discovery: 'SLIPWAY_DISCOVERY',
 };
 
-/** @param timeout how long the command waits by default */
+/** @param timeout the default of `--timeout` */
 export function addConnectionOptions(command: Command, peer: Peer, timeout = '10s'): Command {
   return command
     .optionsGroup('Connection:')
@@ -71,7 +70,7 @@ function parseTimeout(text: string): number {
   throw new InvalidArgumentError('Expected a duration that is longer than nothing.');
 }
 
-/** @throws UsageError naming the option, or the variable, that is wrong or missing */
+/** @throws UsageError naming the option or variable that is invalid or missing */
 export function resolveTarget(
   peer: Peer,
   options: ConnectionOptions,

@@ -1,11 +1,11 @@
-// Lists that come in pages.
+// Iterates over the pages of a list RPC.
 
 import { maxPageSize } from '../../shared/grpc/pages.js';
 
-/** The most that a service gives at once. */
+/** The largest page that the services return. */
 export const pageSize = maxPageSize;
 
-/** Gives the pages of a list one after the other. @param fetch gets the page of a token; empty for the first */
+/** Yields each page in turn. `fetch` receives the page token, which is empty for the first page. */
 export async function* pagesOf<P extends { readonly nextPageToken: string }>(
   fetch: (pageToken: string) => Promise<P>,
 ): AsyncGenerator<P> {

@@ -1,4 +1,4 @@
-// slipway provision, reprovision and release: what is asked for one host.
+// The `slipway provision`, `reprovision` and `release` commands.
 
 import type { Command } from 'commander';
 import {
@@ -18,7 +18,7 @@ interface Options extends ConnectionOptions {
   readonly force?: true;
 }
 
-/** The node has to be asked, or a run to end: that may take longer than a look. */
+/** Longer than the default, because these calls may contact the node or wait for a run to end. */
 const timeout = '1m';
 
 const addressHelp = 'where it serves the node contract; needed where the provisioner does not know it';

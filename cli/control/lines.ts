@@ -1,4 +1,4 @@
-// What became of a request for one host, in a sentence.
+// Formats the one-line results of `slipway provision`, `reprovision` and `release`.
 
 import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
@@ -12,7 +12,7 @@ import { positionOrStep } from '../hosts/rows.js';
 import { nameOf } from '../text/enum-name.js';
 import { formatWireDuration } from '../text/time.js';
 
-/** That the host is queued, or that a run works on it already. */
+/** Shows whether the host is queued or already running. */
 export function provisionLine(identity: string, { host }: ProvisionHostResponse): string {
   const name = printable(identity);
   if (host === undefined) return `${name} is to be provisioned`;
@@ -22,7 +22,7 @@ export function provisionLine(identity: string, { host }: ProvisionHostResponse)
   return `a run works on ${name}${where === '' ? '' : `, at ${where}`}: ${printable(host.runId)}`;
 }
 
-/** When the node restarts, and under which run id it was asked. */
+/** Shows when the node will restart, and the run ID of the request. */
 export function reprovisionLine(identity: string, response: ReprovisionHostResponse): string {
   const { message, restartingIn, runId } = response;
   const when = restartingIn === undefined ? 'soon' : `in ${formatWireDuration(restartingIn)}`;
@@ -30,7 +30,7 @@ export function reprovisionLine(identity: string, response: ReprovisionHostRespo
   return `${printable(identity)} restarts into provisioning mode ${when}, asked as ${printable(runId)}${said}`;
 }
 
-/** What state the host was in, and how the run ended that worked on it. */
+/** Shows the host's previous state, and the outcome of its run if one was active. */
 export function releaseLine(
   identity: string,
   { previousState, runId, outcome }: ReleaseHostResponse,

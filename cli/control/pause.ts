@@ -1,4 +1,4 @@
-// slipway pause and resume.
+// The `slipway pause` and `slipway resume` commands.
 
 import type { Command } from 'commander';
 import {

@@ -1,4 +1,4 @@
-// The demo: discovery, provisioner and a swarm of nodes on loopback, until every node is confirmed.
+// Prepares the demo's services and simulated nodes on loopback, and follows their progress.
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { projectRoot } from '../launch/project.js';
@@ -10,13 +10,13 @@ import type { DemoOptions } from './options.js';
 import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 import type { DemoResult } from './summary.js';
 
-/** Nothing comes any more when nothing has changed for so long: milliseconds. */
+/** The demo gives up if progress does not change for this long. */
 const stuckAfterMs = 60_000;
 const lookEveryMs = 200;
 
-/** @returns a stack with the helper, ready to start in `directory` */
+/** Returns a configured stack in `directory` that has not been started yet. */
 export function prepareDemo({ nodes, helper, insecure }: DemoOptions, directory: string): Promise<Stack> {
-  // Nodes that failed have their next turn soon, and sightings of a large fleet do not crowd out its runs.
+  // Short enough to retry failed nodes soon, and long enough that a large fleet's sightings do not starve its runs.
   const interval = `${Math.max(5, Math.ceil(nodes / 100))}s`;
   return Stack.prepare({
     directory,
@@ -24,16 +24,15 @@ export function prepareDemo({ nodes, helper, insecure }: DemoOptions, directory:
     tls: insecure ? 'insecure' : 'required',
     helper: helper ?? `sh ${quoteWord(`${projectRoot()}/examples/helpers/minimal.sh`)}`,
     discovery: { interval, max_reports_per_second: Math.max(500, nodes) },
-    // Nobody mends a demo's helper: its failures are told, and do not have the fleet wait.
+    // Effectively disables the circuit breaker, so that a failing helper is reported instead of stalling the demo.
     provisioner: { interval, helper_breaker: 1_000_000 },
   });
 }
 
 /**
- * Follows a stack that was started until all nodes are confirmed, nothing moves any more, or the signal is
- * aborted.
+ * Shows the progress of a started stack until it finishes, stalls or the signal is aborted.
  *
- * @throws ServiceEndedError where a service ends by itself
+ * @throws ServiceEndedError if a service exits unexpectedly
  */
 export async function followDemo(
   stack: Stack,
@@ -55,7 +54,7 @@ export async function followDemo(
     if (JSON.stringify(looked) !== JSON.stringify(progress)) lastChange = performance.now();
     progress = looked;
     display.show(progress, performance.now() - start);
-    // A swarm of which every node was shut down has come to its end.
+    // The swarm exits normally once all its nodes have been shut down.
     if (exitedService?.service === 'mock-node' && exitedService.exit?.code === 0) break;
     if (exitedService !== undefined) throw new ServiceEndedError(exitedService);
     if (signal.aborted) cut = 'INTERRUPTED';

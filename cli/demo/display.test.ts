@@ -16,14 +16,14 @@ function screenOf(isTTY: boolean, columns = 200) {
   return screen;
 }
 
-describe('a line of progress', () => {
-  test('names every count and the rate', () => {
+describe('the progress line', () => {
+  test('shows every count and the rate', () => {
     expect(progressLine(some, 25, 5)).toBe(
       '  5.0 s  15/25 confirmed (3.0/s)  7 queued  3 running  2 restarting  0 failed',
     );
   });
 
-  test('names what most failed of, and what else became of nodes', () => {
+  test('shows the most common failure reason, deferrals and shutdowns', () => {
     const reasons = new Map([
       ['UNREACHABLE', 1],
       ['HELPER_EXIT', 4],
@@ -34,7 +34,7 @@ describe('a line of progress', () => {
 });
 
 describe('on a terminal', () => {
-  test('one line is written over, and left at the end', () => {
+  test('overwrites one line and ends it with a newline', () => {
     const screen = screenOf(true);
     const display = new ProgressDisplay(screen, 25);
     display.show(initialProgress, 0);
@@ -45,15 +45,15 @@ describe('on a terminal', () => {
     expect(screen.text.endsWith('\n')).toBe(true);
   });
 
-  test('a line that would wrap is cut', () => {
+  test('truncates a line that would wrap', () => {
     const screen = screenOf(true, 40);
     new ProgressDisplay(screen, 25).show(some, 100);
     expect(screen.text).toHaveLength('\r'.length + 39 + '\u001b[K'.length);
   });
 });
 
-describe('elsewhere', () => {
-  test('a line a second is written, where anything changed', () => {
+describe('without a terminal', () => {
+  test('prints at most one line per second, and only after a change', () => {
     const screen = screenOf(false);
     const display = new ProgressDisplay(screen, 25);
     display.show(initialProgress, 0);

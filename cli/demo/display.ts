@@ -1,8 +1,8 @@
-// Shows progress: one line that is written over on a terminal; elsewhere a line a second, where anything changed.
+// Displays the demo's progress: one updating line on a terminal, otherwise at most one line per second.
 
 import type { Progress } from './progress.js';
 
-/** What the display needs of standard output. */
+/** The part of standard output that the display uses. */
 export interface Screen {
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;
@@ -11,7 +11,7 @@ export interface Screen {
 
 const plainEveryMs = 1_000;
 
-/** @returns one line of progress; `seconds` is the time since the start */
+/** Formats one progress line. `seconds` is the time since the start. */
 export function progressLine(progress: Progress, nodes: number, seconds: number): string {
   const { queued, running, restarting, confirmed, failedRuns, deferredRuns, shutDown } = progress;
   const rate = seconds > 0 ? confirmed / seconds : 0;
@@ -33,7 +33,6 @@ function mostCommon(reasons: ReadonlyMap<string, number>): string {
   return first === undefined ? '' : ` (${first[0]}${reasons.size > 1 ? ', …' : ''})`;
 }
 
-/** Shows one fleet's progress on one screen. */
 export class ProgressDisplay {
   readonly #screen: Screen;
   readonly #nodes: number;
@@ -45,11 +44,11 @@ export class ProgressDisplay {
     this.#nodes = nodes;
   }
 
-  /** @param last shows it in any case, and leaves the line */
+  /** @param last bypasses the rate limit and ends the line */
   show(progress: Progress, elapsedMs: number, last = false): void {
     const line = progressLine(progress, this.#nodes, elapsedMs / 1000);
     if (this.#screen.isTTY) {
-      // A line that wraps could not be written over.
+      // A wrapped line cannot be overwritten with a carriage return.
       const width = (this.#screen.columns ?? 80) - 1;
       this.#screen.write(`\r${line.slice(0, width)}\u001b[K${last ? '\n' : ''}`);
       return;

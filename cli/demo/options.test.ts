@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseDemoOptions } from './options.js';
 
-test('without flags: 25 nodes, the example helper, encryption, and an end', () => {
+test('defaults to 25 nodes, the example helper, TLS and exiting at the end', () => {
   expect(parseDemoOptions([])).toEqual({
     nodes: 25,
     helper: undefined,
@@ -10,7 +10,7 @@ test('without flags: 25 nodes, the example helper, encryption, and an end', () =
   });
 });
 
-test('what is given is taken', () => {
+test('parses every flag', () => {
   const args = ['--nodes', '2000', '--helper', 'python3 a.py', '--keep', '--insecure'];
   expect(parseDemoOptions(args)).toEqual({
     nodes: 2000,
@@ -30,6 +30,6 @@ test.each([
   [['--nodess', '3'], '--nodess'],
   [['--helper', ' '], '--helper'],
   [['25'], '25'],
-])('%j is refused by name', (args, named) => {
+])('rejects %j and names the argument', (args, named) => {
   expect(() => parseDemoOptions(args)).toThrow(named);
 });

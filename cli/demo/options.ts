@@ -1,19 +1,19 @@
-// The demo's command line.
+// Parses the demo's command line.
 
 import { parseArgs } from 'node:util';
 
 export interface DemoOptions {
-  /** How many nodes, 1 to 20,000. */
+  /** From 1 to 20,000. */
   readonly nodes: number;
-  /** Command line of the helper; undefined for the example's. */
+  /** The helper's command line, or undefined for the example helper. */
   readonly helper: string | undefined;
   /** Keep everything running after the last node is confirmed. */
   readonly keep: boolean;
-  /** Without encryption, tokens and keys. */
+  /** Disables TLS, tokens and keys. */
   readonly insecure: boolean;
 }
 
-/** The command line cannot be used. */
+/** The command line is invalid. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
@@ -33,9 +33,9 @@ shows a token and gets one of its own; certificates and keys are made for this d
 `;
 
 /**
- * @param args the arguments after the program's name
- * @returns undefined where --help was asked for
- * @throws UsageError with a sentence
+ * @param args the arguments after the program name
+ * @returns undefined for `--help`
+ * @throws UsageError
  */
 export function parseDemoOptions(args: readonly string[]): DemoOptions | undefined {
   const values = read(args);

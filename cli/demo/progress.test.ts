@@ -16,7 +16,7 @@ slipway_provisioner_runs_total{outcome="SHUT_DOWN",reason="",site="demo"} 8
 slipway_provisioner_runs_total{outcome="PROVISIONED",reason="",site="demo"} 18
 `);
 
-test('progress adds up what the provisioner counts', () => {
+test("reads progress from the provisioner's metrics", () => {
   expect(readProgress(scraped)).toEqual({
     queued: 7,
     running: 3,
@@ -33,7 +33,7 @@ test('progress adds up what the provisioner counts', () => {
   });
 });
 
-describe('a fleet has come to its end', () => {
+describe('the demo is finished', () => {
   test('when every node is confirmed', () => {
     const tracker = new ProgressTracker(25);
     expect(tracker.isFinished(initialProgress)).toBe(false);
@@ -41,7 +41,7 @@ describe('a fleet has come to its end', () => {
     expect(tracker.isFinished({ ...initialProgress, confirmed: 25, failedRuns: 1 })).toBe(true);
   });
 
-  test('when the others have had two turns in vain since the last success', () => {
+  test('when the remaining nodes have had two unsuccessful runs each since the last confirmation', () => {
     const tracker = new ProgressTracker(25);
     const later = { ...initialProgress, confirmed: 23, failedRuns: 9 };
     expect(tracker.isFinished(later)).toBe(false);
@@ -50,7 +50,7 @@ describe('a fleet has come to its end', () => {
     expect(tracker.isFinished({ ...later, failedRuns: 12, deferredRuns: 1 })).toBe(true);
   });
 
-  test('when the others were shut down or did not come up', () => {
+  test('when the remaining nodes were shut down or missed their confirmation', () => {
     const tracker = new ProgressTracker(25);
     expect(tracker.isFinished({ ...initialProgress, confirmed: 20, shutDown: 4 })).toBe(false);
     expect(tracker.isFinished({ ...initialProgress, confirmed: 20, shutDown: 4, missed: 1 })).toBe(true);

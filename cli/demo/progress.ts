@@ -1,18 +1,17 @@
-// How far the fleet has come, from the provisioner's metrics, and when it will get no further.
+// Reads the demo's progress from the provisioner's metrics and decides when the demo is finished.
 
 import type { Samples } from '../launch/scrape.js';
 
 export interface Progress {
   readonly queued: number;
   readonly running: number;
-  /** Nodes that were configured and restarted and have not been seen to come up yet. */
+  /** Nodes that were provisioned and have not confirmed yet. */
   readonly restarting: number;
   readonly confirmed: number;
-  /** Nodes that were configured and did not say in time that they came up. */
+  /** Nodes that were provisioned and did not confirm in time. */
   readonly missed: number;
-  /** Nodes that the helper wanted shut down. */
+  /** Nodes that were shut down at the helper's request. */
   readonly shutDown: number;
-  /** Runs that the helper put off. */
   readonly deferredRuns: number;
   readonly failedRuns: number;
   /** Failed runs by reason. */
@@ -31,7 +30,7 @@ export const initialProgress: Progress = {
   reasons: new Map(),
 };
 
-/** @returns the counts of one scrape of the provisioner */
+/** Extracts the counts from one scrape of the provisioner's metrics. */
 export function readProgress(samples: Samples): Progress {
   const runs = 'slipway_provisioner_runs_total';
   const hosts = (state: string) => samples.sum('slipway_provisioner_hosts', { state });
@@ -51,11 +50,11 @@ export function readProgress(samples: Samples): Progress {
   };
 }
 
-/** Looks at progress as it comes and knows when there will be no more. */
+/** Detects when no further progress can be expected. */
 export class ProgressTracker {
   readonly #nodes: number;
   #confirmed = 0;
-  /** Runs that had failed or been put off when a node was last confirmed. */
+  /** The number of failed or deferred runs at the time of the last confirmation. */
   #inVainBefore = 0;
 
   constructor(nodes: number) {
@@ -63,8 +62,9 @@ export class ProgressTracker {
   }
 
   /**
-   * Tells whether the fleet has come to its end: every node is confirmed, or each other one was shut down, did not
-   * come up, or has had two turns in vain since the last success, so that a third would end no better.
+   * Returns true if every node is confirmed, was shut down or missed its confirmation. Also returns true if the
+   * remaining nodes have had two unsuccessful runs each since the last confirmation, as a third is unlikely to
+   * help.
    */
   isFinished(progress: Progress): boolean {
     const { restarting, confirmed, missed, shutDown, failedRuns, deferredRuns } = progress;

@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { initialProgress } from './progress.js';
 import { summaryLines } from './summary.js';
 
-test('all went well: one line', () => {
+test('prints one line if every node was confirmed', () => {
   const progress = { ...initialProgress, confirmed: 25 };
   expect(summaryLines({ nodes: 25, progress, seconds: 2.04, cut: undefined }, '')).toEqual([
     '25 of 25 nodes confirmed in 2.0 s',
   ]);
 });
 
-test('failed runs are told by reason, the most common first, each with the last node that met it', () => {
+test('lists failure reasons, most common first, each with its latest example', () => {
   const log = [
     {
       identity: 'a',
@@ -43,7 +43,7 @@ test('failed runs are told by reason, the most common first, each with the last 
   ]);
 });
 
-test('whatever else kept nodes from coming up is said', () => {
+test('reports a stall, missed confirmations, shutdowns and deferrals', () => {
   const progress = { ...initialProgress, missed: 1, shutDown: 2, deferredRuns: 3 };
   expect(summaryLines({ nodes: 5, progress, seconds: 1, cut: 'STUCK' }, '')).toEqual([
     '0 of 5 nodes confirmed in 1.0 s',

@@ -1,5 +1,4 @@
-// What is said at the end: how many nodes came up, and why the others did not, with an example of each reason
-// from the provisioner's log.
+// Formats the demo's final summary, with an example of each failure reason from the provisioner's log.
 
 import { printable } from '../../shared/telemetry/printable.js';
 import { summariseLines } from '../text/multiline.js';
@@ -9,16 +8,13 @@ export interface DemoResult {
   readonly nodes: number;
   readonly progress: Progress;
   readonly seconds: number;
-  /** Whether it was cut short: a signal, or nothing changed for too long. */
+  /** Why the demo ended early, if it did. */
   readonly cut: 'INTERRUPTED' | 'STUCK' | undefined;
 }
 
 const mostReasons = 5;
 
-/**
- * @param log the provisioner's log, JSON lines
- * @returns lines for people
- */
+/** @param log the provisioner's log, as JSON lines */
 export function summaryLines({ nodes, progress, seconds, cut }: DemoResult, log: string): string[] {
   const { confirmed, failedRuns, missed, shutDown, deferredRuns, reasons } = progress;
   const lines = [`${confirmed} of ${nodes} nodes confirmed in ${seconds.toFixed(1)} s`];
@@ -39,7 +35,7 @@ export function summaryLines({ nodes, progress, seconds, cut }: DemoResult, log:
   return lines;
 }
 
-/** The last failed run of each reason: its node and message. */
+/** Returns the node and message of the latest failed run for each reason. */
 function failureExamples(log: string): Map<string, string> {
   const examples = new Map<string, string>();
   for (const line of log.split('\n')) {
@@ -50,7 +46,7 @@ function failureExamples(log: string): Map<string, string> {
   return examples;
 }
 
-/** A line that was cut off when its writer died says nothing. */
+/** Ignores invalid JSON: the last line is incomplete if the process was killed. */
 function parseLine(line: string): Readonly<Record<string, unknown>> {
   try {
     return JSON.parse(line);

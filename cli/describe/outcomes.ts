@@ -1,4 +1,4 @@
-// How a run ended, in words and in colour.
+// Names, styles and describes run outcomes.
 
 import type { CancelCause } from '../../services/provisioner/model/outcome.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
@@ -7,7 +7,7 @@ import { nameOf } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
 import type { Style, StyledText } from '../text/style.js';
 
-/** `FAILED UNREACHABLE`; empty where the run has not ended. */
+/** Returns, for example, `FAILED UNREACHABLE`. Empty if the run has not ended. */
 export function outcomeName({
   outcome,
   reason,
@@ -18,7 +18,7 @@ export function outcomeName({
   return [nameOf(Outcome, outcome), printable(reason)].filter((word) => word !== '').join(' ');
 }
 
-/** How it ended, or that it goes on, or was broken off. */
+/** Returns the styled outcome, or `running` or `interrupted` if the run has none. */
 export function styledRunStatus(run: {
   readonly outcome: Outcome;
   readonly reason: string;
@@ -28,7 +28,7 @@ export function styledRunStatus(run: {
   return run.earlier ? { text: 'broken off', style: 'bad' } : { text: 'goes on', style: 'busy' };
 }
 
-/** The same as {@link outcomeName}, in its colour. */
+/** Returns {@link outcomeName} with the outcome's style. */
 export function styledOutcome(run: { readonly outcome: Outcome; readonly reason: string }): StyledText {
   return { text: outcomeName(run), style: styleOf(run.outcome) };
 }
@@ -62,7 +62,7 @@ const sentences: Readonly<Record<Outcome, string>> = {
   [Outcome.UNRECOGNIZED]: '',
 };
 
-/** Why a run was cancelled: its message is one of these words. */
+/** The message of a cancelled run is one of these codes. */
 const cancelCauses: Readonly<Record<CancelCause, string>> = {
   PAUSED: 'an operator paused',
   STOPPING: 'the provisioner stopped',
@@ -70,7 +70,7 @@ const cancelCauses: Readonly<Record<CancelCause, string>> = {
   BREAKER: 'the helper fails for every node',
 };
 
-/** What the run, the node or the helper says of its end. */
+/** Returns a run's message on one line, with cancellation codes spelled out. */
 export function describeRunMessage({
   outcome,
   message,
@@ -82,7 +82,7 @@ export function describeRunMessage({
   return isCause ? cancelCauses[message as CancelCause] : summariseLines(message);
 }
 
-/** What it means, for people; empty for one that this version does not know. */
+/** Returns a short description, or an empty string for an unknown outcome. */
 export function describeOutcome(outcome: Outcome): string {
   return sentences[outcome] ?? '';
 }

@@ -2,7 +2,6 @@
 
 import type { FailureReason, UpgradeFailureReason } from '../../services/provisioner/model/outcome.js';
 
-/** By reason; one that is missing does not compile. */
 export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReason, string>> = {
   UNREACHABLE: 'the node did not answer',
   IDENTITY_MISMATCH: 'another node answers at its address',
@@ -37,7 +36,7 @@ export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReaso
   HELPER_NOT_FOUND: 'the helper could not be started',
 };
 
-/** @returns empty where there is no reason, or one that this version does not know */
+/** Returns an empty string if the reason is empty or unknown to this version. */
 export function describeReason(reason: string): string {
   return Object.hasOwn(reasonMeanings, reason) ? reasonMeanings[reason as keyof typeof reasonMeanings] : '';
 }

@@ -1,10 +1,10 @@
-// The states of a host, in words and in colour.
+// Names and styles host states.
 
 import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { nameOf } from '../text/enum-name.js';
 import type { Style, StyledText } from '../text/style.js';
 
-/** `backing off`. */
+/** Returns the lower-case name, such as `backing off`. */
 export function stateName(state: HostState): string {
   return nameOf(HostState, state).toLowerCase().replaceAll('_', ' ');
 }
@@ -14,7 +14,7 @@ const styles: Partial<Record<HostState, Style>> = {
   [HostState.BACKING_OFF]: 'bad',
 };
 
-/** @param more what else there is to say of it */
+/** @param detail appended to the name, such as the queue position or step */
 export function styledState(state: HostState, more = ''): StyledText {
   return { text: `${stateName(state)}${more === '' ? '' : ` ${more}`}`, style: styles[state] };
 }
@@ -29,7 +29,6 @@ const sentences: Readonly<Record<HostState, string>> = {
   [HostState.UNRECOGNIZED]: 'is in a state that this version does not know',
 };
 
-/** What a host does that is in it, to follow its name: `waits for its turn`. */
 export function stateInWords(state: HostState): string {
   return sentences[state] ?? sentences[HostState.UNRECOGNIZED];
 }

@@ -1,4 +1,4 @@
-// What a host waits for, in words. What can be done about it is in the provisioner's own message.
+// Describes wait causes as phrases that follow "Waiting for".
 
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 

@@ -1,4 +1,4 @@
-// slipway events: what is in the log, or what happens, as lines or as JSON.
+// The `slipway events` command, which lists or follows events as text or JSON.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EventFilter, EventType, type LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.js';

@@ -1,4 +1,4 @@
-// What an event says beside its type: one sentence for each.
+// Formats the details column of an event.
 
 import {
   type Event,
@@ -18,7 +18,7 @@ import { joinLines } from '../text/multiline.js';
 import { formatClock, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 
-/** @returns empty for an event of a type that this version does not know */
+/** Returns an empty string for an event type unknown to this version. */
 export function describeEvent({ details }: Event, view: View): string {
   if (details === undefined) return '';
   const { $case } = details;

@@ -1,4 +1,4 @@
-// slipway events --follow: prints what happens until it is stopped.
+// Implements `slipway events --follow`: prints events until interrupted.
 
 import type {
   EventFilter,
@@ -17,7 +17,7 @@ export interface FollowOptions {
   readonly json: boolean;
 }
 
-/** @throws CommandError where it cannot start, or cannot go on */
+/** @throws CommandError if the watch cannot start or fails with a non-retryable error */
 export async function follow(
   connection: Connection<ProvisioningEventServiceClient>,
   { start, filter, json }: FollowOptions,

@@ -1,5 +1,5 @@
-// Events as lines of either kind: for people, or JSON for programs, where a line of a gap has the one field "gap" and a
-// line of an event its fields and the id of its log.
+// Formats events and gaps as text lines or JSON lines. In JSON, an event has its own fields plus `logId`, and a gap
+// has the single field `gap`.
 
 import { Event, Gap } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { printableJson } from '../../shared/telemetry/printable.js';

@@ -124,22 +124,22 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
   ],
 ];
 
-describe('the line of an event', () => {
+describe('an event line', () => {
   test.each(events)('%s', (name, details, said) => {
     const event = Event.create({ type: EventType[name], identity: 'n1', time: fromNoon(0.25), details });
     const before = `12:00:00.250  ${name.padEnd(19)}  n1                        `;
     expect(eventLine(event, plainView)).toBe(`${before}${said}`.trimEnd());
   });
 
-  test('there is one for every type', () => {
+  test('is tested for every event type', () => {
     expect(events.map(([name]) => name)).toEqual(enumNames(EventType));
   });
 
-  test('of a type that is not known has its number', () => {
+  test('shows the number of an unknown type', () => {
     expect(eventLine(Event.create({ type: 99 as EventType, time: fromNoon(0) }), plainView)).toContain('99');
   });
 
-  test('is cut on a terminal, and in colour', () => {
+  test('is truncated and coloured on a terminal', () => {
     const [, , , , , [name, details] = []] = events;
     const event = Event.create({
       type: EventType[name ?? 'PAUSED'],
@@ -152,14 +152,14 @@ describe('the line of an event', () => {
     );
   });
 
-  test('has no more lines than one, whatever a node said', () => {
+  test('stays on one line and escapes control sequences', () => {
     const value = { step: Step.HELPER, attempt: 1, message: 'a\n\u001b[2Jb' };
     const event = Event.create({ type: EventType.STEP_FAILED, details: { $case: 'stepFailed', value } });
     expect(eventLine(event, plainView)).toContain('a | \\u{1b}[2Jb');
   });
 });
 
-describe('the line of a gap', () => {
+describe('a gap line', () => {
   test.each([
     [
       { first: 12n, last: 40n, reason: GapReason.RETENTION },
@@ -173,20 +173,20 @@ describe('the line of a gap', () => {
       { logId: 'old', first: 9n, last: 0n, reason: GapReason.LOG_REPLACED },
       'the events of log old from 9 on are missing: the provisioner has another log now',
     ],
-  ])('%#', (gap, said) => {
+  ])('shows the range and the reason (%#)', (gap, said) => {
     expect(gapLine(Gap.create(gap), plainView)).toContain(said);
   });
 });
 
-describe('places in a log', () => {
+describe('the log position parser', () => {
   const logId = '0192f0c0-0000-4000-8000-000000000001';
 
-  test('are read as they are written', () => {
+  test('reads what formatPosition writes', () => {
     expect(parsePosition(formatPosition({ logId, sequence: 42n }))).toEqual({ logId, sequence: 42n });
   });
 
   test.each(['', '42', `${logId}:`, `${logId}:-1`, `${logId}:9223372036854775808`, `x${logId}:1`])(
-    '%j is none',
+    'rejects %j',
     (text) => {
       expect(() => parsePosition(text)).toThrow('Expected LOG_ID:SEQUENCE');
     },

@@ -1,4 +1,4 @@
-// Events, and gaps between them, as lines: a time, what happened, to whom, and the rest.
+// Formats an event as one line (time, type, identity, details), and a gap as a notice.
 
 import {
   type Event,
@@ -15,7 +15,7 @@ import type { View } from '../text/view.js';
 import { truncate } from '../text/wrap.js';
 import { describeEvent } from './details.js';
 
-/** Lines come one by one: columns are as wide as what usually stands in them. */
+/** Column widths are fixed, because lines are printed as they arrive. */
 const typeWidth = 'CONFIRMATION_MISSED'.length;
 const identityWidth = 24;
 

@@ -1,9 +1,9 @@
-// Places in a log, as the command line has them: LOG_ID:SEQUENCE.
+// Parses and formats event log positions (`LOG_ID:SEQUENCE`).
 
 import { InvalidArgumentError } from 'commander';
 import type { LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.js';
 
-/** The greatest that the contract has room for. */
+/** The sequence is an int64 in the API. */
 const greatest = 2n ** 63n - 1n;
 
 export function parsePosition(text: string): LogPosition {

@@ -1,5 +1,4 @@
-// Prints events that are read from the log as they come: for people a line each, for programs one JSON document, in which
-// what is missing stands behind the events.
+// Prints listed events incrementally, as text lines or as one JSON document in which the gaps follow the events.
 
 import { type Event, type Gap, ListEventsResponse } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { openList } from '../json/list.js';
@@ -7,11 +6,11 @@ import type { Terminal } from '../terminal.js';
 import { viewOf } from '../text/view.js';
 import { eventLine, gapLine } from './line.js';
 
-/** Takes what is found, in the order in which it happened. */
+/** Receives events and gaps in log order. */
 export interface EventPrinter {
   events(events: readonly Event[]): void;
   gap(gap: Gap): void;
-  /** That was all. */
+  /** Completes the output. */
   end(): void;
 }
 

@@ -1,4 +1,4 @@
-// slipway events without --follow: what the log has, oldest first. However much that is, little of it is held at a time.
+// Implements `slipway events` without `--follow`: prints stored events, oldest first, in bounded memory.
 
 import {
   type Event,
@@ -21,10 +21,12 @@ interface Reading {
   readonly json: boolean;
 }
 
-/** Events that are held, to be turned round; of more only the place is looked for. */
+/**
+ * Up to this many events are buffered and reversed. For more, the start position is found first and then streamed.
+ */
 const mostHeld = 10_000;
 
-/** Prints the newest that match. */
+/** Prints the newest `count` matching events. */
 export async function printNewest(
   connection: Events,
   { count, filter, json }: Reading & { readonly count: number },
@@ -49,7 +51,7 @@ export async function printNewest(
   printer.end();
 }
 
-/** Gives pages of those that match, until there are so many. A page without any need not be the last. */
+/** Yields pages of matching events until `count` is reached. An empty page is not necessarily the last. */
 async function* newestFirst(
   { client, call }: Events,
   filter: EventFilter,
@@ -66,7 +68,7 @@ async function* newestFirst(
   } while (pageToken !== '' && missing > 0);
 }
 
-/** Prints all that match from a place on, to what was the newest when it began. */
+/** Prints the matching events from `start` up to the event that was newest when the call began. */
 export async function printAll(
   connection: Events,
   { start, filter, json }: Reading & { readonly start: Start },
@@ -93,7 +95,7 @@ export async function printAll(
   printer.end();
 }
 
-/** The place of the newest that matches; of none where none does. */
+/** Returns the position of the newest matching event, with sequence 0 if none matches. */
 async function newestOf(connection: Events, filter: EventFilter): Promise<LogPosition> {
   const place = { logId: '', sequence: 0n };
   for await (const { logId, events } of newestFirst(connection, filter, 1)) {
@@ -103,7 +105,7 @@ async function newestOf(connection: Events, filter: EventFilter): Promise<LogPos
   return place;
 }
 
-/** Gaps where what is missing would stand; those of another log come before this one. */
+/** Merges events and gaps by sequence. Gaps in a previous log come first. */
 function inOrder({ events, gaps, logId }: ListEventsResponse): (Event | Gap)[] {
   const place = (item: Event | Gap): bigint => {
     if ('id' in item) return item.sequence;

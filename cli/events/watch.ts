@@ -1,4 +1,4 @@
-// Follows the events of a provisioner: comes back by itself after a loss, and goes on where it was.
+// Watches a provisioner's events, reconnecting with backoff and resuming from the last position.
 
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { backoffMs } from '../../shared/async/backoff.js';
@@ -17,15 +17,14 @@ import { toCommandError } from '../connection/failure.js';
 
 export type Start = NonNullable<WatchEventsRequest['start']>;
 
-/** What a watch gives, in the order in which it came. */
+/** Receives the watch's messages in order. */
 export interface Watcher {
   events(logId: string, events: readonly Event[]): void;
   gap(gap: Gap): void;
-  /** The connection is lost; it is tried again. */
+  /** The connection was lost and will be retried. */
   lost(why: string): void;
-  /** It stands again. */
   back(): void;
-  /** The watch has come to here. @returns true where that is enough */
+  /** Called whenever the position advances. Returns true to end the watch. */
   reached(position: LogPosition): boolean;
 }
 
@@ -33,17 +32,17 @@ export interface WatchOptions {
   readonly start: Start;
   readonly filter: EventFilter;
   readonly watcher: Watcher;
-  /** Waited for before more is taken; undefined where that need not be. */
+  /** Backpressure: the stream is paused until the returned promise resolves. Undefined means no wait. */
   readonly drained: () => Promise<void> | undefined;
-  /** Ends the watch, in good order. */
+  /** Ends the watch without an error. */
   readonly stop: AbortSignal;
 }
 
 const backoff = { initialMs: 250, maxMs: 5_000 };
 
 /**
- * @returns the place that it came to; undefined where it came to none
- * @throws CommandError where it cannot start, or cannot go on
+ * @returns the last position, or undefined if none was received
+ * @throws CommandError if the watch cannot start or fails with a non-retryable error
  */
 export async function watchEvents(
   connection: Connection<ProvisioningEventServiceClient>,
@@ -71,7 +70,7 @@ interface Progress {
   done: boolean;
 }
 
-/** One stream, from where the watch is to its end. @returns why it ended */
+/** Runs one stream from the current position, and resolves with the error that ended it. */
 function watchOnce(
   { client, target }: Connection<ProvisioningEventServiceClient>,
   { start, filter, watcher, drained, stop }: WatchOptions,
@@ -81,7 +80,7 @@ function watchOnce(
   const from: Start = progress.position === undefined ? start : { $case: 'after', value: progress.position };
   return new Promise((resolve) => {
     const stream = client.watchEvents({ start: from, filter });
-    // The first message of a watch is there at once; one that does not come within the time never will.
+    // The server sends its first message immediately, so the timeout applies to that message.
     const timer = setTimeout(
       () => end(new RpcError(status.DEADLINE_EXCEEDED, 'no answer')),
       target.timeoutMs,
@@ -126,7 +125,7 @@ function take({ message }: WatchEventsResponse, watcher: Watcher, progress: Prog
     case 'gap': {
       const { logId, last } = message.value;
       watcher.gap(message.value);
-      // Of a log that is no more nobody can say where it ended: the next message has a place in the new one.
+      // The end of a replaced log is unknown (0). The next message carries a position in the new log.
       if (last > 0n) arrive({ logId, sequence: last }, watcher, progress);
       break;
     }
@@ -140,7 +139,6 @@ function arrive(position: LogPosition, watcher: Watcher, progress: Progress): vo
   if (watcher.reached(position)) progress.done = true;
 }
 
-/** Whether trying again may help. What the provisioner refuses, it will refuse again. */
 function mayPass({ code }: RpcError): boolean {
   switch (code) {
     case status.UNAVAILABLE:
@@ -156,7 +154,7 @@ function mayPass({ code }: RpcError): boolean {
   }
 }
 
-/** Keeps the process alive, unlike the clock of services. */
+/** Sleeps until the time is up or `stop` is aborted. Unlike the services' clock, this keeps the process alive. */
 function pause(ms: number, stop: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {

@@ -1,17 +1,17 @@
-// Reads what a command was pointed at: a file, or standard input where it says "-".
+// Reads a command's input from a file, or from standard input for "-".
 
 import { readFile } from 'node:fs/promises';
 import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 
-/** What a key, a token or a certificate takes at most, by far: characters. */
+/** In characters. Far more than any key, token or certificate needs. */
 const usualMost = 1024 * 1024;
 
 /**
- * @param what names the thing in messages: "the token"
- * @param most characters that it may have
- * @returns the text without white space around it
- * @throws UsageError where it cannot be read, is empty or is far too long
+ * Returns the text without surrounding white space.
+ *
+ * @param description names the input in error messages, such as "the token"
+ * @throws UsageError if the input is unreadable, empty or longer than `maxLength` characters
  */
 export async function readText(
   path: string,

@@ -18,7 +18,7 @@ function folder(): string {
   return path;
 }
 
-test('a file is written with its mode, and nothing beside it', async () => {
+test('writes a file with its mode and leaves no temporary file', async () => {
   const path = join(folder(), 'site.seed');
   await writeAtomically({ path, text: 'seed', isPrivate: true }, false);
   expect(readFileSync(path, 'utf8')).toBe('seed');
@@ -26,9 +26,9 @@ test('a file is written with its mode, and nothing beside it', async () => {
   expect(readdirSync(join(path, '..'))).toEqual(['site.seed']);
 });
 
-test('a file that cannot be written leaves nothing, under its name or another', async () => {
+test('leaves no files behind if the write fails', async () => {
   const directory = folder();
-  // There is room for the name, and none for the longer one that the file has until it is whole.
+  // The name fits the file system's limit, but the longer temporary name does not.
   const path = join(directory, 'k'.repeat(240));
   await expect(writeAtomically({ path, text: 'seed', isPrivate: true }, false)).rejects.toThrow(
     'cannot write',
@@ -36,7 +36,7 @@ test('a file that cannot be written leaves nothing, under its name or another', 
   expect(readdirSync(directory)).toEqual([]);
 });
 
-test.each(['a file', 'a link that leads nowhere'])('%s that is there stays', async (what) => {
+test.each(['a file', 'a link that leads nowhere'])('does not overwrite %s', async (what) => {
   const directory = folder();
   const path = join(directory, 'site.seed');
   if (what === 'a file') writeFileSync(path, 'old');

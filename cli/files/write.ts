@@ -1,4 +1,4 @@
-// Writes files whole or not at all, and over others only where that was asked for.
+// Writes files atomically and guards against overwriting them by accident.
 
 import { randomUUID } from 'node:crypto';
 import { lstat, open, rename, rm } from 'node:fs/promises';
@@ -8,15 +8,15 @@ import { CommandError, UsageError } from '../command-error.js';
 export interface NewFile {
   readonly path: string;
   readonly text: string;
-  /** Private: 0600. Else 0644. */
+  /** Selects mode 0600 instead of 0644. */
   readonly isPrivate: boolean;
 }
 
 /**
- * Writes a file under another name, syncs it and puts it in its place, so that nobody ever reads half of it.
+ * Writes a temporary file, syncs it and renames it, so that readers never see a partial file.
  *
- * @param force lets it replace a file that is there
- * @throws CommandError where there is one and `force` is false, or it cannot be written
+ * @param force allows replacing an existing file
+ * @throws CommandError if the file exists and `force` is false, or if the write fails
  */
 export async function writeAtomically(file: NewFile, force: boolean): Promise<void> {
   const temporary = `${file.path}.${randomUUID()}`;
@@ -28,18 +28,18 @@ export async function writeAtomically(file: NewFile, force: boolean): Promise<vo
     await rename(temporary, file.path);
   } catch (error) {
     if (error instanceof CommandError) throw error;
-    // An empty file would be in the way of the next try, and be taken for a key.
+    // The empty placeholder would block the next attempt and could be mistaken for a key.
     if (claimed) await rm(file.path, { force: true });
     throw new CommandError(`cannot write ${file.path}: ${error instanceof Error ? error.message : error}`, {
       cause: error,
     });
   } finally {
-    // What it was written for has failed or is done; either is what there is to tell.
+    // A cleanup error must not hide the result of the write.
     await rm(temporary, { force: true }).catch(() => {});
   }
 }
 
-/** Takes the name, so that nobody else's file is replaced by the rename that follows. */
+/** Creates an empty placeholder exclusively, so that the rename cannot replace another process's file. */
 async function claim(path: string): Promise<void> {
   try {
     await (await open(path, 'wx', 0o600)).close();
@@ -50,9 +50,9 @@ async function claim(path: string): Promise<void> {
 }
 
 /**
- * A slip on the command line must not cost a key, whatever --force says.
+ * Keeps a mistyped command from overwriting one of its inputs, such as a key, even with `--force`.
  *
- * @throws UsageError where two of the files that a command reads and writes are the same
+ * @throws UsageError if two of the paths resolve to the same file
  */
 export function assertDistinctPaths(paths: readonly (string | undefined)[]): void {
   const seen = new Set<string>();
@@ -65,9 +65,9 @@ export function assertDistinctPaths(paths: readonly (string | undefined)[]): voi
 }
 
 /**
- * For commands that write several files: nothing is written where one of them is in the way.
+ * Lets a command that writes several files fail before it writes the first.
  *
- * @throws CommandError naming those that are there
+ * @throws CommandError naming the files that exist
  */
 export async function assertNoneExist(paths: readonly string[]): Promise<void> {
   const there: string[] = [];
@@ -78,7 +78,7 @@ export async function assertNoneExist(paths: readonly string[]): Promise<void> {
   );
 }
 
-/** @returns true also for what is no file */
+/** Also true for directories and dangling symlinks. */
 async function exists(path: string): Promise<boolean> {
   try {
     await lstat(path);
@@ -93,7 +93,7 @@ async function writeSynced(path: string, { text, isPrivate }: NewFile): Promise<
   const mode = isPrivate ? 0o600 : 0o644;
   const handle = await open(path, 'wx', mode);
   try {
-    // The process's umask may have taken bits away; what is public is meant to be.
+    // Sets the mode explicitly, because the umask may have removed the read bits of a public file.
     await handle.chmod(mode);
     await handle.writeFile(text);
     await handle.sync();

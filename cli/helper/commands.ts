@@ -1,4 +1,4 @@
-// slipway helper test: what the helper would do for a node, and what would follow. Nothing is touched.
+// The `slipway helper test` command: a dry run of the helper that does not contact the node.
 
 import type { Command } from 'commander';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
@@ -20,7 +20,7 @@ interface Options extends ConnectionOptions {
   readonly json?: true;
 }
 
-/** As much as the provisioner takes: an inventory may be large. */
+/** In characters. Matches the provisioner's limit, which allows for large inventories. */
 const longestInput = 4_000_000;
 
 export function defineHelper(helper: Command, terminal: Terminal): void {

@@ -1,4 +1,4 @@
-// The result of a trial of the helper: how a run would end first, then what the helper did.
+// Formats the result of a helper dry run: the predicted outcome, then the helper's reply.
 
 import type {
   HelperFile,
@@ -15,7 +15,7 @@ import { colourise, plainText, withText } from '../text/style.js';
 import { formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 
-/** @returns lines; what the reply does not have is left out */
+/** Empty fields are omitted. */
 export function helperLines(response: TestHelperResponse, view: View): string[] {
   const outcome = styledOutcome(response);
   const meaning = describeReason(response.reason);

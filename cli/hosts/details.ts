@@ -1,4 +1,4 @@
-// All that is known of one host: its record, what it waits for, and its runs.
+// Formats `slipway host`: the host's record, waits and runs.
 
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {

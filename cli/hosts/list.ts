@@ -1,4 +1,4 @@
-// slipway hosts: the hosts that the provisioner knows.
+// The `slipway hosts` command.
 
 import type { Command } from 'commander';
 import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';

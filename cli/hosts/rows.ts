@@ -1,4 +1,4 @@
-// Hosts as a table: where each stands, since when, for how long, and how its last run ended.
+// Formats the table of `slipway hosts`.
 
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { Confirmation, type Host } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
@@ -22,12 +22,12 @@ const columns: readonly Column[] = [
   { title: 'MESSAGE', spare: true },
 ];
 
-/** @param rows as {@link hostRow} makes them */
+/** @param rows results of {@link hostRow} */
 export function hostLines(rows: readonly (readonly StyledText[])[], view: View): string[] {
   return table(columns, rows, view);
 }
 
-/** What the table has of a host: less than the host itself takes. */
+/** Converts a host to table cells, which take less memory than the message while all pages are collected. */
 export function hostRow(host: Host, view: View): StyledText[] {
   return [
     printable(host.identity),
@@ -44,14 +44,14 @@ export function hostRow(host: Host, view: View): StyledText[] {
   ];
 }
 
-/** The reason alone where there is one, which tells more than that it failed. */
+/** Shows the failure reason instead of the outcome if there is one, as it is more specific. */
 function styledLastResult({ lastOutcome, lastReason, lastConfirmation }: Host): StyledText {
   if (lastConfirmation === Confirmation.ACTIVATION_FAILED) return { text: 'ACTIVATION_FAILED', style: 'bad' };
   const styled = styledOutcome({ outcome: lastOutcome, reason: lastReason });
   return lastReason === '' ? styled : withText(styled, printable(lastReason));
 }
 
-/** The place in the queue, or the step. */
+/** Returns the queue position of a queued host, the step of a running host, or an empty string. */
 export function positionOrStep({ state, queuePlace, step }: Host): string {
   switch (state) {
     case HostState.QUEUED:

@@ -1,4 +1,5 @@
-// The last runs of a host in words, newest first: those of before the provisioner was restarted apart.
+// Formats the recent runs for `slipway why`, newest first. Runs of a previous provisioner process are listed
+// separately.
 
 import { Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
@@ -18,12 +19,10 @@ import { indented } from '../text/wrap.js';
 
 const mostRuns = 5;
 
-/** The end of a message that was cut. */
+/** The suffix of a message that the provisioner truncated. */
 const ellipsis = '...';
 
-/**
- * @param room in lines: runs are left out, the oldest first, until they fit into it, but for the newest
- */
+/** @param maxLines the oldest runs are dropped until the list fits, but the newest run is always shown */
 export function runHistoryLines(response: GetHostResponse, room: number, view: View): string[] {
   if (response.runs.length === 0) return ['No run of it is known.'];
   let most = mostRuns;
@@ -58,7 +57,7 @@ function section(title: string, runs: readonly Run[], view: View): string[] {
   return [title, ...runs.flatMap((run, index) => runLines(run, runs[index - 1], view))];
 }
 
-/** @param newer the run above it; what would be said again is not */
+/** @param newer the run listed above this one, whose text is not repeated */
 function runLines(run: Run, newer: Run | undefined, view: View): string[] {
   const started = run.startedAt === undefined ? 'some time' : formatClock(run.startedAt, view);
   const words = endInWords(run);
@@ -71,7 +70,7 @@ function runLines(run: Run, newer: Run | undefined, view: View): string[] {
   ];
 }
 
-/** Of older runs less of the message may have been kept. */
+/** Allows for the provisioner truncating the messages of older runs. */
 function isSaid(words: string, before: string): boolean {
   const isCut = words.endsWith(ellipsis) && before.startsWith(words.slice(0, -ellipsis.length));
   return words !== '' && (words === before || isCut);
@@ -83,19 +82,17 @@ function endInWords(run: Run): string {
   return said === meaning ? meaning : [meaning, said].filter((part) => part !== '').join(': ');
 }
 
-/** Whether the node has to say that it came up with what a later run sent it: once is enough. */
+/** True if both runs await confirmation, which is then shown only for the newer one. */
 function isAwaitedOf(run: Run, newer: Run | undefined): boolean {
   return run.confirmation === Confirmation.PENDING && newer?.confirmation === Confirmation.PENDING;
 }
 
-/** How long it took. */
 function timeOf(run: Run): string {
   return run.duration === undefined
     ? ''
     : ` ${goesOn(run) ? 'for' : 'after'} ${formatWireDuration(run.duration)}`;
 }
 
-/** How far it came. */
 function placeOf(run: Run): string {
   const step = nameOf(Step, run.lastStep);
   return step === '' ? '' : `, ${goesOn(run) ? 'at' : 'last step'} ${step}`;

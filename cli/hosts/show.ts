@@ -1,4 +1,4 @@
-// slipway host ID and slipway why ID: one host, all about it, or what it waits for.
+// The `slipway host` and `slipway why` commands, two views of the GetHost response.
 
 import type { Command } from 'commander';
 import { GetHostResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';

@@ -30,8 +30,8 @@ const unreachable = {
   lastStep: Step.IDENTIFY,
 };
 
-describe('why a host', () => {
-  test('backs off: what happened, what it waits for, until when, and what to do', () => {
+describe('slipway why', () => {
+  test('shows the failure, the waits and the advice for a host that is backing off', () => {
     const text = why({
       host: {
         state: HostState.BACKING_OFF,
@@ -64,13 +64,13 @@ Its runs, newest first:
     the node did not answer: connect ECONNREFUSED 10.0.0.7:7430`);
   });
 
-  test('says once how many runs have failed in a row', () => {
+  test('shows the number of consecutive failures once', () => {
     const host = { state: HostState.BACKING_OFF, failuresInARow: 3 };
     const text = why({ host, waits: [{ cause: WaitCause.BACKOFF, message: '3 runs in a row have failed' }] });
     expect(text.match(/in a row/g)).toHaveLength(1);
   });
 
-  test('is queued: its place', () => {
+  test('shows the position of a queued host', () => {
     const host = { state: HostState.QUEUED, stateSince: fromNoon(-3), queuePlace: 12 };
     const waits = [{ cause: WaitCause.TURN, message: '11 hosts are before it in the queue' }];
     const text = why({ host, waits });
@@ -79,7 +79,7 @@ Its runs, newest first:
     expect(text).toContain('No run of it is known.');
   });
 
-  test('is worked on: the step, and for how long', () => {
+  test('shows the step and duration of a running host', () => {
     const host = { state: HostState.RUNNING, stateSince: fromNoon(-3), step: Step.HELPER };
     const runs = [{ startedAt: fromNoon(-3), duration: toDuration(3_000), lastStep: Step.HELPER }];
     const text = why({ host, runs, waits: [{ cause: WaitCause.HELPER, until: fromNoon(7) }] });
@@ -88,7 +88,7 @@ Its runs, newest first:
     expect(text).toContain('  11:59:57  goes on for 3 s, at HELPER');
   });
 
-  test('is released: its past, and that it waits for nothing', () => {
+  test('shows no waits for a confirmed and released host', () => {
     const confirmed = { confirmation: Confirmation.CONFIRMED, confirmationAt: fromNoon(-60) };
     const runs = [
       { startedAt: fromNoon(-90), duration: toDuration(1_000), outcome: Outcome.PROVISIONED, ...confirmed },
@@ -107,7 +107,7 @@ Its runs, newest first:
       Confirmation.PENDING,
       'its word on the restart is missing; it has still to say that it came up (until 11:59:00)',
     ],
-  ])('is held: whether it came up (%s)', (confirmation, said) => {
+  ])('shows the confirmation state of a held host (%s)', (confirmation, said) => {
     const run = {
       outcome: Outcome.PROVISIONED,
       confirmation,
@@ -117,12 +117,12 @@ Its runs, newest first:
     expect(why({ host: { state: HostState.HELD }, runs: [run] })).toContain(said);
   });
 
-  test('a wait that is over is said to be', () => {
+  test('marks a wait whose deadline has passed', () => {
     const waits = [{ cause: WaitCause.HOLD, until: fromNoon(-1) }];
     expect(why({ waits })).toContain('It waits for the end of its hold, until 11:59:59, which is now.');
   });
 
-  test('was worked on before the provisioner was restarted', () => {
+  test('lists the runs of a previous provisioner process separately', () => {
     const response = {
       provisionerStartedAt: fromNoon(-60),
       runs: [
@@ -150,7 +150,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     expect(details).toMatch(/11:58:50 +broken off +CONFIGURE/);
   });
 
-  test('says once what its runs failed of, one after the other', () => {
+  test('does not repeat the message of consecutive identical failures', () => {
     const other = { ...unreachable, message: 'read ECONNRESET' };
     const cut = { ...unreachable, message: 'connect ECONNREFUSED 10...' };
     const text = why({ runs: [unreachable, cut, other, unreachable] });
@@ -163,7 +163,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     the node did not answer: connect`);
   });
 
-  test('tells of what a program wrote as it failed the first line and the last', () => {
+  test('shows the first and last line of multi-line helper output', () => {
     const message = 'the helper exited with code 1: Traceback:\n  File "a.py"\n\nKeyError: rack';
     const text = why({ runs: [{ ...unreachable, reason: 'HELPER_EXIT', message }] });
     expect(text).toContain(
@@ -171,7 +171,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     );
   });
 
-  test('says why a run was cancelled, and nothing twice', () => {
+  test('spells out a cancellation, and omits a description that equals the message', () => {
     const cancelled = { ...unreachable, outcome: Outcome.CANCELLED, reason: '', message: 'BREAKER' };
     const empty = { ...unreachable, reason: 'HELPER_EMPTY', message: 'the helper printed nothing' };
     const text = why({ runs: [cancelled, empty] });
@@ -180,7 +180,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     expect(text).not.toContain('nothing: the helper');
   });
 
-  test('fits on a screen: five runs, lines as wide as the terminal', () => {
+  test('shows at most five runs and wraps to the terminal width', () => {
     const host = { state: HostState.BACKING_OFF, stateSince: fromNoon(-243), lastSightedAt: fromNoon(-8) };
     const waits = [{ cause: WaitCause.BACKOFF, until: fromNoon(252) }];
     const text = why({ host, waits, runs: Array.from({ length: 8 }, () => unreachable) }, 60);
@@ -190,7 +190,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     expect(lines.filter((line) => line.length > 60)).toEqual([]);
   });
 
-  test('fits on a screen where there is much to say of its waits: fewer runs, the newest in any case', () => {
+  test('drops older runs to fit the screen, but keeps the newest', () => {
     const waits = (lines: number) => [
       { cause: WaitCause.BACKOFF, message: Array.from({ length: lines }, () => 'x'.repeat(50)).join(' ') },
     ];
@@ -202,7 +202,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     expect(why({ waits: waits(30), runs: all })).toContain('… and 3 more');
   });
 
-  test('says once that it has to say that it came up', () => {
+  test('shows a pending confirmation once for consecutive runs', () => {
     const pending = { ...unreachable, confirmation: Confirmation.PENDING };
     const missed = { ...unreachable, confirmation: Confirmation.MISSED };
     const text = why({ runs: [pending, pending, missed] });
@@ -210,22 +210,22 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     expect(text.match(/it did not say in time/g)).toHaveLength(1);
   });
 
-  test.each(Object.keys(reasonMeanings))('that failed with %s: what that means', (reason) => {
+  test.each(Object.keys(reasonMeanings))('describes the failure reason %s', (reason) => {
     const text = why({ runs: [{ ...unreachable, reason }] });
     expect(text).toContain(`FAILED ${reason} after 2 s`);
     expect(text).toMatch(/\n {4}[a-z].+: connect ECONNREFUSED/);
   });
 
-  test('a reason that is new is shown as it is', () => {
+  test('shows an unknown reason unchanged', () => {
     expect(why({ runs: [{ ...unreachable, reason: 'NEW_ONE' }] })).toContain('FAILED NEW_ONE after 2 s');
   });
 
-  test.each(enumNames(WaitCause))('that waits for %s: in words', (name) => {
+  test.each(enumNames(WaitCause))('describes the wait cause %s', (name) => {
     const cause = WaitCause[name as keyof typeof WaitCause];
     expect(why({ waits: [{ cause }] })).toMatch(/\nIt waits for (the|its|a|this|signing) /);
   });
 
-  test.each(enumNames(Outcome))('whose run ended as %s: in words', (name) => {
+  test.each(enumNames(Outcome))('describes the outcome %s', (name) => {
     const outcome = Outcome[name as keyof typeof Outcome];
     expect(why({ runs: [{ ...unreachable, outcome, reason: '' }] })).toMatch(
       new RegExp(`${name} after 2 s.+\n {4}[a-z]`),
@@ -233,7 +233,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
   });
 });
 
-test('all about a host: its record, its waits and its runs', () => {
+test('slipway host shows the record, waits and runs', () => {
   const response = GetHostResponse.create({
     host: {
       identity: 'n1.example.net',

@@ -1,5 +1,4 @@
-// Why a host is where it is, on one screen: its state and since when, what it waits for and until when, what to do, and
-// its last runs in words.
+// Formats `slipway why` to fit one screen: a headline, the host's waits with advice, and its recent runs.
 
 import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
@@ -21,7 +20,7 @@ import { describeActivationFailure } from './activation-failure.js';
 import { positionOrStep } from './rows.js';
 import { runHistoryLines } from './run-history.js';
 
-/** What a small terminal shows at once, and under it the next prompt. */
+/** A 24-line terminal, less one line for the prompt. */
 const screenLines = 23;
 
 export function whyLines(response: GetHostResponse, view: View): string[] {
@@ -43,7 +42,7 @@ function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
   const time = host.stateSince === undefined ? '' : timeIn(host.state, host.stateSince, view);
   const first = `${printable(host.identity)} ${stateInWords(host.state)}${where}${time}.`;
   const failed = `${count(host.failuresInARow, 'run')} in a row`;
-  // Where it decides, the provisioner says so itself.
+  // The provisioner's message may already include the count.
   const isSaid = host.failuresInARow < 2 || waits.some(({ message }) => message.includes(failed));
   const row = isSaid ? [] : [`${failed} have failed.`];
   const sighted =
@@ -101,14 +100,14 @@ function waitOf(
   ];
 }
 
-/** The end of a wait: `for 4 min 12 s more, until 14:03:22`. */
+/** Formats the end of a wait, such as `until 14:03:22 (4 min 12 s left)`. */
 function limit(until: Date, view: View): string {
   const left = until.getTime() - view.now;
   const at = formatClock(until, view);
   return left <= 0 ? `until ${at}, which is now` : `for ${formatSpan(left)} more, until ${at}`;
 }
 
-/** Ends with a full stop. */
+/** Adds a full stop unless the text already ends with punctuation. */
 function sentence(text: string): string {
   return /[.!?:]$/.test(text) ? text : `${text}.`;
 }

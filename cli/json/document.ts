@@ -1,5 +1,5 @@
-// Replies as JSON for programs: the JSON form that protobuf defines, with every field of a message, so that names and
-// kinds of values are those of the contract. Times are RFC 3339, durations "1.5s", 64-bit numbers texts.
+// Converts messages to canonical protobuf JSON, including fields with default values. Timestamps are RFC 3339,
+// durations look like "1.5s", and 64-bit integers are strings.
 
 import {
   createFileRegistry,
@@ -10,14 +10,14 @@ import {
 } from '@bufbuild/protobuf';
 import { descriptorSet } from '../../shared/grpc/descriptors.js';
 
-/** A kind of message, as generated code has it. */
+/** The encoder that ts-proto generates for a message type. */
 export interface MessageCodec<T> {
   encode(message: T): { finish(): Uint8Array };
 }
 
 let registry: FileRegistry | undefined;
 
-/** @param name of the message: `slipway.provisioner.v1.Event` */
+/** @param name the full message name, such as `slipway.provisioner.v1.Event` */
 export function toDocument<T>(name: string, kind: MessageCodec<T>, message: T): JsonValue {
   registry ??= createFileRegistry(descriptorSet());
   const description = registry.getMessage(name);

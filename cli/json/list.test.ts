@@ -32,13 +32,13 @@ async function whole(message: ListEventsResponse): Promise<string> {
   return out;
 }
 
-describe('a list that is printed page by page is the document that it would be as a whole', () => {
+describe('printing page by page gives the same JSON as printing one message', () => {
   test.each<[string, number[][], number[]]>([
     ['no page before the last', [], [1, 2]],
     ['several pages', [[1, 2], [3]], [6]],
     ['pages without items', [[], [1], [], [2]], []],
     ['no items at all', [[], []], []],
-  ])('%s', async (_, pages, last) => {
+  ])('with %s', async (_, pages, last) => {
     const events = [...pages, last].flatMap((each) => page(...each).events);
     const end = ListEventsResponse.create({ ...page(...last), ...ends });
     expect(

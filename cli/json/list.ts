@@ -1,21 +1,21 @@
-// Prints a reply whose list comes in pages as one JSON document, page by page: a list may be too long to be held.
+// Streams a paginated response as one JSON document, so that long lists need not fit in memory.
 
 import type { Terminal } from '../terminal.js';
 import type { MessageCodec } from './document.js';
 import { indentation, jsonText } from './print.js';
 
 export interface JsonListPrinter<T> {
-  /** Prints the items of a page. What stands before the list in the document is that of the first page. */
+  /** Prints the items of a page. The first page also supplies the fields that precede the list. */
   add(page: T): void;
-  /** Ends the document with the items of the last page, and what stands behind the list there. */
+  /** Prints the items of the last page and the fields that follow the list, and closes the document. */
   end(last: T): void;
-  /** Resolves when there is room for more; undefined where there is now. */
+  /** Resolves when the output buffer has drained. Undefined if it is not full. */
   drained(): Promise<void> | undefined;
 }
 
 /**
- * @param name of the message: `slipway.provisioner.v1.ListHostsResponse`
- * @param list its field with the list: `hosts`
+ * @param name the full message name, such as `slipway.provisioner.v1.ListHostsResponse`
+ * @param list the name of the repeated field, such as `hosts`
  */
 export async function openList<T>(
   name: string,
@@ -50,7 +50,7 @@ export async function openList<T>(
   };
 }
 
-/** Prints all pages; the last has no more to come. */
+/** Prints all pages and closes the document. */
 export async function printPages<T>(pages: AsyncIterable<T>, list: JsonListPrinter<T>): Promise<void> {
   let last: T | undefined;
   for await (const page of pages) {
@@ -61,7 +61,7 @@ export async function printPages<T>(pages: AsyncIterable<T>, list: JsonListPrint
   if (last !== undefined) list.end(last);
 }
 
-/** What stands in a document, as text, with the margin that it has there. */
+/** Indented JSON text of the list's items, and of the fields before and after the list. */
 interface Parts {
   readonly before: readonly string[];
   readonly items: readonly string[];

@@ -1,14 +1,12 @@
-// Prints JSON for programs, which may all the same end on a terminal. What makes documents of replies is loaded only when
-// one is wanted.
+// Prints JSON with terminal control characters escaped. The protobuf JSON converter is loaded on demand.
 
 import { printableJson } from '../../shared/telemetry/printable.js';
 import type { Terminal } from '../terminal.js';
 import type { MessageCodec } from './document.js';
 
-/** Of what stands within something. */
 export const indentation = '  ';
 
-/** @param name of the message: `slipway.provisioner.v1.GetStatusResponse` */
+/** @param name the full message name, such as `slipway.provisioner.v1.GetStatusResponse` */
 export async function printJson<T>(
   name: string,
   kind: MessageCodec<T>,
@@ -19,12 +17,12 @@ export async function printJson<T>(
   terminal.out(jsonDocument(toDocument(name, kind, message)));
 }
 
-/** A value as a document of its own, with its line break. */
+/** Returns indented JSON with a final newline. */
 export function jsonDocument(value: unknown): string {
   return `${jsonText(value)}\n`;
 }
 
-/** A value as it stands in a document, in as many lines as it takes. */
+/** Returns indented JSON without a final newline. */
 export function jsonText(value: unknown): string {
   return printableJson(JSON.stringify(value, undefined, indentation));
 }

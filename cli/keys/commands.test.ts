@@ -6,7 +6,7 @@ import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 
 const hexKey = /^[0-9a-f]{64}$/;
 
-/** The public key of a seed, by Node's own means. */
+/** Derives the public key of a seed with node:crypto only. */
 function publicOf(seed: string): string {
   const pkcs8 = Buffer.concat([
     Buffer.from('302e020100300506032b657004220420', 'hex'),
@@ -19,7 +19,7 @@ function publicOf(seed: string): string {
 }
 
 describe('slipway keys new', () => {
-  test('writes the seed for its owner alone, and prints the public key alone', async () => {
+  test('writes the seed with mode 0600 and prints only the public key', async () => {
     const file = join(testFolder(), 'signer.seed');
     const { code, out, err } = await slipway(['keys', 'new', file]);
     expect(code).toBe(0);
@@ -31,7 +31,7 @@ describe('slipway keys new', () => {
     expect(out + err).not.toContain(seed);
   });
 
-  test('--public writes the public key, too', async () => {
+  test('also writes the public key with --public', async () => {
     const folder = testFolder();
     const publicFile = join(folder, 'signer.public');
     const { out } = await slipway(['keys', 'new', join(folder, 'signer.seed'), '--public', publicFile]);
@@ -39,7 +39,7 @@ describe('slipway keys new', () => {
     expect(statSync(publicFile).mode & 0o777).toBe(0o644);
   });
 
-  test('what is there is left alone, both files of it, unless --force is said', async () => {
+  test('writes neither file if one exists, unless --force is set', async () => {
     const folder = testFolder();
     const file = join(folder, 'signer.seed');
     const publicFile = join(folder, 'signer.public');
@@ -55,7 +55,7 @@ describe('slipway keys new', () => {
     expect(readFileSync(publicFile, 'utf8')).toMatch(hexKey);
   });
 
-  test('both keys in one file would be none: exit code 2, also with --force', async () => {
+  test('rejects the same path for both keys with exit code 2, even with --force', async () => {
     const folder = testFolder();
     const file = join(folder, 'signer.seed');
     const { code, err } = await slipway([
@@ -71,7 +71,7 @@ describe('slipway keys new', () => {
     expect(() => statSync(file)).toThrow('ENOENT');
   });
 
-  test('a folder that is not there is named', async () => {
+  test('names the path if its folder does not exist', async () => {
     const { code, err } = await slipway(['keys', 'new', join(testFolder(), 'nowhere/signer.seed')]);
     expect(code).toBe(1);
     expect(err).toMatch(/cannot write .*nowhere\/signer\.seed/);

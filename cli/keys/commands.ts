@@ -1,4 +1,4 @@
-// slipway keys …: ed25519 key pairs, as tokens are signed with.
+// The `slipway keys` commands, which create ed25519 key pairs for signing tokens.
 
 import type { Command } from 'commander';
 import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../files/write.js';

@@ -1,4 +1,4 @@
-// ed25519 keys as Choria keeps them: the seed and the public key, each as 64 hex digits.
+// Generates ed25519 keys in Choria's format: the seed and the public key as 64 hex digits each.
 
 import { generateKeyPairSync } from 'node:crypto';
 import { rawPublicKey, rawSeed } from '../../shared/trust/raw-keys.js';
@@ -11,7 +11,6 @@ export interface KeyPair {
   readonly publicKey: string;
 }
 
-/** Makes a key pair. */
 export function newKeyPair(): KeyPair {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519');
   return {

@@ -1,28 +1,28 @@
-// What the processes of a stack are told: configuration files and flags, from one set of options.
+// Builds the configuration files and flags for a stack's processes from one set of options.
 
 import { join } from 'node:path';
 import type { Trust } from './trust.js';
 
 export interface StackOptions {
-  /** Folder for configuration, logs and state; made where it is missing. */
+  /** Folder for configuration, logs and state. Created if missing. */
   readonly directory: string;
   readonly nodes: number;
   /** Command line of the helper. */
   readonly helper: string;
-  /** Whether connections are encrypted and peers known. Default insecure. */
+  /** Default: insecure. */
   readonly tls?: 'required' | 'insecure';
   /** `tls.groups` of both services. Default: the system's. */
   readonly groups?: readonly string[];
-  /** What is checked of nodes and made for them. Default: tokens and keys where TLS is required, else nothing. */
+  /** The provisioner's features. Default: `jwt` and `ed25519` if TLS is required, otherwise none. */
   readonly features?: StackFeatures;
-  /** Settings over the stack's own. */
+  /** Settings that override the stack's defaults, here and in `provisioner`. */
   readonly discovery?: Readonly<Record<string, unknown>>;
   readonly provisioner?: Readonly<Record<string, unknown>>;
-  /** Flags over the stack's own. */
+  /** Extra mock-node flags, which override the stack's defaults. */
   readonly swarm?: readonly string[];
 }
 
-/** As in the provisioner's settings. */
+/** The provisioner's `features` setting. */
 export interface StackFeatures {
   readonly jwt?: boolean;
   readonly ed25519?: boolean;
@@ -41,23 +41,23 @@ export const portNames = [
 
 export type Ports = Readonly<Record<(typeof portNames)[number], number>>;
 
-/** All that the configuration is made of. */
+/** The inputs from which the configuration is built. */
 export interface Layout {
   readonly options: StackOptions;
   readonly ports: Ports;
-  /** Defined where {@link needsTrust} says so. */
+  /** Set if {@link needsTrust} returns true. */
   readonly trust: Trust | undefined;
 }
 
-/** A certificate takes 3 ms to make: a swarm beyond this size shares one. */
+/** Creating a certificate takes 3 ms, so the nodes of a larger swarm share one. */
 const mostOwnCertificates = 500;
 
-/** @returns whether certificates, keys and a token are called for */
+/** Returns whether the stack needs certificates, keys and a token. */
 export function needsTrust(options: StackOptions): boolean {
   return isEncrypted(options) || Object.values(featuresOf(options)).includes(true);
 }
 
-/** @returns where the nodes of a stack keep their state */
+/** Returns the folder in which the simulated nodes keep their state. */
 export function nodesDirectory(directory: string): string {
   return join(directory, 'nodes');
 }

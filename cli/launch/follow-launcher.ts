@@ -1,5 +1,5 @@
-// Loaded into a service before its own code: when the launcher is gone, whatever became of it, the pipe to
-// standard input closes, and the service is told to stop. Nobody's service outlives a launcher that was killed.
+// Preloaded into each launched service so that it cannot outlive the launcher. When the launcher exits or is
+// killed, the standard input pipe closes and the service sends itself SIGTERM.
 
 process.stdin.once('close', () => process.kill(process.pid, 'SIGTERM'));
 process.stdin.on('error', () => {});

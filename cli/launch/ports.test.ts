@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from './ports.js';
 
-/** @returns the port that is found where chance falls on this one first */
+/** Returns the port that is allocated if `port` is the first random candidate. */
 async function portInsteadOf(port: number): Promise<number> {
   const choices = [(port - 12_000 + 0.5) / 20_000];
   return (await freePorts(['a'], { random: () => choices.shift() ?? Math.random() })).a;
@@ -15,13 +15,13 @@ async function portGivenBack(): Promise<number> {
   return a;
 }
 
-test('each name has a port of its own, below those of outgoing connections', async () => {
+test('allocates a distinct port per name, below the ephemeral range', async () => {
   const ports = Object.values(await freePorts(['a', 'b', 'c', 'd']));
   expect(new Set(ports).size).toBe(4);
   for (const port of ports) expect(port).toBeLessThan(32_768);
 });
 
-test('a port that is taken is passed over', async () => {
+test('skips a port that is in use', async () => {
   const taken = await portGivenBack();
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(taken, '127.0.0.1', resolve));
@@ -29,12 +29,12 @@ test('a port that is taken is passed over', async () => {
   expect(await portInsteadOf(taken)).not.toBe(taken);
 });
 
-test('a port is not given out twice, also while nobody listens on it', async () => {
+test('does not allocate a reserved port twice, even without a listener', async () => {
   const { a } = await freePorts(['a']);
   expect(await portInsteadOf(a)).not.toBe(a);
 });
 
-test('a port that was given back is given out again', async () => {
+test('allocates a released port again', async () => {
   const port = await portGivenBack();
   expect(await portInsteadOf(port)).toBe(port);
 });

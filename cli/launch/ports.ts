@@ -1,28 +1,25 @@
-// Ports for services that are started, killed and started again at the same address.
+// Reserves TCP ports for services that must restart at the same address.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/**
- * Below the ports that a system gives to outgoing connections: none of those takes a service's port while the
- * service is down.
- */
+/** Below the ephemeral range, so that no outgoing connection takes a service's port while the service is down. */
 const lowest = 12_000;
 const highest = 31_999;
 
 const mostTries = 100;
 
 export interface PortOptions {
-  /** Gives the ports back; without it they are reserved until this process ends. */
+  /** Releases the ports when aborted. Without it, they stay reserved until this process exits. */
   readonly signal?: AbortSignal;
   readonly random?: () => number;
 }
 
 /**
- * Finds a TCP port for each name that is free now on every address, and that no other call gives out, in whatever process.
+ * Reserves a TCP port for each name. Each port is free on all addresses, and no other call in any process gets it.
  *
- * @throws Error of the last port that was tried, where none is found
+ * @throws the error of the last attempt if no port is found
  */
 export async function freePorts<Name extends string>(
   names: readonly Name[],
@@ -44,7 +41,10 @@ async function reserveSome({ signal, random = Math.random }: PortOptions): Promi
   }
 }
 
-/** The UDP port of the same number is the reservation: it is not in the service's way, and ends with this process. */
+/**
+ * Binds the UDP port of the same number as a lock: it does not block the service and is freed when this process
+ * exits.
+ */
 async function reserve(port: number, signal: AbortSignal | undefined): Promise<void> {
   const reservation = createSocket({ type: 'udp4', signal }).unref();
   try {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { nodeOptions, projectRoot, type ServiceName, serviceEnvironment } from './project.js';
 
 test.each<ServiceName>(['discovery', 'provisioner', 'mock-node'])(
-  '%s is started as its container starts it',
+  'launches %s with the same options as its container',
   (service) => {
     const dockerfile = readFileSync(join(projectRoot(), 'Dockerfile'), 'utf8');
     const command = ['node', ...nodeOptions(service), `dist/services/${service}/main.js`];

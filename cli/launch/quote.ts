@@ -1,6 +1,6 @@
-// Paths in command lines.
+// Quotes arguments for command lines.
 
-/** @returns the text as one word of a command line, as a POSIX shell and the setting `helper` read it */
+/** Quotes the text as one word for a POSIX shell or the `helper` setting. */
 export function quoteWord(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }

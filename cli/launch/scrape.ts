@@ -1,6 +1,6 @@
-// Reads a service's monitor port: its metrics and whether it is ready.
+// Reads metrics and readiness from a service's monitor port on loopback.
 
-/** What one scrape of /metrics gave. */
+/** The samples of one scrape of /metrics. */
 export class Samples {
   readonly #lines: readonly string[];
 
@@ -8,14 +8,14 @@ export class Samples {
     this.#lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   }
 
-  /** Adds up the samples of a metric whose labels include all of `labels`; 0 where there are none. */
+  /** Sums the samples of a metric whose labels include all of `labels`. Returns 0 if none match. */
   sum(metric: string, labels: Readonly<Record<string, string>> = {}): number {
     let total = 0;
     for (const { value } of this.#find(metric, labels)) total += value;
     return total;
   }
 
-  /** The same by the values of one label, without those that add up to 0. */
+  /** Like {@link sum}, grouped by the value of `label`. Omits samples whose value is 0. */
   sumBy(label: string, metric: string, labels: Readonly<Record<string, string>> = {}): Map<string, number> {
     const totals = new Map<string, number>();
     const pattern = new RegExp(`[{,]${label}="([^"]*)"`);
@@ -39,13 +39,13 @@ export class Samples {
   }
 }
 
-/** @returns what /metrics of a monitor port on loopback gives, or undefined where nothing answers */
+/** Returns the samples from /metrics, or undefined if the request fails. */
 export async function scrape(monitorPort: number): Promise<Samples | undefined> {
   const text = await get(monitorPort, '/metrics');
   return text === undefined ? undefined : new Samples(text);
 }
 
-/** @returns true where /readyz of a monitor port on loopback says ready */
+/** Returns whether /readyz responds with success. */
 export async function isReady(monitorPort: number): Promise<boolean> {
   return (await get(monitorPort, '/readyz')) !== undefined;
 }

@@ -1,5 +1,5 @@
-// One service as a child process: started from dist/, its output kept in a file, ended by its id. It ends by
-// itself when the launcher is gone (follow-launcher.ts).
+// Runs a service from dist/ as a child process, with its output in a log file. The child stops when the launcher
+// exits (see follow-launcher.ts).
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
@@ -15,9 +15,9 @@ export interface Exit {
 export interface ServiceProcess {
   readonly service: ServiceName;
   readonly pid: number;
-  /** What it printed, appended over restarts. */
+  /** Standard output and standard error, appended across restarts. */
   readonly logFile: string;
-  /** How it ended; undefined while it runs. */
+  /** Undefined while the process is running. */
   readonly exit: Exit | undefined;
   /** Resolves when the process has ended. */
   readonly exited: Promise<Exit>;
@@ -31,7 +31,7 @@ export interface LaunchOptions {
   readonly logFile: string;
 }
 
-/** A service ended that should not have. The message says how, and repeats what it said last. */
+/** A service exited unexpectedly. The message includes the exit status and the end of its log. */
 export class ServiceEndedError extends Error {
   override readonly name = 'ServiceEndedError';
 
@@ -42,17 +42,13 @@ export class ServiceEndedError extends Error {
   }
 }
 
-/**
- * Starts a service.
- *
- * @throws Error where the project is not built or the process cannot be started
- */
+/** Starts a service. Throws if the project is not built or the process cannot be spawned. */
 export async function launch(options: LaunchOptions): Promise<ServiceProcess> {
   const output = openSync(options.logFile, 'a');
   const follow = pathToFileURL(builtFile('cli/launch/follow-launcher.js')).href;
   const program = [...nodeOptions(options.service), '--import', follow, entryPoint(options.service)];
   const child = spawn(process.execPath, [...program, ...options.args], {
-    // A group of its own: Ctrl-C reaches the launcher alone, which then ends services in order.
+    // In a separate process group, Ctrl-C reaches only the launcher, which then stops the services in order.
     detached: true,
     env: { ...serviceEnvironment(options.service), ...process.env },
     stdio: ['pipe', output, output],

@@ -1,5 +1,5 @@
-// Discovery, provisioner and a swarm of nodes on loopback, each a process of its own that can be killed
-// and started again at the same address. The demo, the end-to-end tests and the benchmarks run on it.
+// Runs discovery, the provisioner and a swarm of nodes on loopback, as processes that can be killed and restarted
+// at the same address. Used by the demo, the end-to-end tests and the benchmarks.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ import { until } from './until.js';
 export interface StartOptions {
   /** Default true. */
   readonly untilReady?: boolean;
-  /** Ends the waiting, not the service. */
+  /** Cancels the wait for readiness. The service keeps running. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -34,7 +34,7 @@ const readyWithinMs = 60_000;
 export class Stack {
   readonly directory: string;
   readonly ports: Ports;
-  /** Certificates, keys and token; undefined where nothing is encrypted and nothing is checked. */
+  /** Certificates, keys and token. Undefined if neither TLS nor any feature is enabled. */
   readonly trust: Trust | undefined;
   readonly #layout: Layout;
   readonly #running = new Map<ServiceName, ServiceProcess>();
@@ -46,7 +46,7 @@ export class Stack {
     this.#layout = layout;
   }
 
-  /** Chooses ports, makes certificates and tokens and writes the configuration; starts nothing yet. */
+  /** Reserves ports, creates credentials and writes the configuration, without starting any service. */
   static async prepare(options: StackOptions): Promise<Stack> {
     mkdirSync(options.directory, { recursive: true });
     const trust = needsTrust(options) ? await makeTrust(join(options.directory, 'trust')) : undefined;
@@ -56,15 +56,15 @@ export class Stack {
     return stack;
   }
 
-  /** The state of the nodes on disk, one folder per identity. */
+  /** The folder with the nodes' state, one subfolder per identity. */
   get nodesDirectory(): string {
     return nodesDirectory(this.directory);
   }
 
   /**
-   * Starts one service and resolves when it is ready, or only started where `untilReady` is false.
+   * Starts one service and waits until it is ready, unless `untilReady` is false.
    *
-   * @throws ServiceEndedError where it ends before it is ready
+   * @throws ServiceEndedError if it exits before it is ready
    */
   async start(service: ServiceName, options: StartOptions = {}): Promise<ServiceProcess> {
     options.signal?.throwIfAborted();
@@ -85,7 +85,7 @@ export class Stack {
     return { discovery, provisioner, 'mock-node': await this.start('mock-node', { signal }) };
   }
 
-  /** Sends a signal to one service, where it runs, and resolves when it has ended. */
+  /** Sends a signal to a service, if it is running, and waits for it to exit. */
   async end(service: ServiceName, signal: NodeJS.Signals = 'SIGTERM'): Promise<Exit | undefined> {
     const running = this.#running.get(service);
     this.#running.delete(service);
@@ -93,8 +93,8 @@ export class Stack {
   }
 
   /**
-   * Ends all that runs, the provisioner first: what it has begun with nodes it finishes. What does not end within
-   * the time is killed.
+   * Stops all services, the provisioner first so that its active runs can finish. Kills those that are still
+   * running after `withinMs`.
    */
   async endAll(withinMs = 30_000): Promise<void> {
     const timer = setTimeout(() => this.killAll(), withinMs);
@@ -104,12 +104,11 @@ export class Stack {
     clearTimeout(timer);
   }
 
-  /** Kills all that runs. */
   killAll(): void {
     for (const running of this.#running.values()) void running.end('SIGKILL');
   }
 
-  /** @returns a service that was started here and ended by itself; undefined where there is none */
+  /** A service that exited without being stopped, if there is one. */
   get exitedService(): ServiceProcess | undefined {
     return [...this.#running.values()].find(({ exit }) => exit !== undefined);
   }
@@ -122,7 +121,7 @@ export class Stack {
     return join(this.directory, `${service}.log`);
   }
 
-  /** @returns the service's metrics, or undefined where it does not answer */
+  /** Returns the service's metrics, or undefined if it does not respond. */
   metrics(service: ServiceName): Promise<Samples | undefined> {
     return scrape(this.#monitorPort(service));
   }

@@ -1,5 +1,5 @@
-// What a stack trusts: a development CA and its certificates, the key that signs tokens, and the token that its
-// nodes boot with. All of it lies in one folder and is made for this stack alone.
+// Creates a stack's own credentials in one folder: a development CA with certificates, a token signing key and a
+// provisioning token.
 
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
@@ -12,24 +12,24 @@ import { makeDevelopmentCertificates } from '../certs/development.js';
 import { writeAtomically } from '../files/write.js';
 import { newKeyPair } from '../keys/key-pair.js';
 
-/** Where each thing is. */
+/** Paths of the credentials. */
 export interface Trust {
-  /** `ca.pem`, `NAME.pem` and `NAME-key.pem` for discovery, provisioner, operator and viewer. */
+  /** The folder with `ca.pem`, and `NAME.pem` and `NAME-key.pem` for discovery, provisioner, operator and viewer. */
   readonly certificates: string;
   /** An ed25519 seed, which signs the nodes' tokens. */
   readonly signingKey: string;
-  /** The public key of it. */
+  /** The matching public key. */
   readonly verificationKey: string;
-  /** What nodes boot with. It names the CA and puts them into provisioning mode. */
+  /** The token that nodes boot with. It pins the CA and enables provisioning mode. */
   readonly provisioningToken: string;
-  /** The provisioning secret in it. */
+  /** The provisioning secret contained in the token. */
   readonly secret: string;
 }
 
-/** How long a stack is to run at most. */
+/** Validity of the certificates and the token, which limits how long a stack can run. */
 const days = 30;
 
-/** Makes all of it, anew where it is there already, but for the CA. */
+/** Creates the credentials, replacing existing ones except for the CA. */
 export async function makeTrust(folder: string): Promise<Trust> {
   const trust = {
     certificates: join(folder, 'certs'),

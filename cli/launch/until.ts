@@ -1,21 +1,20 @@
-// Waiting for a state that can only be looked at, with a bound.
+// Polls for a condition, with a timeout.
 
 import { setTimeout as wait } from 'node:timers/promises';
 
 export interface UntilOptions {
-  /** What is waited for, for the message. */
+  /** Describes the condition in the timeout error. */
   readonly what: string;
   readonly timeoutMs: number;
-  /** Pause between looks, milliseconds; 50 by default. */
+  /** Poll interval. Default: 50 ms. */
   readonly everyMs?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Looks until `look` gives something other than undefined or false.
+ * Calls `poll` until it returns something other than undefined or false, and returns that value.
  *
- * @throws Error naming what did not come about within the time; what `look` throws; AbortError once the signal
- * is aborted
+ * @throws Error on timeout, AbortError if the signal is aborted, or any error from `poll`
  */
 export async function until<T>(
   look: () => Promise<T | undefined | false> | T | undefined | false,

@@ -1,4 +1,4 @@
-// slipway nodes and slipway discover: what discovery knows, and that it looks.
+// The `slipway nodes` and `slipway discover` commands, which call the discovery service.
 
 import { type Command, InvalidArgumentError } from 'commander';
 import { DiscoverResponse, ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';

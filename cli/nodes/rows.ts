@@ -1,4 +1,4 @@
-// Nodes as a table.
+// Formats the table of `slipway nodes`.
 
 import { type Node, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { printable } from '../../shared/telemetry/printable.js';
@@ -18,15 +18,12 @@ const columns: readonly Column[] = [
   { title: 'LABELS' },
 ];
 
-/**
- * @param rows as {@link nodeRow} makes them
- * @returns lines, the titles first
- */
+/** @param rows results of {@link nodeRow} */
 export function nodeLines(rows: readonly (readonly string[])[], view: View): string[] {
   return table(columns, rows, view);
 }
 
-/** What the table has of a node: less than the node itself takes. */
+/** Converts a node to table cells, which take less memory than the message while all pages are collected. */
 export function nodeRow(node: Node, view: View): string[] {
   return [
     printable(node.identity),

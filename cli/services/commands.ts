@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import type { ServiceName, Terminal } from '../terminal.js';
 
-/** @returns what makes a command of the service, which gets all that follows its name */
+/** Returns the definition of a command that passes all following arguments to the service. */
 export function serviceCommand(name: ServiceName) {
   return (command: Command, terminal: Terminal, words: readonly string[]): void => {
     command

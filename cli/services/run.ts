@@ -1,8 +1,8 @@
-// Runs a service in the process of the command: only its own code is loaded.
+// Runs a service inside the CLI process, loading only that service's code.
 
 import type { ServiceName } from '../terminal.js';
 
-/** Never returns while the service runs; it ends the process. */
+/** Runs the service, which exits the process when it stops. */
 export async function runService(
   name: ServiceName,
   flags: readonly string[],

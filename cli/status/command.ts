@@ -1,4 +1,4 @@
-// slipway status: how the provisioner does.
+// The `slipway status` command.
 
 import type { Command } from 'commander';
 import { GetStatusResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';

@@ -1,4 +1,4 @@
-// What a provisioner depends on, as its status shows it: helper, discovery, the event log, keys and certificates.
+// Formats the lines of `slipway status` for the helper, discovery, the event log and credentials.
 
 import type {
   BreakerStatus,
@@ -68,7 +68,7 @@ export function credentialLine(credential: CredentialStatus, view: View): Styled
   return { text: `${printable(name)}: ${verb} ${formatTime(expiresAt, view)}`, style };
 }
 
-/** What expires within it is to be seen to. */
+/** Credentials that expire within this time are highlighted. */
 const soonMs = 7 * 86_400_000;
 
 function colon(text: string): string {

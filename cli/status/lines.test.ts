@@ -40,8 +40,8 @@ function lines(over: Parameters<typeof GetStatusResponse.create>[0] = {}): strin
   return statusLines(GetStatusResponse.create({ ...well, ...over }), plainView).join('\n');
 }
 
-describe('the status of a provisioner', () => {
-  test('that does well', () => {
+describe('slipway status for a provisioner', () => {
+  test('that is healthy', () => {
     expect(lines()).toBe(`site lab: provisioner p-1, version 1.2.3, up for 2 h
 ready       yes
 paused      no
@@ -121,7 +121,7 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
     expect(lines(over)).toMatch(said);
   });
 
-  test('what others wrote moves no cursor', () => {
+  test('escapes terminal control sequences', () => {
     expect(lines({ notReadyBecause: '\u001b[2J', ready: false })).not.toContain('\u001b');
   });
 });

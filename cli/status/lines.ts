@@ -1,4 +1,4 @@
-// The status of a provisioner on one screen. What needs somebody's attention is red, and said in words.
+// Formats `slipway status` to fit one screen. Problems are shown in red and are also clear without colour.
 
 import {
   type GetStatusResponse,
@@ -51,7 +51,7 @@ function readyLine({ ready, notReadyBecause }: GetStatusResponse): StyledText {
   return { text: `no: ${printable(notReadyBecause)}`, style: 'bad' };
 }
 
-/** Who paused it, why, and for how long. */
+/** Shows whether provisioning is paused, since when, by whom and why. */
 export function pauseLine(pause: PauseStatus | undefined, view: View): StyledText {
   if (pause?.paused !== true) return 'no';
   const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
@@ -92,7 +92,7 @@ function ratesLine(rates: Rates | undefined): StyledText {
   return `${said.join(', ')} (last minute)`;
 }
 
-/** Runs by how they ended, but for those that failed. */
+/** Counts runs by outcome, excluding failures. */
 function runsLine(outcomes: readonly OutcomeCount[]): StyledText {
   if (outcomes.length === 0) return 'none since its start';
   return mostFirst(outcomes.filter(({ reason }) => reason === ''))
@@ -100,7 +100,7 @@ function runsLine(outcomes: readonly OutcomeCount[]): StyledText {
     .join(', ');
 }
 
-/** Runs that failed, by their reasons; empty where there are none. */
+/** Counts failed runs by reason. Empty if there are none. */
 function failedLine(outcomes: readonly OutcomeCount[]): StyledText {
   const failed = mostFirst(outcomes.filter(({ reason }) => reason !== ''));
   if (failed.length === 0) return '';

@@ -1,4 +1,4 @@
-// The day and the time of moments in one zone.
+// Converts timestamps to a date and a time of day in one time zone.
 
 export interface DayAndTime {
   /** `2030-01-02`. */
@@ -7,13 +7,13 @@ export interface DayAndTime {
   readonly time: string;
 }
 
-/** Tells the day and the time of a moment, Unix milliseconds. */
+/** Converts Unix milliseconds. */
 export type Calendar = (moment: number) => DayAndTime;
 
 /**
- * To be kept for all that is shown at a time: to make one takes longer than to ask it.
+ * Reuse the result for all timestamps in one output: creating the formatter is slower than calling it.
  *
- * @param timeZone IANA name; undefined for that of the machine
+ * @param timeZone an IANA name, or undefined for the system's zone
  */
 export function calendarOf(timeZone: string | undefined): Calendar {
   const format = new Intl.DateTimeFormat('en-GB', {

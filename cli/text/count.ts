@@ -1,4 +1,4 @@
-// Numbers with what they count.
+// Formats a number with a singular or plural noun.
 
 /** `1 host`, `2 hosts`. */
 export function count(number: number | bigint, one: string, many = `${one}s`): string {

@@ -1,14 +1,12 @@
-// Words of the command line that are one of a few.
+// Parses command-line options whose values are enum names.
 
 import { InvalidArgumentError } from 'commander';
 import { suggestion } from '../../shared/config/nearest.js';
 import { enumNames } from './enum-name.js';
 
 /**
- * Makes the parser of an option that takes names of an enum, with commas between them, in upper or lower case; one that
- * is given several times adds up.
- *
- * @param all of them; "-" is as good as "_"
+ * Returns a Commander parser for a comma-separated list of enum names. Names are case-insensitive, "-" matches "_",
+ * and repeated options accumulate.
  */
 export function enumListParser<E extends number>(all: Readonly<Record<string, E>>) {
   return (text: string, before: readonly E[] = []): E[] => [

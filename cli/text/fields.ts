@@ -1,13 +1,13 @@
-// Facts under each other: a name on the left, what is to be said on the right, folded to the terminal.
+// Formats a two-column list of names and values, wrapped to the terminal width.
 
 import { colourise, plainText, type StyledText, withText } from './style.js';
 import type { View } from './view.js';
 import { wrap } from './wrap.js';
 
-/** A name, and one or more lines; a fact without lines is left out. */
+/** A name and one or more lines. A field whose lines are all empty is omitted. */
 export type Field = readonly [name: string, lines: StyledText | readonly StyledText[]];
 
-/** @returns lines; a text that does not fit goes on under its own beginning */
+/** Long values wrap within the value column. */
 export function formatFields(all: readonly Field[], view: View): string[] {
   const shown = all
     .map(([name, lines]) => [name, (isList(lines) ? lines : [lines]).filter(isSaid)] as const)

@@ -1,8 +1,8 @@
-// What nodes and helpers say, for one line of a screen: it may have many, as what a program writes when it fails.
+// Formats multi-line output from nodes and helpers, such as stack traces, with control characters escaped.
 
 import { printable } from '../../shared/telemetry/printable.js';
 
-/** All of it: between its lines stands ` | `. */
+/** Joins all non-empty lines with ` | `. */
 export function joinLines(text: string): string {
   return linesOf(text).map(printable).join(' | ');
 }
@@ -12,7 +12,7 @@ export function printableLines(text: string): string[] {
   return linesOf(text.replaceAll('\t', ' ')).map(printable);
 }
 
-/** Its first line, which says what failed, and its last, which mostly says why. */
+/** Joins the first line, which names the failure, and the last line, which usually gives the cause. */
 export function summariseLines(text: string): string {
   const lines = linesOf(text);
   return [...lines.slice(0, 1), ...lines.slice(1).slice(-1)]

@@ -16,7 +16,7 @@ const rows = [
 ] as const;
 
 describe('a table', () => {
-  test('is aligned and whole where a program reads it, without columns that are empty', () => {
+  test('is aligned, omits empty columns and is not truncated without a terminal', () => {
     expect(table(columns, rows, plainView)).toEqual([
       'NAME            N  MESSAGE',
       'a.example.net   7  a message that is rather long',
@@ -24,13 +24,13 @@ describe('a table', () => {
     ]);
   });
 
-  test('is as wide as the terminal, and what must be whole is', () => {
+  test('is truncated to the terminal width, except for noTruncate columns', () => {
     const lines = table(columns, rows, { ...plainView, columns: 30 });
     expect(lines[1]).toBe('a.example.net   7  a message…');
     expect(table(columns, rows, { ...plainView, columns: 5 })[1]).toBe('a.example.net   7  a messa…');
   });
 
-  test('leaves out what can be spared, where there is no room for it', () => {
+  test('drops an optional column that does not fit', () => {
     const spare = columns.map((each) =>
       each.title === 'MESSAGE' ? { ...each, spare: true as const } : each,
     );
@@ -39,14 +39,14 @@ describe('a table', () => {
     expect(first(34)).toBe('a.example.net   7');
   });
 
-  test('has colours on a terminal, which take no room', () => {
+  test('does not count colour codes towards the width', () => {
     const [, first, second] = table(columns, rows, { ...plainView, colour: true });
     expect(first).toBe('a.example.net   7  \u001b[31ma message that is rather long\u001b[0m');
     expect(second).toBe('b              12');
   });
 });
 
-test('texts are folded between words', () => {
+test('wraps text between words', () => {
   expect(wrap('one two three', 8)).toEqual(['one two', 'three']);
   expect(wrap('one two three', undefined)).toEqual(['one two three']);
   expect(wrap(`one two${nonBreakingSpace}three`, 12)).toEqual(['one', 'two three']);
@@ -54,7 +54,7 @@ test('texts are folded between words', () => {
   expect(wrap('incomprehensibilities too', 8)).toEqual(['incomprehensibilities', 'too']);
 });
 
-test('facts without anything to say are left out', () => {
+test('omits empty fields', () => {
   expect(
     formatFields(
       [

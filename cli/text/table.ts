@@ -1,4 +1,4 @@
-// Tables: aligned columns, as wide as the terminal is; where a program reads along, nothing is cut.
+// Formats aligned tables. They are fitted to the width of a terminal, and never truncated for pipes or files.
 
 import { colourise, plainText, type StyledText, withText } from './style.js';
 import type { View } from './view.js';
@@ -6,25 +6,23 @@ import { truncate } from './wrap.js';
 
 export interface Column {
   readonly title: string;
-  /** Numbers stand on the right. */
   readonly right?: true;
-  /** Stays whole on a narrow terminal. */
   readonly whole?: true;
-  /** Is left out on a narrow terminal, where too little of it would be left to tell anything. */
+  /** The column is dropped if too little of it would fit to be useful. */
   readonly spare?: true;
 }
 
 const gap = 2;
 
-/** A column is not made narrower than that. */
 const narrowest = 8;
 
-/** Nor one that can be spared than that. */
+/** An optional column is dropped instead of being truncated below this width. */
 const narrowestSpare = 16;
 
 /**
- * @param rows cells in the order of the columns
- * @returns lines, the titles first; a column that is empty throughout is left out
+ * Returns the header line and one line per row. Columns that are empty in every row are omitted.
+ *
+ * @param rows cells in column order
  */
 export function table(
   columns: readonly Column[],
@@ -41,7 +39,7 @@ export function table(
   return [titles, ...rows].map((row) => line(row, columns, widths, view));
 }
 
-/** Takes from the last columns first. */
+/** Shrinks the columns to fit `maxWidth`, starting with the last. */
 function fitted(columns: readonly Column[], natural: readonly number[], room: number): number[] {
   const widths = [...natural];
   const shown = widths.filter((width) => width > 0);

@@ -3,7 +3,7 @@ import { fromNoon, plainView } from '../../test/support/views.js';
 import { calendarOf } from './calendar.js';
 import { formatClock, formatDistance, formatSince, formatSpan, formatTime } from './time.js';
 
-describe('spans', () => {
+describe('durations', () => {
   test.each([
     [0, '0 ms'],
     [850, '850 ms'],
@@ -15,13 +15,13 @@ describe('spans', () => {
     [7_509_000, '2 h 5 min'],
     [266_400_000, '3 d 2 h'],
     [-5_000, '-5 s'],
-  ])('%d ms is %s', (ms, said) => {
+  ])('formats %d ms as %s', (ms, said) => {
     expect(formatSpan(ms)).toBe(said);
   });
 });
 
-describe('moments', () => {
-  test('are told from now and by the clock', () => {
+describe('timestamps', () => {
+  test('are shown as relative and absolute times', () => {
     expect(formatTime(fromNoon(252), plainView)).toBe('in 4 min 12 s, at 12:04:12');
     expect(formatTime(fromNoon(-243), plainView)).toBe('4 min 3 s ago, at 11:55:57');
     expect(formatTime(fromNoon(0.5), plainView)).toBe('now, at 12:00:00');
@@ -29,18 +29,18 @@ describe('moments', () => {
     expect(formatDistance(fromNoon(-60), plainView)).toBe('1 min');
   });
 
-  test('of another day have the date', () => {
+  test('include the date if it is not today', () => {
     expect(formatClock(fromNoon(86_400), plainView)).toBe('2030-01-02 12:00:00');
     expect(formatClock(fromNoon(0.25), plainView, true)).toBe('12:00:00.250');
   });
 
-  test('are of the zone of whoever reads', () => {
+  test('use the time zone of the view', () => {
     const view = { ...plainView, calendar: calendarOf('Asia/Kolkata') };
     expect(formatClock(fromNoon(0), view)).toBe('17:30:00');
     expect(formatClock(fromNoon(-43_200), view)).toBe('05:30:00');
   });
 
-  test('that are not set are nothing', () => {
+  test('are empty if unset', () => {
     expect([
       formatTime(undefined, plainView),
       formatSince(undefined, plainView),

@@ -1,4 +1,4 @@
-// Moments and spans for people: how far away, and when by the clock on their wall.
+// Formats durations and timestamps for display.
 
 import { fromDuration } from '../../shared/grpc/time.js';
 import type { View } from './view.js';
@@ -12,7 +12,7 @@ const units = [
   [1_000, 's'],
 ] as const;
 
-/** A span in its two largest units: `4 min 12 s`, `3 d 2 h`; under ten seconds `1.2 s`, under one `850 ms`. */
+/** Uses the two largest units (`4 min 12 s`, `3 d 2 h`), `1.2 s` below ten seconds, and `850 ms` below one. */
 export function formatSpan(ms: number): string {
   if (ms < 0) return `-${formatSpan(-ms)}`;
   if (ms < 1_000) return `${Math.round(ms)} ms`;
@@ -27,19 +27,19 @@ export function formatSpan(ms: number): string {
   return parts.filter((part) => part !== '').join(' ');
 }
 
-/** A span as it is on the wire; empty where it is not set. */
+/** Formats a protobuf Duration. Empty if unset. */
 export function formatWireDuration(duration: Span): string {
   return duration === undefined ? '' : formatSpan(fromDuration(duration));
 }
 
-/** The time of day, with the date where that is another day than today: `14:03:22`, `2030-01-02 14:03:22`. */
+/** Returns `14:03:22`, or `2030-01-02 14:03:22` if the date is not today. */
 export function formatClock(date: Date, view: View, withMs = false): string {
   const { day, time } = view.calendar(date.getTime());
   const ms = withMs ? `.${String(date.getUTCMilliseconds()).padStart(3, '0')}` : '';
   return day === view.calendar(view.now).day ? time + ms : `${day} ${time}${ms}`;
 }
 
-/** Both ways: `4 min 3 s ago, at 13:55:07`, or `in 4 min 12 s, at 14:03:22`; empty where it is not set. */
+/** Returns `4 min 3 s ago, at 13:55:07` or `in 4 min 12 s, at 14:03:22`. Empty if unset. */
 export function formatTime(date: Date | undefined, view: View): string {
   if (date === undefined) return '';
   const away = date.getTime() - view.now;
@@ -48,13 +48,13 @@ export function formatTime(date: Date | undefined, view: View): string {
   return away < 0 ? `${formatSpan(-away)} ago, at ${at}` : `in ${formatSpan(away)}, at ${at}`;
 }
 
-/** How long it has been so: `for 4 min 3 s, since 13:55:07`; empty where it is not set. */
+/** Returns `for 4 min 3 s, since 13:55:07`. Empty if unset. */
 export function formatSince(date: Date | undefined, view: View): string {
   if (date === undefined) return '';
   return `for ${formatSpan(Math.max(view.now - date.getTime(), 0))}, since ${formatClock(date, view)}`;
 }
 
-/** How long a moment is away, whichever side: for columns. */
+/** Returns the unsigned time between now and the date, for table columns. Empty if unset. */
 export function formatDistance(date: Date | undefined, view: View): string {
   return date === undefined ? '' : formatSpan(Math.abs(date.getTime() - view.now));
 }

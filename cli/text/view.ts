@@ -1,5 +1,4 @@
-// How results are to be shown: when they are read, on what, and in which zone. Everything that renders takes it as an
-// argument, and nothing else from outside.
+// The rendering context: current time, terminal width, colour and time zone. Formatters depend on nothing else.
 
 import type { Terminal } from '../terminal.js';
 import { type Calendar, calendarOf } from './calendar.js';
@@ -7,13 +6,13 @@ import { type Calendar, calendarOf } from './calendar.js';
 export interface View {
   /** Unix milliseconds. */
   readonly now: number;
-  /** Characters in a line; undefined where a program, or a file, takes it. */
+  /** The terminal width, or undefined for a pipe or file. */
   readonly columns: number | undefined;
   readonly colour: boolean;
   readonly calendar: Calendar;
 }
 
-/** Colours are for terminals, and for those who have not declined them (NO_COLOR, TERM=dumb). */
+/** Enables colour on a terminal, unless NO_COLOR is set or TERM is `dumb`. */
 export function viewOf(terminal: Terminal): View {
   const { columns, env, timeZone } = terminal;
   const declined = (env.NO_COLOR ?? '') !== '' || env.TERM === 'dumb';

@@ -1,12 +1,12 @@
-// Texts made to fit into lines.
+// Wraps, indents and truncates text.
 
-/** Between words that stay in one line, such as a number and what it counts. It is shown as any other blank. */
+/** Keeps two words on one line, such as a number and its noun. {@link wrap} prints it as a normal space. */
 export const nonBreakingSpace = '\u00a0';
 
 /**
- * Breaks a text between words into lines of at most `width` characters. A word that is longer has a line of its own.
+ * Wraps text between words to at most `width` characters per line. A longer word gets its own line.
  *
- * @param width undefined: the text stays one line
+ * @param width undefined disables wrapping
  */
 export function wrap(text: string, width: number | undefined): string[] {
   if (width === undefined) return [unglued(text)];
@@ -27,13 +27,13 @@ function unglued(text: string): string {
   return text.replaceAll(nonBreakingSpace, ' ');
 }
 
-/** Folds a text under a margin of spaces. */
+/** Wraps text and indents each line by `margin` spaces. */
 export function indented(text: string, margin: number, columns: number | undefined): string[] {
   const width = columns === undefined ? undefined : Math.max(columns - margin, 20);
   return wrap(text, width).map((line) => ' '.repeat(margin) + line);
 }
 
-/** Cuts what does not fit, and says so. */
+/** Shortens text to `width` characters, ending with an ellipsis. */
 export function truncate(text: string, width: number): string {
   return text.length <= width ? text : `${text.slice(0, Math.max(width - 1, 0)).trimEnd()}…`;
 }

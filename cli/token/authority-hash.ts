@@ -1,4 +1,4 @@
-// The CA certificate that a token names.
+// Reads the hash of the CA certificate that a provisioning token pins.
 
 import { X509Certificate } from 'node:crypto';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
@@ -7,8 +7,8 @@ import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';
 
 /**
- * @returns hex SHA-256 of the certificate (DER)
- * @throws UsageError where the file is not exactly one certificate of a CA
+ * @returns the hex SHA-256 of the DER-encoded certificate
+ * @throws UsageError unless the file contains exactly one CA certificate
  */
 export async function readAuthorityHash(path: string, terminal: Terminal): Promise<string> {
   const pem = await readText(path, 'the CA certificate', terminal);

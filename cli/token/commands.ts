@@ -1,4 +1,4 @@
-// slipway token …: makes provisioning tokens, and looks at any token.
+// The `slipway token` commands, which create, view and verify tokens.
 
 import type { Command } from 'commander';
 import type { Terminal } from '../terminal.js';

@@ -1,11 +1,11 @@
-// A token in words, for people. It may come from anywhere: nothing in it reaches the terminal as it is.
+// Formats a token's claims for display. The token is untrusted, so all its text is escaped.
 
 import { formatDuration } from '../../shared/config/durations.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { formatUnixTime, timeClaim } from '../../shared/trust/claims.js';
 import type { DecodedToken } from '../../shared/trust/compact-token.js';
 
-/** What the claims mean whose names do not say it. */
+/** Labels for claims with abbreviated names. */
 const meanings: Readonly<Record<string, string>> = {
   cht: 'provisioning secret',
   chs: 'brokers over TLS only',
@@ -37,7 +37,7 @@ const kinds: Readonly<Record<string, string>> = {
   choria_client_id: 'client token: of a person, or of who signs for others',
 };
 
-/** @returns a line for each claim, with what it means */
+/** Returns the token's type and one labelled line per claim. */
 export function describeToken({ algorithm, claims }: DecodedToken, now: Date): string {
   const purpose = String(claims.get('purpose') || claims.get('sub') || '');
   const kind = kinds[purpose] ?? `token of another purpose: ${printable(purpose)}`;
@@ -70,7 +70,7 @@ function secondsOf(name: string, value: unknown): number | undefined {
   }
 }
 
-/** Days do for what is days away. */
+/** Rounds down to days beyond two days, to hours beyond two hours, and otherwise to seconds. */
 function roundTo(ms: number): number {
   const unit = ms > 172_800_000 ? 86_400_000 : ms > 7_200_000 ? 3_600_000 : 1000;
   return Math.floor(ms / unit) * unit;

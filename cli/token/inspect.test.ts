@@ -10,7 +10,7 @@ const organisation: string = vectors.keys.org_issuer_public;
 const provisioning: string = vectors.provisioning[0].token;
 const server: string = vectors.server[0].token;
 
-/** A token of any claims, signed by nobody in particular. */
+/** Creates a token with the given claims, signed with a random key. */
 function tokenOf(claims: object, header: object = { alg: 'EdDSA' }): string {
   const { privateKey } = generateKeyPairSync('ed25519');
   const encode = (part: object) => Buffer.from(JSON.stringify(part)).toString('base64url');
@@ -23,7 +23,7 @@ function view(token: string, ...options: string[]) {
 }
 
 describe('slipway token view', () => {
-  test('says what a provisioning token is and says, with times that people read, and no secret', async () => {
+  test('shows the type and claims of a provisioning token, with readable times and masked secrets', async () => {
     const { code, out } = await view(`${provisioning}\n`);
     expect(code).toBe(0);
     expect(out).toMatch(/^provisioning token/);
@@ -41,7 +41,7 @@ describe('slipway token view', () => {
     expect((await view(vectors.chain_issuer_token)).out).toMatch(/^client token/);
   });
 
-  test('--json is for programs, without secrets', async () => {
+  test('prints JSON with masked secrets', async () => {
     expect(JSON.parse((await view(provisioning, '--json')).out)).toMatchObject({
       cht: '[secret]',
       purpose: 'choria_provisioning',
@@ -56,7 +56,7 @@ describe('slipway token view', () => {
     expect(await slipway(['token', 'view', `${file}.no`])).toMatchObject({ code: 2 });
   });
 
-  test('nothing that a stranger wrote into a token moves the cursor', async () => {
+  test('escapes terminal control sequences in claims', async () => {
     const { out } = await view(tokenOf({ purpose: '\u001b[2J', '\u009b1m': '\u202egnp.exe\n', exp: 'soon' }));
     for (const character of ['\u001b', '\u009b', '\u202e']) expect(out).not.toContain(character);
     expect(out).toContain('\\u{1b}[2J');
@@ -64,14 +64,14 @@ describe('slipway token view', () => {
     expect(out).toMatch(/exp .* soon/);
   });
 
-  test('nor in its JSON, which says the same', async () => {
+  test('escapes control characters in JSON without changing the values', async () => {
     const claims = { purpose: '\u001b[2J\u009b1m\u202e' };
     const { out } = await view(tokenOf(claims), '--json');
     expect(out).not.toMatch(/[^\P{Cc}\n]|\p{Cf}/u);
     expect(JSON.parse(out)).toEqual(claims);
   });
 
-  test('what is no token is told so', async () => {
+  test('rejects input that is not a token', async () => {
     const { code, out, err } = await view('junk');
     expect({ code, out }).toEqual({ code: 1, out: '' });
     expect(err).toContain('three parts');
@@ -83,7 +83,7 @@ function verify(token: string, ...options: string[]) {
 }
 
 describe('slipway token verify', () => {
-  test('a token that holds: exit code 0', async () => {
+  test('exits with code 0 for a valid token', async () => {
     expect(await verify(provisioning, '--key', organisation)).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^valid: a provisioning token, until 2100/),
@@ -106,19 +106,19 @@ describe('slipway token verify', () => {
     },
     { what: 'a client token', token: vectors.chain_issuer_token, rule: 'PURPOSE' },
     { what: 'no token', token: 'junk', rule: 'MALFORMED' },
-  ])('one that does not, $what: exit code 1 and the rule', async ({ token, rule }) => {
+  ])('exits with code 1 and the failed check for $what', async ({ token, rule }) => {
     const { code, out, err } = await verify(token, '--key', organisation);
     expect({ code, out }).toEqual({ code: 1, out: '' });
     expect(err).toContain(`not valid, ${rule}: `);
   });
 
-  test('one for something else than --purpose: exit code 1', async () => {
+  test('exits with code 1 if the token does not match --purpose', async () => {
     const { code, err } = await verify(provisioning, '--key', organisation, '--purpose', 'server');
     expect(code).toBe(1);
     expect(err).toMatch(/not valid, PURPOSE/);
   });
 
-  test('the private key in the place of the public one is told so, with exit code 2', async () => {
+  test('exits with code 2 and a hint if --key is the private key', async () => {
     const seed = join(testFolder(), 'seed');
     writeFileSync(seed, vectors.keys.org_issuer_seed);
     const { code, err } = await verify(provisioning, '--key', seed);
@@ -127,7 +127,7 @@ describe('slipway token verify', () => {
     expect(err).toContain('private key');
   });
 
-  test('what cannot be tried: exit code 2', async () => {
+  test('exits with code 2 for invalid options or empty input', async () => {
     expect(await verify(provisioning)).toMatchObject({ code: 2, err: expect.stringContaining('--key') });
     expect(await verify(provisioning, '--key', 'abcd')).toMatchObject({ code: 2 });
     expect(await verify(provisioning, '--key', organisation, '--purpose', 'client')).toMatchObject({

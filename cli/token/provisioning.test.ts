@@ -24,7 +24,7 @@ function make(...options: string[]) {
   return slipway(['token', 'provisioning', token, '--signing-key', seed, ...options], { now });
 }
 
-/** Takes a token apart and checks its signature, without the product's code. */
+/** Decodes the token and checks its signature, independently of the product's code. */
 function opened(key = `302a300506032b6570032100${publicKey}`, algorithm: string | null = null) {
   const [header = '', payload = '', signature = ''] = readFileSync(token, 'utf8').split('.');
   const decode = (part: string) => Buffer.from(part, 'base64url').toString('utf8');
@@ -39,7 +39,7 @@ function opened(key = `302a300506032b6570032100${publicKey}`, algorithm: string 
 }
 
 describe('slipway token provisioning', () => {
-  test('makes a token with the claims that agents read, in the order of Choria, signed with the key', async () => {
+  test("creates a signed token with the claims that agents read, in Choria's order", async () => {
     const { code, out } = await make('--default');
     expect(code).toBe(0);
     const { signed, header, claims } = opened();
@@ -64,14 +64,14 @@ describe('slipway token provisioning', () => {
     expect(out).not.toContain(secret);
   });
 
-  test('what it writes is for its owner alone, and a secret that it makes is no short one', async () => {
+  test('writes files with mode 0600 and generates a 256-bit secret', async () => {
     await make();
     for (const file of [token, `${token}.secret`]) expect(statSync(file).mode & 0o777).toBe(0o600);
     expect(readFileSync(token, 'utf8')).not.toContain('\n');
     expect(readFileSync(`${token}.secret`, 'utf8')).toMatch(/^[\w-]{43}\n$/);
   });
 
-  test('every option has its claim', async () => {
+  test('maps every option to its claim', async () => {
     const passwordFile = join(folder, 'password');
     writeFileSync(passwordFile, 'br0ker\n');
     const { code } = await make(
@@ -109,7 +109,7 @@ describe('slipway token provisioning', () => {
     expect(() => statSync(`${token}.secret`)).toThrow('ENOENT');
   });
 
-  test('the secret may come from standard input, and is the first line of it', async () => {
+  test('reads the secret from the first line of standard input', async () => {
     const { code } = await slipway(
       ['token', 'provisioning', token, '--signing-key', seed, '--secret-file', '-', '--validity', 'never'],
       { input: 'newest\nolder\n' },
@@ -119,7 +119,7 @@ describe('slipway token provisioning', () => {
     expect(opened().claims).not.toHaveProperty('exp');
   });
 
-  test('--ca puts the hash of the CA beside other extensions', async () => {
+  test('adds the CA hash to the other extensions with --ca', async () => {
     const certs = join(folder, 'certs');
     await slipway(['certs', 'dev', certs]);
     const der = new X509Certificate(readFileSync(join(certs, 'ca.pem'))).raw;
@@ -128,7 +128,7 @@ describe('slipway token provisioning', () => {
     expect(opened().claims.extensions).toEqual({ rack: 7, slipway_ca_sha256: hash });
   });
 
-  test('an RSA key signs with RS256', async () => {
+  test('signs with RS256 if the key is RSA', async () => {
     const { privateKey, publicKey: rsa } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const pem = join(folder, 'rsa.pem');
     writeFileSync(pem, privateKey.export({ format: 'pem', type: 'pkcs8' }));
@@ -138,7 +138,7 @@ describe('slipway token provisioning', () => {
     expect(out).toContain(String(rsa.export({ format: 'pem', type: 'spki' })));
   });
 
-  test('says what nodes will lack that have no CA, and no word to be provisioned', async () => {
+  test('warns if --ca or --default is missing', async () => {
     expect((await make()).err).toMatch(/without --ca: .*\nwithout --default: /);
     await slipway(['certs', 'dev', join(folder, 'certs')]);
     expect(await make('--force', '--default', '--ca', join(folder, 'certs/ca.pem'))).toMatchObject({
@@ -146,7 +146,7 @@ describe('slipway token provisioning', () => {
     });
   });
 
-  test('neither token nor secret is ever replaced without --force', async () => {
+  test('does not replace the token or the secret without --force', async () => {
     await make();
     const before = readFileSync(token, 'utf8');
     const again = await make();
@@ -158,7 +158,7 @@ describe('slipway token provisioning', () => {
   });
 });
 
-describe('slipway token provisioning refuses, with exit code 2,', () => {
+describe('slipway token provisioning exits with code 2', () => {
   async function refused(...options: string[]): Promise<string> {
     const { code, out, err } = await make(...options);
     expect({ code, out }).toEqual({ code: 2, out: '' });
@@ -166,7 +166,7 @@ describe('slipway token provisioning refuses, with exit code 2,', () => {
     return err;
   }
 
-  test('values that cannot be', async () => {
+  test('for invalid option values', async () => {
     expect(await refused('--validity', '30')).toContain('30s');
     expect(await refused('--validity', '0s')).toContain('a second or more');
     expect(await refused('--extensions', '[1]')).toContain('JSON object');
@@ -174,7 +174,7 @@ describe('slipway token provisioning refuses, with exit code 2,', () => {
     expect(await refused('--token', 's3cret')).toContain('--token');
   });
 
-  test('to write over what it reads, also with --force', async () => {
+  test('if the output would overwrite an input, even with --force', async () => {
     const before = readFileSync(seed, 'utf8');
     const { code, err } = await slipway(['token', 'provisioning', seed, '--signing-key', seed, '--force']);
     expect(code).toBe(2);
@@ -182,7 +182,7 @@ describe('slipway token provisioning refuses, with exit code 2,', () => {
     expect(readFileSync(seed, 'utf8')).toBe(before);
   });
 
-  test('files that are not what they should be, by name and without a word of what they hold', async () => {
+  test('for invalid input files, naming them without printing their contents', async () => {
     const other = join(folder, 'other');
     writeFileSync(other, 'not a key\n');
     const wrongKey = await slipway(['token', 'provisioning', token, '--signing-key', other]);
@@ -196,7 +196,7 @@ describe('slipway token provisioning refuses, with exit code 2,', () => {
     expect(await refused('--secret-file', '-', '--password-file', '-')).toContain('standard input');
   });
 
-  test('a certificate that is no CA, and two of them', async () => {
+  test('if --ca is not a CA certificate or contains two certificates', async () => {
     const certs = join(folder, 'certs');
     await slipway(['certs', 'dev', certs]);
     expect(await refused('--ca', join(certs, 'discovery.pem'))).toContain('not the certificate of a CA');

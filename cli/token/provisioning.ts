@@ -1,4 +1,4 @@
-// slipway token provisioning: makes the token that nodes boot with.
+// The `slipway token provisioning` command, which creates the token that nodes boot with.
 
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -78,7 +78,7 @@ interface Options {
   readonly force?: true;
 }
 
-/** Whole seconds; undefined: without end. */
+/** Whole seconds, or undefined for a token that never expires. */
 type Validity = { readonly seconds: number | undefined };
 
 async function makeToken(file: string, options: Options, terminal: Terminal): Promise<void> {
@@ -153,7 +153,7 @@ async function readSigningKey(path: string, terminal: Terminal): Promise<Signing
   }
 }
 
-/** A file of the provisioner's, with a secret on each line, names the newest first. */
+/** Uses the first line, because the provisioner's `token_file` lists the newest secret first. */
 async function readSecret(path: string | undefined, terminal: Terminal): Promise<Secret> {
   if (path === undefined) return new Secret(randomBytes(32).toString('base64url'));
   const [first = ''] = (await readText(path, 'the provisioning secret', terminal)).split('\n');

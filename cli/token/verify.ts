@@ -1,4 +1,4 @@
-// slipway token verify: whether a token is to be believed, by the rules that the services go by.
+// The `slipway token verify` command, which applies the same checks as the services.
 
 import { type Command, Option } from 'commander';
 import { systemClock } from '../../shared/async/clock.js';
@@ -60,7 +60,7 @@ async function openKey(setting: string): Promise<VerificationKey> {
   }
 }
 
-/** @returns what it is, for people; @throws TrustError */
+/** Returns a description of the verified token. Throws TrustError if it is invalid. */
 async function verify(
   text: string,
   key: VerificationKey,
@@ -80,7 +80,7 @@ function endOf(expiresAt: number | undefined): string {
   return expiresAt === undefined ? 'without end' : `until ${formatUnixTime(expiresAt)}`;
 }
 
-/** What it says it is for; what is said so is verified afterwards. */
+/** Reads the unverified purpose claim to select the verifier, which checks the claim again. */
 function statedPurpose(text: string): Purpose {
   const { claims } = decodeToken(text);
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');

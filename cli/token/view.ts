@@ -1,4 +1,4 @@
-// slipway token view: what a token says, without believing it.
+// The `slipway token view` command, which prints a token's claims without verifying them.
 
 import type { Command } from 'commander';
 import { type DecodedToken, decodeToken } from '../../shared/trust/compact-token.js';
@@ -30,7 +30,7 @@ interface Options {
   readonly showSecrets?: true;
 }
 
-/** The provisioning secret, and the password for brokers. */
+/** Claims that hold the provisioning secret and the broker password. */
 const secrets: readonly string[] = ['cht', 'chpwd'];
 
 function masked(token: DecodedToken): DecodedToken {

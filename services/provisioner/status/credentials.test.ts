@@ -4,12 +4,12 @@ import { credentialStates } from './credentials.js';
 const certificate = { current: { expiresAt: 5_000 }, expiryMessage: undefined };
 const signer = { expiresAt: 7, lastSeen: undefined };
 
-it('there are none without TLS and signing', () => {
+it('lists no credentials without TLS and signing', () => {
   const none = { certificate: undefined, signer: undefined, hasSigningToken: false };
   expect(credentialStates(none)).toEqual([]);
 });
 
-it('each has the name of its setting and the moment of its end', () => {
+it('lists each credential with its setting and expiry', () => {
   expect(credentialStates({ certificate, signer, hasSigningToken: true })).toEqual([
     { name: 'tls.cert', expiresAt: 5_000, whyNot: undefined },
     { name: 'jwt_signing_key', expiresAt: undefined, whyNot: undefined },
@@ -17,7 +17,7 @@ it('each has the name of its setting and the moment of its end', () => {
   ]);
 });
 
-it('what cannot be used says why, and the others are not blamed', () => {
+it('reports an error only for the credentials that are unusable', () => {
   const lastSeen = {
     kind: 'UNUSABLE',
     setting: 'jwt_signing_token',

@@ -1,41 +1,41 @@
-// The keys and certificates that the provisioner works with, as they are now: which can be used, and until when.
+// Reports the expiry and usability of the provisioner's keys and certificates.
 
 import type { SigningState } from '../enrolment/signing.js';
 
 export interface CredentialState {
-  /** Its setting. */
+  /** The name of the setting. */
   readonly name: string;
-  /** Unix milliseconds; undefined where it does not expire. */
+  /** Unix milliseconds, or undefined if it does not expire. */
   readonly expiresAt: number | undefined;
-  /** Why it cannot be used, a sentence for people; undefined where it can. */
+  /** Why the credential is unusable, or undefined if it is usable. */
   readonly whyNot: string | undefined;
 }
 
 /** The service's own certificate. */
 export interface CertificateSource {
   readonly current: { readonly expiresAt: number };
-  /** Undefined while it is valid. */
+  /** Undefined while the certificate is valid. */
   readonly expiryMessage: string | undefined;
 }
 
-/** What signs server tokens. */
+/** The signer of server tokens. */
 export interface SignerSource {
   /** Unix seconds. */
   readonly expiresAt: number | undefined;
-  /** As its files were found last; undefined before the first look. */
+  /** The result of the last check of its files. Undefined before the first check. */
   readonly lastSeen: SigningState | undefined;
 }
 
 export interface CredentialSources {
-  /** Undefined where there is no TLS. */
+  /** Undefined if TLS is off. */
   readonly certificate: CertificateSource | undefined;
-  /** Undefined where nothing is signed. */
+  /** Undefined if server tokens are not signed. */
   readonly signer: SignerSource | undefined;
-  /** Whether the signing key comes with a token of the organisation. */
+  /** Whether `jwt_signing_token` is set. */
   readonly hasSigningToken: boolean;
 }
 
-/** @returns one for each that there is */
+/** Returns one entry per configured credential. */
 export function credentialStates({
   certificate,
   signer,

@@ -45,8 +45,8 @@ function released(clock: FakeClock): ReleasedHost {
   };
 }
 
-describe('the past of a node', () => {
-  it('has its runs, newest first, as they were told', async () => {
+describe('the history of a node', () => {
+  it('lists runs newest first', async () => {
     const { clock, history, start, run } = bench();
     const startedAt = clock.now();
     const first = run(name, 'so and so');
@@ -66,13 +66,13 @@ describe('the past of a node', () => {
     expect(history.lastEnded(name)?.runId).toBe(first);
   });
 
-  it('has the last eight of them', () => {
+  it('keeps the last eight runs', () => {
     const { history, run } = bench();
     const ids = Array.from({ length: 11 }, () => run());
     expect(history.of(name)?.runs.map(({ runId }) => runId)).toEqual(ids.slice(3).reverse());
   });
 
-  it('says of a run whether its node came up, also later', async () => {
+  it('records a confirmation result on its run, even after a newer run', async () => {
     const { clock, history, run } = bench();
     const [missed, confirmed] = [run(), run()];
     await clock.advance(5_000);
@@ -86,7 +86,7 @@ describe('the past of a node', () => {
     ]);
   });
 
-  it('survives its record, until there is another', () => {
+  it('keeps the released host record until the host is queued again', () => {
     const { clock, history, run } = bench();
     run();
     history.recordRelease(name, released(clock));
@@ -95,7 +95,7 @@ describe('the past of a node', () => {
     expect(history.of(name)).toMatchObject({ released: undefined, runs: [{}] });
   });
 
-  it('tells a loop until its next run begins', () => {
+  it('reports a provisioning loop until the next run starts', () => {
     const { history, run, start } = bench();
     run();
     history.publish(event('PROVISION_LOOP'));
@@ -104,7 +104,7 @@ describe('the past of a node', () => {
     expect(history.of(name)?.loop).toBeUndefined();
   });
 
-  it('tells of two machines that have its name', () => {
+  it('reports an identity conflict', () => {
     const { history } = bench();
     history.publish(event('NODE_CONFLICT'));
     expect(history.of(name)?.conflict).toMatchObject({
@@ -113,7 +113,7 @@ describe('the past of a node', () => {
     });
   });
 
-  it('is nothing where nothing was heard, or only that a host was queued', () => {
+  it('is not created by queueing or by a confirmation of an unknown run', () => {
     const { history } = bench();
     history.publish(event('HOST_QUEUED'));
     history.publish(event('NODE_CONFIRMED', { onItsOwnWord: true }));
@@ -121,15 +121,15 @@ describe('the past of a node', () => {
     expect(history.size).toBe(0);
   });
 
-  it('keeps what the last run said at length, and the ones before in short', () => {
+  it('truncates the messages of older runs more than that of the last run', () => {
     const { history, run } = bench();
     for (let times = 0; times < 2; times++) run(name, 'x'.repeat(5_000));
     expect(history.of(name)?.runs.map(({ message }) => message.length)).toEqual([1_000, 200]);
   });
 });
 
-describe('what is remembered', () => {
-  it('is forgotten after two hours, but of hosts that are known', async () => {
+describe('the history cache', () => {
+  it('expires entries after two hours unless the host is still in the fleet', async () => {
     const { clock, known, history, run } = bench();
     const other = identity('b.example.net');
     known.add(other);
@@ -146,7 +146,7 @@ describe('what is remembered', () => {
     expect(history.size).toBe(0);
   });
 
-  it('is bounded in number, known or not: the least lately heard of goes first', () => {
+  it('evicts the least recently updated entry when full, even for a host in the fleet', () => {
     const { known, history, run } = bench({ runs: 8, identities: 2, lifeMs: hour });
     const [a, b, c] = ['a', 'b', 'c'].map((short) => identity(short));
     if (a === undefined || b === undefined || c === undefined) throw new Error('no names');
@@ -157,8 +157,8 @@ describe('what is remembered', () => {
   });
 });
 
-describe('the memory of the past', () => {
-  it('is 700 bytes at most for each node that was provisioned once and released', () => {
+describe('the memory use of the history', () => {
+  it('is below 700 bytes per node that was provisioned once and released', () => {
     const count = 3_000;
     const nodes = Array.from({ length: count }, (_, index) => identity(`node-${index}`));
     const host = { ...released(new FakeClock()), certificateSha256: 'ab'.repeat(32) };
@@ -174,7 +174,7 @@ describe('the memory of the past', () => {
     expect(bytes / count).toBeLessThan(700);
   });
 
-  it('holds on to no more of a failed run than is kept of its message', () => {
+  it('does not include the truncated part of a message', () => {
     const count = 600;
     const nodes = Array.from({ length: count }, (_, index) => identity(`node-${index}`));
     const bytes = heapBytesOf(() => {

@@ -1,5 +1,5 @@
-// Remembers of each node its last runs and how its record ended, also after the fleet has forgotten it. Bounded in
-// number and in time; kept up by events and by the fleet, which tells what it forgets.
+// Caches each node's recent runs and its last host record, including after release. The cache is bounded by size
+// and TTL, and is updated from provisioning events and host releases.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
@@ -26,24 +26,24 @@ import {
 } from './packed.js';
 
 export interface HistoryLimits {
-  /** Runs of one node. */
+  /** Runs kept per node. */
   readonly runs: number;
   readonly identities: number;
-  /** How long a node is remembered after the last that was heard of it. */
+  /** Counted from the last update of an entry. */
   readonly lifeMs: number;
 }
 
 const historyLimits: HistoryLimits = { runs: maxRunsPerHost, identities: 100_000, lifeMs: 2 * 3_600_000 };
 
-/** Characters of the message of a node's last run that are kept, and of the runs before it. */
+/** In characters, for a node's last run and for its earlier runs. */
 const longestMessage = { last: 1_000, earlier: 200 } as const;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Entry {
-  /** The newest, until the fleet forgets the node. */
+  /** The newest run. It moves to `earlier` when the host is released. */
   last: Writable<RunRecord> | undefined;
-  /** Those before it, newest first. */
+  /** Newest first. */
   earlier: PackedRuns;
   released: PackedHost | undefined;
   loop: Loop | undefined;
@@ -54,7 +54,7 @@ type OfType<T extends ProvisioningEvent['type']> = Extract<ProvisioningEvent, { 
 
 export interface HistoryOptions {
   readonly clock: Clock;
-  /** Whether the fleet has a record of the node: its past is not forgotten by time. */
+  /** Whether the fleet has a record of the node. Such entries do not expire. */
   readonly isKnown: (identity: Identity) => boolean;
   readonly limits?: HistoryLimits;
 }
@@ -62,7 +62,7 @@ export interface HistoryOptions {
 export class History implements EventSink {
   readonly #clock: Clock;
   readonly #limits: HistoryLimits;
-  /** Set anew whenever it is touched. */
+  /** Every update sets the entry again, which restarts its TTL. */
   readonly #entries: TtlCache<Identity, Entry>;
 
   constructor({ clock, isKnown, limits = historyLimits }: HistoryOptions) {
@@ -79,7 +79,7 @@ export class History implements EventSink {
     return this.#entries.size;
   }
 
-  /** @returns undefined where nothing at all is known of the node */
+  /** Returns undefined if there is no entry for the node. */
   of(identity: Identity): HostHistory | undefined {
     const entry = this.#entries.get(identity);
     if (entry === undefined) return undefined;
@@ -87,7 +87,7 @@ export class History implements EventSink {
     return { identity, runs: runsOf(entry), released: released && unpackHost(released), loop, conflict };
   }
 
-  /** Its newest run that has ended. */
+  /** Returns the newest run that has an outcome. */
   lastEnded(identity: Identity): RunRecord | undefined {
     const entry = this.#entries.get(identity);
     if (entry?.last?.outcome !== undefined) return entry.last;
@@ -131,7 +131,7 @@ export class History implements EventSink {
     }
   }
 
-  /** The fleet has forgotten the host. Little more will happen to its runs: they are kept in little memory. */
+  /** Stores the released host, and packs its last run because that is now unlikely to change. */
   recordRelease(identity: Identity, host: ReleasedHost): void {
     const entry = this.#touch(identity);
     entry.released = packHost(host);
@@ -169,7 +169,7 @@ export class History implements EventSink {
   #finish(event: OfType<'RUN_FINISHED'>): void {
     const run = this.#touch(event.identity).last;
     if (run?.runId !== event.runId) return;
-    // Whole numbers take no memory of their own.
+    // V8 stores small integers inline, but allocates fractions on the heap.
     run.durationMs = Math.round(event.durationMs);
     run.outcome = event.outcome;
     run.reason = event.reason;

@@ -1,5 +1,4 @@
-// What can be told of a host: where it stands, its past, and what it waits for. Brings the fleet's own record together
-// with what is remembered beside it.
+// Answers ListHosts and GetHost by combining the fleet's host records with the run history.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
@@ -12,7 +11,7 @@ import { mergeHistory } from './merge-history.js';
 import type { HostSituation, Wait, WaitContext } from './waits/wait.js';
 import { waitsOf } from './waits/waits.js';
 
-/** A host as it is told of. Of one that is RELEASED it is what was last known. Times are Unix milliseconds. */
+/** For a RELEASED host, the fields hold the last known values. Times are Unix milliseconds. */
 export interface HostSummary {
   readonly identity: Identity;
   readonly state: HostState | 'RELEASED';
@@ -21,45 +20,43 @@ export interface HostSummary {
   readonly address: string;
   readonly bootId: BootId | undefined;
   readonly version: string;
-  /** Hex; empty where the node has none. */
+  /** Hex. Empty if the node has no certificate. */
   readonly certificateSha256: string;
   readonly discovery: string;
   readonly admittedAt: number | undefined;
   readonly lastSightedAt: number | undefined;
-  /** 1 for the next; 0 where it is not queued. */
+  /** The 1-based queue position, or 0 if the host is not queued. */
   readonly queuePlace: number;
   readonly runId: RunId | undefined;
   readonly step: StepName | undefined;
   readonly failuresInRow: number;
-  /** The last that has ended. */
+  /** The newest run that has an outcome. */
   readonly lastRun: RunRecord | undefined;
 }
 
-/** What became of a run's confirmation, and when, or when it is given up. */
+/** `at` is the time of the result, or the deadline while the confirmation is pending. */
 export interface ConfirmationStatus {
   readonly state: 'PENDING' | ConfirmationResult;
   readonly at: number | undefined;
 }
 
 export interface RunDetails extends RunRecord {
-  /** What it has taken so far, where it goes on; undefined where it was broken off. */
+  /** The time elapsed so far if the run is active. Undefined if the run was interrupted. */
   readonly durationMs: number | undefined;
-  /** Undefined where the run asks for none. */
+  /** Undefined if the run expects no confirmation. */
   readonly confirmed: ConfirmationStatus | undefined;
 }
 
-/** All that is told of one host. */
 export interface HostDetails {
   readonly host: HostSummary;
-  /** What decides first. */
+  /** The most important wait comes first. */
   readonly waits: readonly Wait[];
   /** Newest first. */
   readonly runs: readonly RunDetails[];
 }
 
-/** A confirmation that is waited for. */
 export interface PendingConfirmation {
-  /** Undefined while the run goes on. */
+  /** The deadline. Undefined until the run ends. */
   readonly until: number | undefined;
 }
 
@@ -67,7 +64,7 @@ export interface HostQueriesOptions {
   readonly clock: Clock;
   readonly roster: HostReader;
   readonly history: History;
-  /** The confirmation of a run, where it is still waited for. */
+  /** Returns the run's confirmation if it is still pending. */
   readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
   readonly circumstances: () => WaitContext;
 }
@@ -79,7 +76,7 @@ export class HostQueries {
     this.#options = options;
   }
 
-  /** Known hosts, ordered by identity. */
+  /** Returns one page of the hosts in the fleet, ordered by identity. */
   page(query: HostQuery): { readonly hosts: readonly HostSummary[]; readonly more: boolean } {
     const { history } = this.#options;
     const roster = this.#options.roster;
@@ -93,8 +90,9 @@ export class HostQueries {
   }
 
   /**
-   * @param recall gives what the event log tells of the node, where more may have happened to it than is remembered
-   * @returns undefined where nothing at all is known of the node
+   * Returns the details of a host, or undefined if there is no record or history of it.
+   *
+   * @param loadFromLog reads the node's history from the event log; called if the cached history may be incomplete
    */
   of(
     identity: Identity,
@@ -198,7 +196,7 @@ function lastEnded(past: HostHistory | undefined): RunRecord | undefined {
   return past?.runs.find(({ outcome }) => outcome !== undefined);
 }
 
-/** Of a node whose record is not remembered. */
+/** Defaults for a node whose host record was not kept. */
 const unknownPlace = {
   address: '',
   version: '',

@@ -18,24 +18,24 @@ function past(runs: readonly RunRecord[], over: Partial<HostHistory> = {}): Host
 const runs = Array.from({ length: 9 }, () => run());
 const [one, two, three] = runs.map((each) => [each]);
 
-describe('what is remembered and what the log tells of a node', () => {
-  it('is either, where there is only one of them', () => {
+describe('merging cached history with history from the event log', () => {
+  it('returns whichever exists if the other is missing', () => {
     expect(mergeHistory(undefined, undefined, false)).toBeUndefined();
     expect(mergeHistory(past(one ?? []), undefined, false)?.runs).toEqual(one);
     expect(mergeHistory(undefined, past(one ?? []), false)?.runs).toEqual(one);
   });
 
-  it('has each run once, as it is remembered, newest first', () => {
+  it('lists each run once, newest first, preferring the cached version', () => {
     const told = [...(one ?? []).map((each) => ({ ...each, outcome: undefined })), ...(two ?? [])];
     const all = mergeHistory(past([...(three ?? []), ...(one ?? [])]), past(told), true);
     expect(all?.runs).toEqual([...(three ?? []), ...(one ?? []), ...(two ?? [])]);
   });
 
-  it('has no more runs than are told', () => {
+  it('limits the number of runs', () => {
     expect(mergeHistory(past(runs.slice(0, 3)), past(runs.slice(3)), true)?.runs).toEqual(runs.slice(0, 8));
   });
 
-  it('has the end of its last record, unless there is one now', () => {
+  it('includes the released record unless the host is in the fleet', () => {
     const gone = past([], { released: released('GONE') });
     expect(mergeHistory(undefined, gone, false)?.released).toEqual(released('GONE'));
     expect(mergeHistory(past([], { released: released('OPERATOR') }), gone, false)?.released).toEqual(
@@ -44,7 +44,7 @@ describe('what is remembered and what the log tells of a node', () => {
     expect(mergeHistory(undefined, gone, true)?.released).toBeUndefined();
   });
 
-  it('has no conflict and no loop but those that are remembered', () => {
+  it('takes conflicts and loops only from the cached history', () => {
     const conflict = { at: 1, address: 'a:1', newcomerAddress: 'b:1' };
     const loop = { times: 3, withinMs: 1 };
     expect(mergeHistory(past([]), past([], { conflict, loop }), true)).toMatchObject({

@@ -1,10 +1,11 @@
-// Brings what is remembered of a node together with what the event log tells of it.
+// Merges a node's cached history with the history read from the event log.
 
 import { type HostHistory, maxRunsPerHost } from './host-history.js';
 
 /**
+ * Returns undefined if both are undefined. Cached data takes precedence.
+ *
  * @param isKnown whether the fleet has a record of the node
- * @returns undefined where neither tells anything
  */
 export function mergeHistory(
   past: HostHistory | undefined,
@@ -19,7 +20,7 @@ export function mergeHistory(
     identity: recalled.identity,
     runs: [...remembered, ...others].slice(0, maxRunsPerHost),
     released: isKnown ? undefined : (past?.released ?? recalled.released),
-    // Those of before say nothing of now.
+    // Loops and conflicts in the log may be out of date.
     loop: past?.loop,
     conflict: past?.conflict,
   };

@@ -1,5 +1,5 @@
-// What operators see: how the provisioner does, which hosts there are, and why one of them is where it is. Follows the
-// events from the start, and asks the parts at the moment of a question.
+// The read-only view behind GetStatus, ListHosts and GetHost. It accumulates counters and history from events, and
+// reads everything else from the components on each request.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
@@ -24,7 +24,7 @@ export interface OverviewOptions {
   readonly about: ProvisionerInfo;
   readonly clock: Clock;
   readonly bounds: ProvisionerLimits & {
-    /** Helpers that run at once. */
+    /** The maximum number of concurrent helpers. */
     readonly helperSlots: number;
     readonly helperTimeoutMs: number;
   };
@@ -42,7 +42,6 @@ export interface OverviewOptions {
 
 export class Overview implements EventSink {
   readonly hosts: HostQueries;
-  /** Who this provisioner is. */
   readonly about: ProvisionerInfo;
   readonly #options: OverviewOptions;
   readonly #tally: RunCounters;
@@ -94,12 +93,12 @@ export class Overview implements EventSink {
     this.#history.publish(event);
   }
 
-  /** A discovery service said something of a node. */
+  /** Counts the discovery events that are sightings. */
   recordNodeEvent(type: NodeEvent['type']): void {
     if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') this.#tally.sighted();
   }
 
-  /** The fleet forgets a host. */
+  /** Saves a host's record as the fleet releases it. */
   recordRelease({ identity, node, version, admittedAt, lastSightedAt }: HostView, cause: ReleaseCause): void {
     const { address, bootId, certificateSha256, discovery } = node;
     const at = this.#options.clock.now();

@@ -1,16 +1,16 @@
-// Keeps what is remembered of many nodes in little memory: as text, a fraction of what the objects would take.
+// Packs run and host records into JSON strings, which take a fraction of the memory of the objects.
 
 import type { ReleasedHost, RunRecord } from './host-history.js';
 
-/** Runs as text; empty for none. Made and read by this file alone. */
+/** An opaque encoding of a list of runs. Empty for no runs. */
 export type PackedRuns = string & { readonly __brand: 'PackedRuns' };
 
-/** A host that has left as text. */
+/** An opaque encoding of a released host. */
 export type PackedHost = string & { readonly __brand: 'PackedHost' };
 
 export const noRuns: PackedRuns = '' as PackedRuns;
 
-/** What is packed of a run, in this order: names would take more than what they name. */
+/** Uses a tuple, because field names would take more space than the values. */
 function rowOf(run: RunRecord) {
   return [
     run.runId,
@@ -55,7 +55,7 @@ export function unpackRuns(packed: PackedRuns): RunRecord[] {
       fence: BigInt(fence),
       bootId,
       startedAt,
-      // What is not there comes back from JSON as null.
+      // JSON encodes undefined array elements as null.
       durationMs: durationMs ?? undefined,
       outcome: outcome ?? undefined,
       reason,
@@ -69,7 +69,6 @@ export function unpackRuns(packed: PackedRuns): RunRecord[] {
   );
 }
 
-/** What is packed of a host, likewise. */
 function hostRowOf(host: ReleasedHost) {
   return [
     host.cause,
@@ -106,12 +105,12 @@ export function unpackHost(text: PackedHost): ReleasedHost {
   };
 }
 
-/** JSON comes in pieces that hold one another, and take half as much again. */
+/** JSON.stringify returns a rope, which takes about 50% more memory than a flat string. */
 function packed(value: unknown): string {
   return flat(JSON.stringify(value));
 }
 
-/** The same text in one piece: one that was put together, or cut out of another, holds on to all that it was made of. */
+/** Returns a flat copy. V8 keeps the source strings of a concatenation or slice alive, but not those of a copy. */
 export function flat<T extends string>(text: T): T {
   return Buffer.from(text).toString() as T;
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { Rates } from './rates.js';
 
-it('a rate is the mean over the last minute, and forgets what is older', async () => {
+it('averages over the last minute and drops older counts', async () => {
   const clock = new FakeClock();
   const rates = new Rates(clock);
   for (let second = 0; second < 120; second++) {
@@ -17,7 +17,7 @@ it('a rate is the mean over the last minute, and forgets what is older', async (
   expect(rates.perSecond).toEqual({ sightings: 0, runs: 0, provisioned: 0, failed: 0, confirmed: 0 });
 });
 
-it('a process younger than a minute shows the pace that it has', async () => {
+it('averages over the uptime during the first minute', async () => {
   const clock = new FakeClock();
   await clock.advance(5_000);
   const rates = new Rates(clock);

@@ -1,21 +1,19 @@
-// How fast things happen: means over the last minute, in constant time and memory however many there are.
+// Computes event rates over a sliding one-minute window, in constant time and memory.
 
 import type { Clock } from '../../../shared/async/clock.js';
 
-/** What is counted. */
 export const rateNames = ['sightings', 'runs', 'provisioned', 'failed', 'confirmed'] as const;
 
 export type RateName = (typeof rateNames)[number];
 
 const windowSeconds = 60;
 
-/** Counts over the last 60 seconds. */
 export class Rates {
   readonly #clock: Clock;
   readonly #startedAt: number;
-  /** For each name what was counted in each of the last 60 seconds; a second has the place of its number mod 60. */
+  /** One ring of per-second buckets for each rate, indexed by the second modulo 60. */
   readonly #counts: Readonly<Record<RateName, Uint32Array>>;
-  /** The second up to which places hold what they are for. */
+  /** The latest second for which the buckets have been cleared. */
   #second: number;
 
   constructor(clock: Clock) {
@@ -39,7 +37,7 @@ export class Rates {
     counts[place] = (counts[place] ?? 0) + 1;
   }
 
-  /** Per second; over the time since the start where that is less than a minute, and never less than a second. */
+  /** Averages over the last minute, or over the uptime (at least one second) if that is shorter. */
   get perSecond(): Readonly<Record<RateName, number>> {
     this.#moveOn();
     const seconds = (this.#clock.monotonic() - this.#startedAt) / 1000;
@@ -58,7 +56,7 @@ export class Rates {
     return Math.floor(this.#clock.monotonic() / 1000);
   }
 
-  /** Clears the places of the seconds that have begun since the last look. */
+  /** Clears the buckets of the seconds that have started since the last call. */
   #moveOn(): void {
     const now = this.#now;
     const first = Math.max(this.#second + 1, now - windowSeconds + 1);

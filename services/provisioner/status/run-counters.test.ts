@@ -3,7 +3,7 @@ import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { event } from '../../../test/support/provisioning-events.js';
 import { RunCounters } from './run-counters.js';
 
-it('counts how runs ended, by reason, and how fast', () => {
+it('counts runs by outcome and reason, and computes their rates', () => {
   const tally = new RunCounters(new FakeClock());
   const failed = { outcome: 'FAILED', reason: 'UNREACHABLE' } as const;
   for (const over of [{}, failed, failed, { outcome: 'UPGRADE_FAILED', reason: 'UPGRADE_LOOP' } as const]) {
@@ -18,7 +18,7 @@ it('counts how runs ended, by reason, and how fast', () => {
   expect(tally.perSecond).toEqual({ sightings: 1, runs: 4, provisioned: 1, failed: 3, confirmed: 0 });
 });
 
-it('counts confirmations and what was dropped', () => {
+it('counts confirmations and dropped sightings', () => {
   const tally = new RunCounters(new FakeClock());
   tally.publish(event('NODE_CONFIRMED'));
   tally.publish(event('CONFIRMATION_MISSED'));

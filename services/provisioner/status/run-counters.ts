@@ -1,4 +1,4 @@
-// What has happened since the start, in numbers: kept up by events, and read by whoever asks how the provisioner does.
+// Counts outcomes, confirmations and dropped sightings from events, for GetStatus.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
@@ -7,12 +7,12 @@ import { type RateName, Rates } from './rates.js';
 
 export interface OutcomeCount {
   readonly outcome: OutcomeKind;
-  /** Empty but for FAILED and UPGRADE_FAILED. */
+  /** Set only for FAILED and UPGRADE_FAILED. */
   readonly reason: string;
   readonly count: number;
 }
 
-/** Counts since the start of the process; rates over the last minute. */
+/** Counts are totals since the process started. Rates cover the last minute. */
 export class RunCounters implements EventSink {
   readonly #rates: Rates;
   readonly #outcomes = new Map<string, { outcome: OutcomeKind; reason: string; count: number }>();
@@ -24,7 +24,7 @@ export class RunCounters implements EventSink {
     this.#rates = new Rates(clock);
   }
 
-  /** A node that wants provisioning was heard of. */
+  /** Counts a sighting. */
   sighted(): void {
     this.#rates.count('sightings');
   }
@@ -48,22 +48,21 @@ export class RunCounters implements EventSink {
     }
   }
 
-  /** Sightings of hosts that did not fit into the queue. */
+  /** Sightings dropped because the queue was full. */
   get dropped(): number {
     return this.#dropped;
   }
 
-  /** Nodes that said that they came up. */
   get confirmed(): number {
     return this.#confirmed;
   }
 
-  /** Nodes that did not in time. */
+  /** Confirmations that timed out. */
   get missed(): number {
     return this.#missed;
   }
 
-  /** Those that have occurred, ordered by outcome and reason. */
+  /** The outcomes that have occurred, sorted by outcome and reason. */
   get outcomes(): readonly OutcomeCount[] {
     return [...this.#outcomes]
       .sort(([one], [other]) => (one < other ? -1 : 1))

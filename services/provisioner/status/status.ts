@@ -1,4 +1,4 @@
-// How the provisioner does, at this moment and since its start: gathered from its parts for whoever asks.
+// Types for the provisioner's status, as returned by GetStatus.
 
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { BreakerStatus } from '../fleet/breaker.js';
@@ -9,24 +9,23 @@ import type { CredentialState } from './credentials.js';
 import type { RateName } from './rates.js';
 import type { OutcomeCount } from './run-counters.js';
 
-/** The event log, as far as its status is told. */
 export interface EventLogStatus {
   readonly logId: string;
-  /** 0 where it is empty. */
+  /** The oldest sequence number, or 0 if the log is empty. */
   readonly first: number;
-  /** 0 where there is none. */
+  /** The newest sequence number, or 0 if there is none. */
   readonly last: number;
   readonly uncommittedBytes: number;
   readonly failing: boolean;
-  /** A sentence for people; empty where it is not failing. */
+  /** The write error. Empty unless `failing` is true. */
   readonly error: string;
   /** Events that could not be written. */
   readonly lost: number;
-  /** Watches that are open. */
+  /** The number of open watches. */
   readonly subscribers: number;
 }
 
-/** Who this provisioner is. */
+/** Identifies this provisioner process. */
 export interface ProvisionerInfo {
   readonly site: string;
   readonly provisioner: string;
@@ -35,11 +34,11 @@ export interface ProvisionerInfo {
   readonly startedAt: number;
 }
 
-/** What it was set up with. */
+/** Configured limits. */
 export interface ProvisionerLimits {
   readonly workers: number;
   readonly queueLimit: number;
-  /** Failures of the helper in a row at which no run starts any more. */
+  /** The number of consecutive helper failures that opens the circuit breaker. */
   readonly breakerLimit: number;
 }
 
@@ -57,9 +56,9 @@ export interface ProvisionerStatus extends ProvisionerInfo {
     readonly missed: number;
   };
   readonly breaker: BreakerStatus;
-  /** In the order of the configuration. */
+  /** In configuration order. */
   readonly discoveries: readonly WatchStatus[];
-  /** Undefined where there is none. */
+  /** Undefined if there is no event log. */
   readonly log: EventLogStatus | undefined;
   readonly credentials: readonly CredentialState[];
 }

@@ -1,10 +1,10 @@
-// What may stand in the way of a host wherever it stands: a pause, a helper that fails for every node, no sightings, a
-// confirmation that has not come.
+// Waits that apply in several host states: a pause, an open circuit breaker, missing sightings and a pending
+// confirmation.
 
 import { at, colon, count, helpOn, say, span, todo } from './format.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
-/** An operator has to end the pause; empty where there is none. */
+/** Empty unless the provisioner is paused. */
 export function pauseWait({ pause }: WaitContext): Wait[] {
   if (pause === undefined) return [];
   const by = pause.by === '' ? '' : ` by ${pause.by}`;
@@ -13,7 +13,7 @@ export function pauseWait({ pause }: WaitContext): Wait[] {
   return [{ cause: 'PAUSED', until: undefined, message: say(what, then) }];
 }
 
-/** The helper has to work again; empty where it does. */
+/** Empty unless the helper's circuit breaker is open. */
 export function breakerWait({ breaker, now }: WaitContext): Wait[] {
   const { open, failuresInRow, reason, message } = breaker;
   if (open === undefined) return [];
@@ -24,24 +24,24 @@ export function breakerWait({ breaker, now }: WaitContext): Wait[] {
   return [{ cause: 'BREAKER', until, message: say(what, then, todo(helpOn(reason))) }];
 }
 
-/** What keeps every run from starting. */
+/** Returns the waits that block all runs. */
 export function standstill(circumstances: WaitContext): Wait[] {
   return [...pauseWait(circumstances), ...breakerWait(circumstances)];
 }
 
-/** The next sighting, and why there may be none. */
+/** Returns a wait for the next sighting, with a warning if no discovery service is connected. */
 export function sightingWait({ discoveryMissing }: WaitContext, message: string): Wait {
   const missing = discoveryMissing === undefined ? '' : `Nothing is sighted now: ${discoveryMissing}`;
   return { cause: 'SIGHTING', until: undefined, message: say(missing, message) };
 }
 
-/** What to do about a node that is not sighted any more. */
+/** Advice for a node that is no longer sighted. */
 export const seeThatItReports = 'See that the node runs and reports to discovery';
 
 /**
- * A sighting that has to come before the host's time does; empty where the last is good enough.
+ * Returns a wait for a sighting if the host is stale.
  *
- * @param then what becomes of the host without it
+ * @param consequence a clause describing what happens to the host without a new sighting
  */
 export function staleWait(subject: HostFacts, circumstances: WaitContext, then: string): Wait[] {
   const { isStale, lastSightedAt } = subject;
@@ -50,7 +50,7 @@ export function staleWait(subject: HostFacts, circumstances: WaitContext, then: 
   return [sightingWait(circumstances, say(`${what}, and ${then}`, todo(seeThatItReports)))];
 }
 
-/** The node has to say that it came up; empty where it needs not. */
+/** Empty unless a confirmation is pending. */
 export function confirmationWait({ pending }: HostFacts): Wait[] {
   if (pending === undefined) return [];
   const { run, until } = pending;

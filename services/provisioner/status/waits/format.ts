@@ -1,9 +1,9 @@
-// Parts of the sentences that waits are told in.
+// Formatting functions for wait messages.
 
 import { formatDuration } from '../../../../shared/config/durations.js';
 import { adviceByReason, type Reason } from './remediation.js';
 
-/** Joins sentences; those that are empty are left out. */
+/** Joins the non-empty sentences with full stops. The result has no final full stop. */
 export function say(...sentences: readonly (string | undefined)[]): string {
   return sentences
     .filter((sentence) => sentence !== undefined && sentence !== '')
@@ -11,29 +11,29 @@ export function say(...sentences: readonly (string | undefined)[]): string {
     .join('. ');
 }
 
-/** A moment, to the second: `2030-01-01T00:00:00Z`. */
+/** Formats Unix milliseconds to the second: `2030-01-01T00:00:00Z`. */
 export function at(moment: number): string {
   return new Date(moment).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
-/** A span as people say it: whole seconds, and beyond an hour whole minutes. */
+/** Rounds to seconds, or to minutes from one hour upwards. */
 export function span(ms: number): string {
   if (ms < 1_000) return 'less than 1s';
   const unit = ms < 3_600_000 ? 1_000 : 60_000;
   return formatDuration(Math.round(ms / unit) * unit);
 }
 
-/** What can be done, as the end of what is told; nothing where there is nothing to do. */
+/** Formats the advice that ends a message, if any. The CLI starts a new line at "What to do: ". */
 export function todo(help: string | undefined): string {
   return help === undefined || help === '' ? '' : `What to do: ${help}`;
 }
 
-/** What can be done about a failure; undefined where nobody has said. */
+/** Returns the advice for a failure reason, or undefined for an unknown reason. */
 export function helpOn(reason: string): string | undefined {
   return Object.hasOwn(adviceByReason, reason) ? adviceByReason[reason as Reason] : undefined;
 }
 
-/** A text behind a colon; nothing where there is none. */
+/** Prefixes non-empty text with a colon. */
 export function colon(text: string): string {
   return text === '' ? '' : `: ${text}`;
 }

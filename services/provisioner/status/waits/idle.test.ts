@@ -1,4 +1,3 @@
-// Each test is a line of the table: where the host stands, how its last run ended, and what is said of it.
 
 import { describe, expect, it } from 'vitest';
 import {
@@ -27,7 +26,7 @@ describe('a held host', () => {
     more: Omit<Case, 'standing'> = {},
   ) => waits({ standing: held, runs: [run({ outcome, reason: '', message: '', ...over })], ...more });
 
-  it('waits for the end of its hold, whatever it is held after', () => {
+  it('waits for its hold to end after any outcome', () => {
     for (const outcome of ['PROVISIONED', 'SHUT_DOWN', 'UPGRADE_FAILED', 'SUPERSEDED'] as const) {
       const [wait] = heldAfter(outcome);
       expect(wait).toMatchObject({ cause: 'HOLD', until });
@@ -35,7 +34,7 @@ describe('a held host', () => {
     }
   });
 
-  it('that was provisioned waits for its confirmation besides', () => {
+  it('also waits for its confirmation if it was provisioned', () => {
     const pending = { run: run({ outcome: 'PROVISIONED', unsettled: true }), until: until + 1 };
     const all = heldAfter('PROVISIONED', {}, { subject: { pending }, under: { pause } });
     expect(causes(all)).toEqual(['HOLD', 'CONFIRMATION']);
@@ -45,7 +44,7 @@ describe('a held host', () => {
     expect(said(heldAfter('PROVISIONED', { confirmation: 'MISSED' }))).toMatch(/has not said in time/);
   });
 
-  it('is told what its last run ended with', () => {
+  it('reports the outcome of its last run', () => {
     const stopped = said(heldAfter('SHUT_DOWN', { message: 'scrapped' }));
     expect(stopped).toMatch(/wanted it stopped: scrapped.*What to do: Nothing, unless it is wanted again/);
     expect(said(heldAfter('SUPERSEDED', { message: 'a higher fence' }))).toMatch(
@@ -56,20 +55,20 @@ describe('a held host', () => {
     expect(said(failed)).toContain(adviceByReason.UPGRADE_REFUSED);
   });
 
-  it('would not be run after its hold while the helper fails for every node, unless it is done with', () => {
+  it('also waits for an open breaker, unless it was provisioned', () => {
     expect(causes(heldAfter('UPGRADE_FAILED', {}, { under: { breaker } }))).toEqual(['HOLD', 'BREAKER']);
     expect(causes(heldAfter('PROVISIONED', {}, { under: { breaker } }))).toEqual(['HOLD']);
   });
 
-  it('would not be admitted after its hold while the provisioner is paused', () => {
+  it('also waits for a pause to end', () => {
     expect(causes(heldAfter('UPGRADE_FAILED', {}, { under: { pause } }))).toEqual(['HOLD', 'PAUSED']);
   });
 });
 
-describe('a host that backs off', () => {
+describe('a host that is backing off', () => {
   const away: HostSituation = { state: 'BACKING_OFF', until };
 
-  it('is told how many runs failed, how the last one did, and what to do', () => {
+  it('reports the failure count, the last failure and the advice', () => {
     const [wait, ...others] = waits({ standing: away, runs: [run()], subject: { failuresInRow: 4 } });
     expect(others).toEqual([]);
     expect(wait).toMatchObject({ cause: 'BACKOFF', until });
@@ -79,7 +78,7 @@ describe('a host that backs off', () => {
     );
   });
 
-  it('was asked for by the helper, or by the node', () => {
+  it('reports whether the helper or the node deferred it', () => {
     const deferred = (lastStep: RunRecord['lastStep']) =>
       waits({
         standing: away,
@@ -90,7 +89,7 @@ describe('a host that backs off', () => {
     expect(said(deferred('CONFIGURE'))).toMatch(/node asked to be released: rack is not wired/);
   });
 
-  it('keeps coming back unprovisioned', () => {
+  it('reports a provisioning loop', () => {
     const loop = { times: 3, withinMs: 3_600_000 };
     const all = waits({
       standing: away,
@@ -102,21 +101,21 @@ describe('a host that backs off', () => {
     expect(causes(waits({ standing: away, past: { loop } }))).toEqual(['BACKOFF']);
   });
 
-  it('waits for a sighting too, where the last is old, and for the end of a pause', () => {
+  it('also waits for a sighting if stale, and for a pause to end', () => {
     const subject = { isStale: true, lastSightedAt: now - 600_000 };
     const all = waits({ standing: away, runs: [run()], subject, under: { pause } });
     expect(causes(all)).toEqual(['BACKOFF', 'SIGHTING', 'PAUSED']);
     expect(all[1]?.message).toMatch(/last sighted 10m ago/);
   });
 
-  it('is told where nothing is sighted at all', () => {
+  it('reports that no discovery service is connected', () => {
     const all = waits({ standing: away, runs: [run()], under: { discoveryMissing: noDiscovery } });
     expect(causes(all)).toEqual(['BACKOFF', 'SIGHTING']);
     expect(all[1]?.message).toContain(noDiscovery);
   });
 });
 
-describe('a host that was released', () => {
+describe('a released host', () => {
   const afterRelease: HostSituation = { state: 'RELEASED' };
   const releasedBy = (
     cause: ReleasedHost['cause'],
@@ -132,7 +131,7 @@ describe('a host that was released', () => {
     expect(wait?.message).toContain('It was last sighted 5s ago');
   });
 
-  it('is told how each outcome has left it', () => {
+  it('reports each outcome', () => {
     const texts: Partial<Record<OutcomeKind, RegExp>> = {
       UPGRADED: /was upgraded from 1 to 2 and restarts/,
       SHUT_DOWN: /wanted it stopped/,
@@ -147,26 +146,26 @@ describe('a host that was released', () => {
     }
   });
 
-  it('is told that the queue is full, which may be why it is not known', () => {
+  it('reports that a full queue may be dropping its sightings', () => {
     const text = said(releasedBy('RUN_FINISHED', {}, { under: { queueIsFull: true } }));
     expect(text).toContain('The queue is full (queue_limit 50000), and what is sighted besides is dropped');
     expect(text).toContain('What to do: Raise queue_limit or workers where that is too late');
   });
 
-  it('that was to stop is not looked for where it is silent', () => {
+  it('gets no advice about missing sightings if it was shut down', () => {
     const silent = { subject: { lastSightedAt: now - 600_000 } };
     expect(said(releasedBy('HOLD_OVER', {}, silent))).toContain('See that the node runs');
     const stopped = { outcome: 'SHUT_DOWN', reason: '', message: '' } as const;
     expect(said(releasedBy('HOLD_OVER', stopped, silent))).not.toContain('See that the node runs');
   });
 
-  it('that came up waits for nothing', () => {
+  it('waits for nothing once confirmed', () => {
     const provisioned = { outcome: 'PROVISIONED', reason: '', message: '' } as const;
     expect(releasedBy('HOLD_OVER', { ...provisioned, confirmation: 'CONFIRMED' })).toEqual([]);
     expect(releasedBy('CONFIGURED', provisioned)).toEqual([]);
   });
 
-  it('that was provisioned waits for its confirmation, and after that for a sighting', () => {
+  it('waits for its confirmation, and for a sighting if that is missed', () => {
     const provisioned = { outcome: 'PROVISIONED', reason: '', message: '' } as const;
     const pending = { run: run(provisioned), until };
     const all = releasedBy('HOLD_OVER', provisioned, { subject: { pending } });
@@ -176,7 +175,7 @@ describe('a host that was released', () => {
     expect(said(missed)).toMatch(/has not said in time that it came up/);
   });
 
-  it('that was cut off may still come up by itself', () => {
+  it('may still confirm if it was configured but not restarted', () => {
     const cutOff = run({
       reason: 'RPC_FAILED',
       message: 'configured, but not restarted: x',
@@ -192,7 +191,7 @@ describe('a host that was released', () => {
     expect(all[1]?.message).toMatch(/may still restart by itself/);
   });
 
-  it('is told what became of it where that was not its run', () => {
+  it('reports a release cause other than the end of a run', () => {
     expect(said(releasedBy('GONE'))).toMatch(/stops, or was not heard of.*last sighted 5s ago/);
     expect(said(releasedBy('NOT_SIGHTED'))).toMatch(/had not been sighted of late/);
     expect(said(releasedBy('QUEUE_FULL'))).toMatch(/queue is full \(queue_limit 50000\)/);
@@ -201,7 +200,7 @@ describe('a host that was released', () => {
     expect(causes(neverRun)).toEqual(['SIGHTING']);
   });
 
-  it('that is not sighted any more is told so first', () => {
+  it('gets the advice about missing sightings first if it is stale', () => {
     const [wait] = releasedBy('RUN_FINISHED', {}, { subject: { lastSightedAt: now - 600_000 } });
     expect(wait?.message).toMatch(
       /It was last sighted 10m ago\. What to do: See that the node runs and reports/,
@@ -209,11 +208,11 @@ describe('a host that was released', () => {
     expect(wait?.message).toContain(adviceByReason.UNREACHABLE);
   });
 
-  it('would then wait for a helper that fails for every node', () => {
+  it('also waits for an open breaker', () => {
     expect(causes(releasedBy('RUN_FINISHED', {}, { under: { breaker } }))).toEqual(['SIGHTING', 'BREAKER']);
   });
 
-  it('that was known when the provisioner ended is told so', () => {
+  it('reports a provisioner restart', () => {
     expect(said(releasedBy(undefined))).toMatch(
       /^It has not been sighted since the provisioner was restarted\. Its last run failed at IDENTIFY/,
     );
@@ -228,7 +227,7 @@ describe('a host that was released', () => {
     expect(said(during)).toMatch(/provisioner was restarted during its last run\. Its last run failed/);
   });
 
-  it('that had come up before the provisioner ended waits for nothing, unless it was sighted after that', () => {
+  it('waits for nothing if confirmed before a provisioner restart, unless sighted since', () => {
     const [confirmationAt, sightedBefore, sightedAfter] = [now - 4_000, now - 5_000, now - 3_000];
     const up = { outcome: 'PROVISIONED', reason: '', confirmation: 'CONFIRMED', confirmationAt } as const;
     expect(releasedBy(undefined, up, { subject: { lastSightedAt: sightedBefore } })).toEqual([]);
@@ -236,7 +235,7 @@ describe('a host that was released', () => {
     expect(causes(again)).toEqual(['SIGHTING']);
   });
 
-  it('waits for the end of a pause first, and is told where nothing is sighted', () => {
+  it('waits for a pause first, and reports that no discovery service is connected', () => {
     const all = releasedBy('RUN_FINISHED', {}, { under: { pause, discoveryMissing: noDiscovery } });
     expect(causes(all)).toEqual(['PAUSED', 'SIGHTING']);
     expect(all[1]?.message).toMatch(/^Nothing is sighted now: no discovery service is watched/);
@@ -244,7 +243,7 @@ describe('a host that was released', () => {
 });
 
 it.each(Object.entries(adviceByReason))(
-  'after %s people are told the reason, the message and what to do',
+  'reports the reason, message and advice after %s',
   (reason, advice) => {
     const upgrade = reason.startsWith('UPGRADE_');
     const failed = run({ outcome: upgrade ? 'UPGRADE_FAILED' : 'FAILED', reason, message: 'so and so' });
@@ -256,7 +255,7 @@ it.each(Object.entries(adviceByReason))(
     for (const state of states) {
       const [wait] = waits({ ...state, runs: [failed] });
       expect(wait?.message).toContain(`${reason}: so and so`);
-      // Last, so that nothing of it gets lost behind something else.
+      // The advice must come last, because the CLI prints everything after "What to do:" as advice.
       expect(wait?.message.endsWith(`What to do: ${advice}`)).toBe(true);
     }
   },
@@ -275,7 +274,7 @@ const outcomes: Readonly<Record<OutcomeKind, true>> = {
 };
 
 it.each(Object.keys(outcomes) as OutcomeKind[])(
-  'after %s something is said wherever the host stands',
+  'has a message in every idle state after %s',
   (outcome) => {
     const runs = [run({ outcome, reason: '', message: 'so and so' })];
     const causes = ['HOLD_OVER', 'RUN_FINISHED', 'GONE', 'NOT_SIGHTED', 'QUEUE_FULL', 'OPERATOR'] as const;

@@ -1,5 +1,4 @@
-// What a host waits for that is held, backs off or was released: the time that its last run has left it to, or its next
-// sighting, and what stands in the way besides.
+// Computes the waits of a host that is held, backing off or released.
 
 import { staleAfterIntervals } from '../../fleet/staleness.js';
 import type { ReleasedHost, RunRecord } from '../host-history.js';
@@ -20,14 +19,15 @@ export function heldWaits(subject: HostFacts, until: number, circumstances: Wait
   const run = lastEnded(subject);
   const { said, help } = heldBecause(run);
   const message = say(said, whenHoldIsOver(run), todo(help));
-  // What was dealt with wants nothing more of the provisioner.
+  // A host that was provisioned or shut down needs no further run, so a pause or an open breaker does not affect
+  // it.
   const stopped =
     run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN' ? [] : standstill(circumstances);
   return [{ cause: 'HOLD', until, message }, ...confirmationWait(subject), ...stopped];
 }
 
 function heldBecause(run: RunRecord | undefined): ReturnType<typeof lastWords> {
-  // Only another provisioner has a host held after its run was superseded.
+  // A superseded run only leads to a hold if another provisioner superseded it.
   if (run?.outcome !== 'SUPERSEDED') return lastWords(run);
   return {
     said: `Another provisioner of the site works on it: ${run.message}`,
@@ -59,7 +59,7 @@ export function backingOffWaits(subject: HostFacts, until: number, circumstances
   ];
 }
 
-/** How old a sighting may be is not judged while there can be none. */
+/** Staleness is not evaluated while no discovery service is connected. */
 function unseen(circumstances: WaitContext): Wait[] {
   if (circumstances.discoveryMissing === undefined) return [];
   return [sightingWait(circumstances, 'When its time has come it is run all the same')];
@@ -95,7 +95,7 @@ export function releasedWaits(subject: HostFacts, circumstances: WaitContext): W
   return [...pauseWait(circumstances), sighting, ...breakerWait(circumstances), ...confirmation];
 }
 
-/** Whether the provisioner ended while it was known. */
+/** Whether a previous provisioner process exited while it had a record of the host. */
 function isEarlier(released: ReleasedHost | undefined): boolean {
   return released !== undefined && released.cause === undefined;
 }
@@ -104,13 +104,13 @@ function wasSightedAfter(run: RunRecord | undefined, { past, lastSightedAt = 0 }
   return run !== past.runs[0] || lastSightedAt > (run?.confirmationAt ?? 0);
 }
 
-/** Why the fleet knows it no more, and what will have it back. */
+/** Explains why the host was released and how it will be admitted again. */
 function whyReleased(subject: HostFacts, run: RunRecord | undefined, circumstances: WaitContext): string {
   const { queueLimit, intervalMs } = circumstances;
   const { said, help } = lastWords(run);
   const next = `Its next sighting admits it; live nodes are sighted once in ${span(intervalMs)}`;
   const heard = hearing(subject, circumstances);
-  // One that was to stop is not expected to report.
+  // A node that was shut down is not expected to report.
   const hearingHelp = run?.outcome === 'SHUT_DOWN' ? undefined : heard.help;
   const helps = todo([hearingHelp, help].filter((text) => text !== undefined).join('. '));
   if (isEarlier(subject.past.released)) return say(whileItWasKnown(subject), said, next, heard.said, helps);
@@ -139,7 +139,7 @@ function whileItWasKnown({ past: { runs } }: HostFacts): string {
   return `It has not been sighted since the provisioner was restarted${during}`;
 }
 
-/** When it was last sighted; where that is longer ago than live nodes are, something is to be done about it. */
+/** Describes the last sighting, with advice if the host is stale or the queue is full. */
 function hearing(
   { lastSightedAt }: HostFacts,
   { now, intervalMs, discoveryMissing, queueIsFull, queueLimit }: WaitContext,
@@ -148,7 +148,7 @@ function hearing(
   const ago = now - lastSightedAt;
   const sighted = `It was last sighted ${span(ago)} ago`;
   if (queueIsFull) {
-    // What is dropped leaves no trace: whether this one is among it nobody knows.
+    // Dropped sightings are not recorded per host, so this host may or may not be affected.
     const full = `The queue is full (queue_limit ${queueLimit}), and what is sighted besides is dropped until there is room`;
     return { said: say(sighted, full), help: roomForMore };
   }

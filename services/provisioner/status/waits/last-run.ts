@@ -1,4 +1,4 @@
-// How the last run of a host ended, in words, and what people can do about it: one line for each outcome.
+// Describes the outcome of a host's last run, with advice for the operator.
 
 import { staleAfterIntervals } from '../../fleet/staleness.js';
 import type { OutcomeKind } from '../../model/outcome.js';
@@ -7,11 +7,10 @@ import { colon, helpOn, say } from './format.js';
 
 export interface LastWords {
   readonly said: string;
-  /** What to do; undefined where there is nothing. */
   readonly help?: string | undefined;
 }
 
-/** @returns nothing said where there was no run that has ended */
+/** The summary is empty if there is no run or it has not ended. */
 export function lastWords(run: RunRecord | undefined): LastWords {
   if (run?.confirmation === 'ACTIVATION_FAILED') return activationFailed;
   return run?.outcome === undefined ? { said: '' } : byOutcome[run.outcome](run);
@@ -76,7 +75,7 @@ function failed({ outcome, lastStep, reason, message }: RunRecord): LastWords {
   return { said: say(`Its last run ${how}${where}: ${reason}${colon(message)}`), help: helpOn(reason) };
 }
 
-/** The helper's answer is the end of its step; a node asks at any other. */
+/** The helper can only defer in the HELPER step. A deferral in any other step comes from the node. */
 export function deferredByHelper({ lastStep }: RunRecord): boolean {
   return lastStep === 'HELPER';
 }

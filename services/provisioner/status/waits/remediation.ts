@@ -4,7 +4,6 @@ import type { FailureReason, UpgradeFailureReason } from '../../model/outcome.js
 
 export type Reason = FailureReason | UpgradeFailureReason;
 
-/** By reason; one that is missing does not compile. */
 export const adviceByReason: Readonly<Record<Reason, string>> = {
   UNREACHABLE: 'See that the agent runs and that the provisioner may reach its port; check node_networks',
   IDENTITY_MISMATCH:

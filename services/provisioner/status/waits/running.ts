@@ -1,10 +1,10 @@
-// What a host waits for while a run works on it: the node, the helper, a place for it, or what signs.
+// Computes the wait of a running host: for the node, the helper, a helper slot or signing credentials.
 
 import type { LastAttemptError, RunProgress, RunWait } from '../../run/progress.js';
 import { colon, count, helpOn, say, span, todo } from './format.js';
 import type { Wait, WaitContext } from './wait.js';
 
-/** @param progress with its times in Unix milliseconds */
+/** @param progress with times in Unix milliseconds */
 export function runWaits(progress: RunProgress, circumstances: WaitContext): Wait[] {
   const { wait, step, lastError } = progress;
   if (wait === undefined || step === undefined) return [];
@@ -27,7 +27,7 @@ export function runWaits(progress: RunProgress, circumstances: WaitContext): Wai
       const { timeoutMs } = circumstances.helper;
       const message = `The helper has run for ${waited}; it is ended at ${span(timeoutMs)} (helper_timeout)`;
       const end = wait.since + timeoutMs;
-      // One that died with what started it is run once more, and may take longer.
+      // The helper is retried once if the process that spawned it dies, so the step can outlast the timeout.
       return [{ cause: 'HELPER', until: end > circumstances.now ? end : undefined, message }];
     }
     case 'CREDENTIALS': {
@@ -57,7 +57,7 @@ const unanswered: readonly string[] = ['UNAVAILABLE', 'DEADLINE_EXCEEDED'];
 function troubleMessage(lastError: LastAttemptError | undefined): string {
   if (lastError === undefined) return '';
   const { code, reason, message } = lastError;
-  // The message of a call begins with its code.
+  // The message of an RPC error already starts with its status code.
   const what = reason === '' ? message : `${reason}${colon(message)}`;
   const help = helpOn(reason !== '' ? reason : unanswered.includes(code) ? 'UNREACHABLE' : 'RPC_FAILED');
   return say(`Before that it failed: ${what}`, todo(help));

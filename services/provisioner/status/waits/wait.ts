@@ -1,74 +1,72 @@
-// What a host waits for, and what has to be known to say so. All times are Unix milliseconds.
+// Types for a host's waits and the inputs from which they are computed. Times are Unix milliseconds.
 
 import type { BreakerStatus } from '../../fleet/breaker.js';
 import type { RunProgress } from '../../run/progress.js';
 import type { HostHistory, RunRecord } from '../host-history.js';
 
 export type WaitCause =
-  /** Hosts before it in the queue. */
+  /** A free worker; the host is queued. */
   | 'TURN'
   | 'PAUSED'
-  /** The helper to work again. */
+  /** The helper's circuit breaker to close. */
   | 'BREAKER'
-  /** The end of its hold. */
   | 'HOLD'
-  /** The end of its backing off. */
   | 'BACKOFF'
-  /** The time that the helper, or the node, asked to be left. */
+  /** The end of a delay that the helper or the node requested. */
   | 'DEFERRED'
   | 'SIGHTING'
-  /** A reply of the node to the run. */
+  /** The node's reply to an RPC, or the next attempt. */
   | 'NODE'
   | 'HELPER_SLOT'
   | 'HELPER'
-  /** What signs server tokens. */
+  /** Usable credentials for signing server tokens. */
   | 'CREDENTIALS'
-  /** The node to come up with its configuration. */
+  /** The node's report that it started with its configuration. */
   | 'CONFIRMATION';
 
 export interface Wait {
   readonly cause: WaitCause;
-  /** At the latest; undefined where that is not known. */
+  /** The latest time at which the wait ends, if known. */
   readonly until: number | undefined;
-  /** For people, with what they can do about it. */
+  /** A human-readable explanation, ending with advice if there is any. */
   readonly message: string;
 }
 
-/** Where a host stands with the fleet. */
+/** The host's state, with the data specific to that state. */
 export type HostSituation =
   | { readonly state: 'QUEUED'; readonly place: number }
-  /** The times of its progress are Unix milliseconds here. */
+  /** Times in `progress` are Unix milliseconds here. */
   | { readonly state: 'RUNNING'; readonly progress: RunProgress }
   | { readonly state: 'HELD' | 'BACKING_OFF'; readonly until: number }
   | { readonly state: 'RELEASED' };
 
-/** What is known of one host. */
+/** The inputs that concern one host. */
 export interface HostFacts {
   readonly standing: HostSituation;
-  /** Undefined where it was not sighted since the provisioner has started. */
+  /** Undefined if the node has not been sighted since the provisioner started. */
   readonly lastSightedAt: number | undefined;
-  /** True where that was so long ago that no run would start. */
+  /** True if the last sighting is too old for a run to start. */
   readonly isStale: boolean;
   readonly failuresInRow: number;
   readonly past: HostHistory;
-  /** The newest of its runs the node of which is still to say that it came up. */
+  /** The newest run whose confirmation is pending. */
   readonly pending: { readonly run: RunRecord; readonly until: number | undefined } | undefined;
 }
 
-/** How the provisioner stands. */
+/** The inputs that concern the whole provisioner. */
 export interface WaitContext {
   readonly now: number;
   readonly pause: { readonly since: number; readonly by: string; readonly message: string } | undefined;
   readonly breaker: BreakerStatus;
   readonly workers: { readonly busy: number; readonly total: number };
-  /** Runs that have finished per second of late. */
+  /** Runs finished per second over the last minute. */
   readonly runsPerSecond: number;
-  /** In which live nodes are sighted. */
+  /** The interval at which live nodes are sighted. */
   readonly intervalMs: number;
-  /** Why no discovery service is watched; undefined where one is. */
+  /** Why no discovery service is connected, or undefined if one is. */
   readonly discoveryMissing: string | undefined;
   readonly queueLimit: number;
-  /** Sightings of hosts that are not known are dropped. */
+  /** If true, sightings of new hosts are dropped. */
   readonly queueIsFull: boolean;
   readonly helper: { readonly slots: number; readonly waiting: number; readonly timeoutMs: number };
 }

@@ -1,4 +1,3 @@
-// Each test is a line of the table that waits.ts is: where the host stands, and what is said of it.
 
 import { describe, expect, it } from 'vitest';
 import {
@@ -15,7 +14,7 @@ import type { HostSituation } from './wait.js';
 describe('a queued host', () => {
   const second: HostSituation = { state: 'QUEUED', place: 13 };
 
-  it('waits for its turn, and is told how far it is and what is busy', () => {
+  it('reports its position, the busy workers and an estimated start time', () => {
     const busy = { workers: { busy: 64, total: 64 }, runsPerSecond: 0.5 };
     const [wait, ...others] = waits({ standing: second, under: busy });
     expect(others).toEqual([]);
@@ -26,7 +25,7 @@ describe('a queued host', () => {
     );
   });
 
-  it('is told where it is the next', () => {
+  it('reports that it is next', () => {
     expect(said(waits({ standing: { state: 'QUEUED', place: 1 } }))).toBe(
       'It is the next in the queue; 3 of 64 workers are busy',
     );
@@ -36,14 +35,14 @@ describe('a queued host', () => {
     );
   });
 
-  it('waits for the end of a pause first', () => {
+  it('waits for a pause to end first', () => {
     const all = waits({ standing: second, under: { pause, runsPerSecond: 0.5 } });
     expect(causes(all)).toEqual(['PAUSED', 'TURN']);
     expect(said(all)).not.toContain('At the pace');
     expect(said(all)).toContain('paused since 2029-12-31T23:59:00Z by ops: new switch');
   });
 
-  it('waits for the helper to work again, is told what is wrong with it, and when it is tried', () => {
+  it('waits for an open breaker, with the last failure and the time of the next probe', () => {
     const [wait, ...others] = waits({ standing: second, under: { breaker } });
     expect(causes(others)).toEqual(['TURN']);
     expect(wait).toMatchObject({ cause: 'BREAKER', until: now + 4_000 });
@@ -54,13 +53,13 @@ describe('a queued host', () => {
     );
   });
 
-  it('is not told when the helper is tried where that is going on', () => {
+  it('has no breaker deadline while a probe is running', () => {
     const probing = { ...breaker, open: { since: now - 30_000, nextProbeAt: now - 100 } };
     const [wait] = waits({ standing: second, under: { breaker: probing } });
     expect(wait).toMatchObject({ cause: 'BREAKER', until: undefined });
   });
 
-  it('waits for the end of a pause before it waits for the helper', () => {
+  it('lists a pause before an open breaker', () => {
     expect(causes(waits({ standing: second, under: { breaker, pause } }))).toEqual([
       'PAUSED',
       'BREAKER',
@@ -68,14 +67,14 @@ describe('a queued host', () => {
     ]);
   });
 
-  it('that was not sighted for long will be passed over', () => {
+  it('warns that it will be skipped if it is stale', () => {
     const all = waits({ standing: second, subject: { isStale: true, lastSightedAt: now - 300_000 } });
     expect(causes(all)).toEqual(['TURN', 'SIGHTING']);
     expect(said(all)).toMatch(/last sighted 5m ago.*SKIPPED_STALE/);
   });
 });
 
-describe('a host that a run works on', () => {
+describe('a running host', () => {
   const call = {
     kind: 'REPLY',
     rpc: 'Configure',
@@ -88,7 +87,7 @@ describe('a host that a run works on', () => {
   const running = (progress: Extract<HostSituation, { state: 'RUNNING' }>['progress'], under = {}) =>
     waits({ standing: { state: 'RUNNING', progress }, under });
 
-  it('waits for the node: which call, which attempt, since when, what went wrong before', () => {
+  it('reports the pending RPC, its attempt and age, and the previous error', () => {
     const [wait] = running({ step: 'CONFIGURE', wait: call, lastError });
     expect(wait).toMatchObject({ cause: 'NODE', until: now + 7_000 });
     expect(wait?.message).toMatch(
@@ -103,19 +102,19 @@ describe('a host that a run works on', () => {
     expect(said?.message).toMatch(/^GET_INVENTORY is tried again, attempt 3 of 5\. Before that/);
   });
 
-  it('waits for the node’s account of a call whose reply was lost', () => {
+  it('waits for GetRunStatus after a lost reply', () => {
     const [wait] = running({ step: 'RESTART', wait: { ...call, rpc: 'GetRunStatus' }, lastError });
     expect(wait?.message).toMatch(/asked what became of RESTART, the reply to which was lost/);
   });
 
-  it('is told what the node itself gave as the reason', () => {
+  it('gets the advice for the reason that the node returned', () => {
     const stubborn = { code: 'UNAUTHENTICATED', reason: 'PROOF_INVALID', message: 'proof does not match' };
     expect(said(running({ step: 'GET_JWT', wait: call, lastError: stubborn }))).toContain(
       adviceByReason.PROOF_INVALID,
     );
   });
 
-  it('waits for a place to run the helper in', () => {
+  it('waits for a helper slot', () => {
     const [wait] = running({
       step: 'HELPER',
       wait: { kind: 'HELPER_SLOT', since: now - 90_000 },
@@ -128,7 +127,7 @@ describe('a host that a run works on', () => {
     );
   });
 
-  it('waits for the helper, until that is ended', () => {
+  it('waits for the helper until its timeout', () => {
     const [wait] = running({
       step: 'HELPER',
       wait: { kind: 'HELPER', since: now - 4_000 },
@@ -137,7 +136,7 @@ describe('a host that a run works on', () => {
     expect(wait).toMatchObject({ cause: 'HELPER', until: now + 6_000 });
   });
 
-  it('waits for what signs, and is told what is wrong with it', () => {
+  it('waits for signing credentials and reports why they are unusable', () => {
     const why = 'jwt_signing_token /etc/slipway/signer.jwt: it has expired; renew it';
     const [wait] = running({
       step: 'CREDENTIALS',
@@ -148,13 +147,13 @@ describe('a host that a run works on', () => {
     expect(wait?.message).toContain(why);
   });
 
-  it('waits for nothing while the provisioner is at it', () => {
+  it('waits for nothing while the provisioner itself is working', () => {
     expect(running({ step: 'CREDENTIALS', wait: undefined, lastError: undefined })).toEqual([]);
     expect(running({ step: undefined, wait: undefined, lastError: undefined }, { pause })).toEqual([]);
   });
 });
 
-it('two machines of one name are told of, whatever the host waits for', () => {
+it('reports an identity conflict in any state', () => {
   const conflict = { at: now - 60_000, address: '192.0.2.1:1', newcomerAddress: '192.0.2.2:1' };
   for (const standing of [{ state: 'RELEASED' }, { state: 'QUEUED', place: 1 }] as const) {
     expect(said(waits({ standing, past: { conflict } }))).toMatch(

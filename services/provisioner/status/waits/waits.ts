@@ -1,5 +1,4 @@
-// Why a host is where it is, and what would have it move on: for each state what it waits for, until when, and what
-// people can do about it. Pure: everything that counts is in the arguments.
+// Computes what a host is waiting for, until when, and what the operator can do. All functions are pure.
 
 import { staleWait, standstill } from './blockers.js';
 import { at, count, say, todo } from './format.js';
@@ -7,9 +6,7 @@ import { backingOffWaits, heldWaits, releasedWaits } from './idle.js';
 import { runWaits } from './running.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
-/**
- * @returns what decides first; others follow where they would make it wait as well. Empty where it waits for nothing
- */
+/** Returns the host's waits, the most important first. Empty if the host is not waiting. */
 export function waitsOf(subject: HostFacts, circumstances: WaitContext): Wait[] {
   return withConflict(waitsIn(subject, circumstances), subject);
 }
@@ -44,7 +41,7 @@ function turnWait(place: number, circumstances: WaitContext): Wait {
       : `${count(before, 'host is', 'hosts are')} before it in the queue`;
   const all = workers.total === 1 ? 'the only worker is busy' : `all ${workers.total} workers are busy`;
   const busy = isFull ? all : `${workers.busy} of ${count(workers.total, 'worker is', 'workers are')} busy`;
-  // While nothing starts the pace of before says nothing.
+  // The recent rate predicts nothing while runs are blocked.
   const isLong = runsPerSecond > 0 && before / runsPerSecond > 1 && standstill(circumstances).length === 0;
   const pace = isLong
     ? `At the pace of the last minute its turn comes at about ${at(now + (before / runsPerSecond) * 1_000)}`
@@ -56,7 +53,7 @@ function turnWait(place: number, circumstances: WaitContext): Wait {
 const passedOver =
   'where it is not sighted again before its turn it is passed over and released (SKIPPED_STALE)';
 
-/** Where two machines have one name, that is what people have to know first. */
+/** Puts an identity conflict at the start of the first message, because the operator must see it first. */
 function withConflict(waits: Wait[], { past: { conflict } }: HostFacts): Wait[] {
   const [first, ...others] = waits;
   if (conflict === undefined || first === undefined) return waits;
