@@ -1,4 +1,4 @@
-// The provisioner as an app: its listeners, and an end in order.
+// Starts the provisioner's storage and listeners, and shuts them down in order.
 
 import { randomUUID } from 'node:crypto';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
@@ -24,16 +24,15 @@ export interface ProvisionerApp extends App, AsyncDisposable {
   readonly metrics: Metrics;
 }
 
-/** Runs have this share of the grace: the rest is for what comes after them. */
+/** The share of shutdown_grace that runs may use. The rest is for the later shutdown phases. */
 const runsShare = 0.9;
 
 /**
- * Starts the provisioner. It listens when this resolves; whether it watches a discovery service yet is its
- * readiness.
+ * Starts the provisioner. It is listening when this resolves, and becomes ready once it watches a discovery service.
  *
  * @param options the environment that helpers inherit, and overrides for tests
  * @throws StartError, ListenError
- * @throws ConfigError where a key, token or certificate that a setting names cannot be used
+ * @throws ConfigError if a configured key, token or certificate is unusable
  */
 export async function createApp(
   config: ProvisionerConfig,
@@ -74,7 +73,7 @@ export async function createApp(
   };
 
   try {
-    // Before anybody can ask for another one.
+    // Restore the pause before the API can change it.
     await provisioner.pause.restore();
     server = await startServer({
       listen: config.listen,
@@ -116,7 +115,7 @@ export async function createApp(
   return { addresses, metrics, stop, [Symbol.asyncDispose]: stop };
 }
 
-/** @throws StartError where another process has it open, or it cannot be made */
+/** @throws StartError if another process has the log open, or it cannot be created */
 async function openEventLog(
   { data_dir: dataDir, site, events: { max_count: maxCount, max_age: maxAgeMs } }: ProvisionerConfig,
   log: Logger,

@@ -12,7 +12,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const least = 'tls: {mode: insecure}\ndiscovery: [10.0.0.1:7412]\nhelper: /usr/bin/helper --site "a b"\n';
+const minimal = 'tls: {mode: insecure}\ndiscovery: [10.0.0.1:7412]\nhelper: /usr/bin/helper --site "a b"\n';
 
 function load(yaml: string, env: NodeJS.ProcessEnv = {}) {
   const file = join(folder, 'provisioner.yaml');
@@ -20,18 +20,18 @@ function load(yaml: string, env: NodeJS.ProcessEnv = {}) {
   return loadProvisionerConfig({ file, env });
 }
 
-function refusal(yaml: string, env: NodeJS.ProcessEnv = {}): string {
+function loadError(yaml: string, env: NodeJS.ProcessEnv = {}): string {
   try {
     load(yaml, env);
   } catch (error) {
     return String(error);
   }
-  return 'it was taken';
+  return 'the configuration was accepted';
 }
 
 describe("the provisioner's settings", () => {
-  it('have the defaults of the design', () => {
-    const { config } = load(least);
+  it('have the documented defaults', () => {
+    const { config } = load(minimal);
     expect(config).toMatchObject({
       site: 'default',
       listen: '0.0.0.0:7420',
@@ -64,110 +64,116 @@ describe("the provisioner's settings", () => {
     expect(config.confirm_timeout).toBeUndefined();
   });
 
-  it('take lists, or their only entry', () => {
-    const { config } = load(`${least}lifecycle_component: agent\ntoken: [new, old]\n`, {
+  it('accept a list or a single value', () => {
+    const { config } = load(`${minimal}lifecycle_component: agent\ntoken: [new, old]\n`, {
       SLIPWAY_DISCOVERY: '10.0.0.2:1,10.0.0.3:1',
     });
     expect(config.discovery).toEqual(['10.0.0.2:1', '10.0.0.3:1']);
     expect(config.lifecycle_component).toEqual(['agent']);
     expect(config.tokens.map((token) => token.reveal())).toEqual(['new', 'old']);
     expect(JSON.stringify(config)).not.toMatch(/"(new|old)"/);
-    const fromEnv = load(least, { SLIPWAY_TOKEN: 's3cret' }).config;
+    const fromEnv = load(minimal, { SLIPWAY_TOKEN: 's3cret' }).config;
     expect(fromEnv.tokens.map((token) => token.reveal())).toEqual(['s3cret']);
   });
 
-  it('take tokens from a file beside them, trimmed', () => {
+  it('read and trim tokens from a file relative to the configuration file', () => {
     writeFileSync(join(folder, 'token'), ' new \n\nold\n');
-    const { config } = load(`${least}token_file: token\n`);
+    const { config } = load(`${minimal}token_file: token\n`);
     expect(config.tokens.map((token) => token.reveal())).toEqual(['new', 'old']);
   });
 
-  it('refuse what this version lacks', () => {
-    expect(refusal(`${least}leader_election: true\n`)).toMatch(
+  it('reject features that this version lacks', () => {
+    expect(loadError(`${minimal}leader_election: true\n`)).toMatch(
       /leader_election: .*not available in this version/,
     );
   });
 
-  it('have the helper started for each node, or kept', () => {
-    expect(load(`${least}helper_mode: persistent\n`).config.helper_mode).toBe('persistent');
-    expect(refusal(`${least}helper_mode: fork\n`)).toMatch(/helper_mode: expected one of exec, persistent/);
+  it('accept only exec and persistent as helper_mode', () => {
+    expect(load(`${minimal}helper_mode: persistent\n`).config.helper_mode).toBe('persistent');
+    expect(loadError(`${minimal}helper_mode: fork\n`)).toMatch(
+      /helper_mode: expected one of exec, persistent/,
+    );
   });
 
-  it('have features.jwt on where features.ed25519 is', () => {
+  it('turn on features.jwt if features.ed25519 is on', () => {
     const { config } = load(
-      `${least}features: {ed25519: true}\njwt_verify_cert: org\njwt_signing_key: key\n`,
+      `${minimal}features: {ed25519: true}\njwt_verify_cert: org\njwt_signing_key: key\n`,
     );
     expect(config.features).toEqual({ jwt: true, ed25519: true, pki: false, upgrades: false, files: false });
     expect(config.jwt_signing_key).toBe(join(folder, 'key'));
   });
 
-  it('name every regular expression of the deny list that is none', () => {
-    const message = refusal(`${least}features: {pki: true}\ncert_deny_list: ['ok', '(', '(?=x)']\n`);
+  it('report every invalid pattern in the deny list', () => {
+    const message = loadError(`${minimal}features: {pki: true}\ncert_deny_list: ['ok', '(', '(?=x)']\n`);
     expect(message).toMatch(/cert_deny_list\[1\]: .*RE2/);
     expect(message).toMatch(/cert_deny_list\[2\]: .*RE2/);
     expect(message).not.toMatch(/cert_deny_list\[0\]/);
   });
 
   const mistakes: [string, string, RegExp][] = [
-    ['no discovery', 'tls: {mode: insecure}\nhelper: h\n', /discovery: is required/],
-    ['no helper', 'tls: {mode: insecure}\ndiscovery: [a:1]\n', /helper: is required/],
+    ['a missing discovery address', 'tls: {mode: insecure}\nhelper: h\n', /discovery: is required/],
+    ['a missing helper', 'tls: {mode: insecure}\ndiscovery: [a:1]\n', /helper: is required/],
     [
       'a helper with an open quote',
-      `${least.replace(/helper.*\n/, '')}helper: "h 'x"\n`,
+      `${minimal.replace(/helper.*\n/, '')}helper: "h 'x"\n`,
       /helper: expected a command/,
     ],
-    ['TLS, which is not there yet', 'discovery: [a:1]\nhelper: h\n', /tls\.mode: .*insecure/],
-    ['no breaker', `${least}helper_breaker: 0\n`, /helper_breaker: .*from 1 to 1000000/],
-    ['a typo', `${least}wokers: 3\n`, /wokers: unknown setting; did you mean workers\?/],
+    ['missing TLS settings', 'discovery: [a:1]\nhelper: h\n', /tls\.mode: .*insecure/],
+    ['a breaker limit of zero', `${minimal}helper_breaker: 0\n`, /helper_breaker: .*from 1 to 1000000/],
+    ['a typo', `${minimal}wokers: 3\n`, /wokers: unknown setting; did you mean workers\?/],
     [
-      'a run that is too short for its upgrades',
-      `${least}run_timeout: 7m\n`,
+      'a run_timeout that is too short for upgrades',
+      `${minimal}run_timeout: 7m\n`,
       /run_timeout: .*at least 3 × upgrade_timeout \+ 2m, which is 8m/,
     ],
-    ['a token twice', `${least}token: a\ntoken_file: b\n`, /token: expected one of token and token_file/],
-    ['a token file that is not there', `${least}token_file: b\n`, /token_file: .*b cannot be read/],
-    ['a splay that nodes refuse', `${least}restart_splay: 2h\n`, /restart_splay: .*at most 1h/],
     [
-      'tokens that nothing verifies',
-      `${least}features: {jwt: true}\n`,
+      'token together with token_file',
+      `${minimal}token: a\ntoken_file: b\n`,
+      /token: expected one of token and token_file/,
+    ],
+    ['a missing token file', `${minimal}token_file: b\n`, /token_file: .*b cannot be read/],
+    ['a restart_splay above one hour', `${minimal}restart_splay: 2h\n`, /restart_splay: .*at most 1h/],
+    [
+      'features.jwt without a verification key',
+      `${minimal}features: {jwt: true}\n`,
       /jwt_verify_cert: is required: features.jwt/,
     ],
     [
-      'keys without what verifies their tokens',
-      `${least}features: {ed25519: true}\njwt_signing_key: k\n`,
+      'features.ed25519 without a verification key',
+      `${minimal}features: {ed25519: true}\njwt_signing_key: k\n`,
       /jwt_verify_cert: is required: features.ed25519, which turns features.jwt on/,
     ],
     [
-      'keys without what signs for them',
-      `${least}features: {ed25519: true}\njwt_verify_cert: k\n`,
+      'features.ed25519 without a signing key',
+      `${minimal}features: {ed25519: true}\njwt_verify_cert: k\n`,
       /jwt_signing_key: is required: features.ed25519/,
     ],
     [
-      'both kinds of credentials at once',
-      `${least}features: {ed25519: true, pki: true}\njwt_verify_cert: k\njwt_signing_key: k\n`,
+      'features.ed25519 together with features.pki',
+      `${minimal}features: {ed25519: true, pki: true}\njwt_verify_cert: k\njwt_signing_key: k\n`,
       /features\.pki: excludes features\.ed25519/,
     ],
     [
-      'a repository that no node would take',
-      `${least}upgrades_repository: "http://a\\nb"\n`,
+      'a repository URL with a line break',
+      `${minimal}upgrades_repository: "http://a\\nb"\n`,
       /upgrades_repository: expected a URL, on one line/,
     ],
-    ['a network that is none', `${least}node_networks: [x]\n`, /node_networks\[0\]/],
+    ['an invalid network', `${minimal}node_networks: [x]\n`, /node_networks\[0\]/],
   ];
   for (const [name, yaml, message] of mistakes) {
-    it(`refuse ${name}`, () => expect(refusal(yaml)).toMatch(message));
+    it(`refuse ${name}`, () => expect(loadError(yaml)).toMatch(message));
   }
 
-  it('warn where certificates are given to nodes that show no token', () => {
-    const pki = load(`${least}features: {pki: true}\n`).warnings.join('\n');
-    const both = load(`${least}features: {pki: true, jwt: true}\njwt_verify_cert: k\n`).warnings.join('\n');
+  it('warn if certificates are issued without provisioning tokens', () => {
+    const pki = load(`${minimal}features: {pki: true}\n`).warnings.join('\n');
+    const both = load(`${minimal}features: {pki: true, jwt: true}\njwt_verify_cert: k\n`).warnings.join('\n');
     expect([pki, both].map((text) => text.includes('features.jwt is off'))).toEqual([true, false]);
     expect(pki).not.toMatch(/are all off/);
   });
 
-  it('turn upgrades on, and warn where there is nowhere to get releases from', () => {
+  it('enable upgrades, and warn if no repository is set', () => {
     const { config, warnings } = load(
-      `${least}features: {upgrades: true}\nupgrades_repository: https://repo\nupgrades_optional: true\n`,
+      `${minimal}features: {upgrades: true}\nupgrades_repository: https://repo\nupgrades_optional: true\n`,
     );
     expect(config).toMatchObject({
       features: { upgrades: true },
@@ -175,26 +181,26 @@ describe("the provisioner's settings", () => {
       upgrades_optional: true,
     });
     expect(warnings.join('\n')).not.toMatch(/upgrades/);
-    const without = load(`${least}features: {upgrades: true}\n`).warnings.join('\n');
+    const without = load(`${minimal}features: {upgrades: true}\n`).warnings.join('\n');
     expect(without).toMatch(
       /upgrades_repository is not set: every upgrade .* is refused; set upgrades_repository/,
     );
-    expect(without).not.toMatch(/the release that they have/);
-    const optional = load(`${least}features: {upgrades: true}\nupgrades_optional: true\n`).warnings.join(
+    expect(without).not.toMatch(/their current release/);
+    const optional = load(`${minimal}features: {upgrades: true}\nupgrades_optional: true\n`).warnings.join(
       '\n',
     );
-    expect(optional).toMatch(/is refused, and nodes are configured with the release that they have; set/);
-    expect(load(`${least}upgrades_optional: true\n`).warnings.join('\n')).toMatch(
+    expect(optional).toMatch(/is refused, and nodes are configured with their current release; set/);
+    expect(load(`${minimal}upgrades_optional: true\n`).warnings.join('\n')).toMatch(
       /upgrades_optional has no effect: features\.upgrades is off/,
     );
   });
 
-  it('warn of what is unsafe, and of what has no effect', () => {
+  it('warn about unsafe and ineffective settings', () => {
     const warnings = load(
-      `${least}cert_deny_list: [x]\njwt_verify_cert: k\njwt_signing_key: k\njwt_signing_token: t\nupgrades_repository: https://repo\nchoria_insecure: true\n`,
+      `${minimal}cert_deny_list: [x]\njwt_verify_cert: k\njwt_signing_key: k\njwt_signing_token: t\nupgrades_repository: https://repo\nchoria_insecure: true\n`,
     ).warnings;
     expect(warnings.join('\n')).toMatch(/tls\.mode is insecure/);
-    expect(warnings.join('\n')).toMatch(/WHOEVER CAN REPORT A NODE GETS IT CONFIGURED/);
+    expect(warnings.join('\n')).toMatch(/ANY MACHINE THAT REPORTS AS A NODE GETS A CONFIGURATION/);
     expect(warnings.join('\n')).toMatch(/cert_deny_list has no effect/);
     expect(warnings.join('\n')).toMatch(/jwt_verify_cert has no effect/);
     expect(warnings.join('\n')).toMatch(/jwt_signing_key has no effect/);

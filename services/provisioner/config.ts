@@ -1,4 +1,4 @@
-// The provisioner's settings (design, section 11): what there is, what each means, and its default.
+// The provisioner's settings: schema, defaults, validation and warnings.
 
 import { availableParallelism } from 'node:os';
 import { z } from 'zod';
@@ -29,36 +29,36 @@ import { CommandError, parseHelperCommand } from './helper/command.js';
 
 const fields = {
   ...commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 }),
-  /** The discovery services to watch, host:port each. */
+  /** The discovery services to watch, each as host:port. */
   discovery: oneOrList(hostPort()),
   /** Components whose nodes are provisioned. */
   lifecycle_component: oneOrList(text('a component')).default(['provision_mode_server']),
-  /** Live nodes are sighted once in it; discovery's own counts where it is longer. */
+  /** The interval at which live nodes are sighted. Discovery's interval applies if it is longer. */
   interval: duration({ min: '1s' }).prefault('1m'),
-  /** Runs that go on at once. */
+  /** The maximum number of concurrent runs. */
   workers: wholeNumber(1).default(64),
-  /** Hosts that wait at most. */
+  /** The maximum number of queued hosts. */
   queue_limit: wholeNumber(1).default(50_000),
-  /** How long a host stays known after it was provisioned or shut down. */
+  /** How long a host is held after it was provisioned or shut down. */
   hold: duration().prefault('60s'),
-  /** The longest that a host backs off after failures. */
+  /** The maximum backoff after failures. */
   backoff_max: duration({ min: '1s' }).prefault('30m'),
   /** How long a node may take to confirm its configuration; default: twice the interval, at least 60s. */
   confirm_timeout: duration({ min: '1s' }).optional(),
   /** How long a run may take. */
   run_timeout: duration().prefault('10m'),
-  /** For each attempt of an RPC to a node, but for Identify and UpdateRelease. */
+  /** The timeout for each attempt of a node RPC, except Identify and UpdateRelease. */
   rpc_timeout: duration({ min: '10ms' }).prefault('10s'),
   identify_timeout: duration({ min: '10ms' }).prefault('2s'),
-  /** For each attempt of UpdateRelease. */
+  /** The timeout for each attempt of UpdateRelease. */
   upgrade_timeout: duration({ min: '1s' }).prefault('2m'),
-  /** The node's restart comes within it. */
+  /** The maximum random delay before a node restarts. */
   restart_splay: duration({ max: '1h' }).prefault('1s'),
-  /** Bytes of inventory that are taken. */
+  /** The maximum inventory size in bytes. */
   max_inventory: wholeNumber(1024).default(4_194_304),
-  /** Networks in which nodes are dialled; empty for all but loopback. */
+  /** The networks in which nodes may be dialled. Empty allows everything except loopback. */
   node_networks: listOf(network()).default([]),
-  /** The site's program, with its arguments. */
+  /** The helper program and its arguments. */
   helper: text('a command').transform((command, context) => {
     try {
       return parseHelperCommand(command);
@@ -68,51 +68,51 @@ const fields = {
       return z.NEVER;
     }
   }),
-  /** A process for each node, or helper_concurrency long-lived ones that answer line by line. */
+  /** `exec` starts a process per node. `persistent` keeps helper_concurrency processes that answer line by line. */
   helper_mode: enumOf(['exec', 'persistent']).default('exec'),
   helper_timeout: duration({ min: '10ms' }).prefault('10s'),
-  /** Helpers that run at once; default: twice the cores. */
+  /** The maximum number of concurrent helpers; default: twice the number of cores. */
   helper_concurrency: wholeNumber(1).default(2 * availableParallelism()),
-  /** Failures of the helper in a row, whatever the nodes, at which no run starts but probes. */
+  /** The number of consecutive helper failures, across all nodes, that opens the circuit breaker. */
   helper_breaker: wholeNumber(1, 1_000_000).default(20),
-  /** The provisioning secret; a list while it is being changed, newest first. */
+  /** The provisioning secret. During rotation, a list with the newest first. */
   token: oneOrList(secret()).optional(),
-  /** A file of the same, one a line. */
+  /** A file of provisioning secrets, one per line. */
   token_file: path().optional(),
-  /** The key that provisioning tokens are verified with: a file, or an ed25519 public key in hex. */
+  /** The key that verifies provisioning tokens: a file, or an ed25519 public key in hex. */
   jwt_verify_cert: verificationKey().optional(),
-  /** The file of the key that server tokens are signed with. */
+  /** The file with the key that signs server tokens. */
   jwt_signing_key: path().optional(),
-  /** The file of the token that the signing key got from the organisation, where it did not sign itself. */
+  /** The file with the token that the organisation issued for the signing key, unless it is the organisation's key. */
   jwt_signing_token: path().optional(),
-  /** How long a server token is valid where the helper does not say. */
+  /** The validity of a server token if the helper does not set one. */
   server_jwt_validity: duration({ min: '1m' }).prefault('1y'),
-  /** Names that no certificate may be requested for, in RE2 syntax; default: those of Choria's own users. */
+  /** RE2 patterns for names that a CSR must not request; default: the names of Choria's own users. */
   cert_deny_list: listOf(z.string()).superRefine(checkDenyList).optional(),
   features: z
     .object({
-      /** Nodes show a provisioning token. */
+      /** Nodes must present a provisioning token. */
       jwt: flag().default(false),
       /** Nodes get an ed25519 key and a server token. Turns jwt on. */
       ed25519: flag().default(false),
       /** Nodes get a certificate from the helper. */
       pki: flag().default(false),
-      /** Nodes change to the release that the helper wants before they are configured. */
+      /** Nodes are upgraded to the release that the helper specifies before they are configured. */
       upgrades: flag().default(false),
       /** The helper may return files to install on nodes. */
       files: flag().default(false),
     })
     .prefault({}),
-  /** Where nodes get releases from; goes to them as it is. Without it every upgrade is refused. */
+  /** The URL that nodes download releases from, passed on unchanged. Without it, every upgrade is refused. */
   upgrades_repository: text('a URL, on one line', /^[^\r\n]+$/).optional(),
-  /** A node whose release is not replaced is configured all the same. */
+  /** Configure a node even if its upgrade fails or is refused. */
   upgrades_optional: flag().default(false),
   leader_election: unsupportedSetting(false, 'leader election'),
-  /** Where the provisioner keeps its state. */
+  /** The folder for the event log and the pause state. */
   data_dir: path().default('/var/lib/slipway'),
   events: z
     .object({
-      /** Events that the log keeps at most. */
+      /** The maximum number of events in the log. */
       max_count: wholeNumber(1_000).default(1_000_000),
       /** How long the log keeps events. */
       max_age: duration({ min: '1m' }).prefault('7d'),
@@ -146,14 +146,14 @@ export const provisionerSchema = z.object(fields).check(
     ({ features, jwt_verify_cert: key }) => {
       if (key !== undefined || !needsTokens(features)) return undefined;
       const feature = features.jwt ? 'features.jwt' : 'features.ed25519, which turns features.jwt on,';
-      return `is required: ${feature} needs the key that provisioning tokens are verified with`;
+      return `is required: ${feature} needs the key that verifies provisioning tokens`;
     },
   ),
   rule<Features & { readonly jwt_signing_key?: unknown }>(
     ['jwt_signing_key', 'features.ed25519'],
     ({ features, jwt_signing_key: key }) =>
       features.ed25519 && key === undefined
-        ? 'is required: features.ed25519 needs the key that server tokens are signed with'
+        ? 'is required: features.ed25519 needs the key that signs server tokens'
         : undefined,
   ),
 );
@@ -174,7 +174,7 @@ function checkDenyList(patterns: readonly string[], context: z.RefinementCtx): v
   }
 }
 
-/** Settings of Choria Provisioner that have no meaning here. */
+/** Choria Provisioner settings that Slipway ignores. */
 const ignoredChoriaKeys = [
   'broker_port',
   'broker_provisioning_password',
@@ -186,9 +186,9 @@ const ignoredChoriaKeys = [
 
 type Settings = Loaded<ReturnType<typeof loadSettings>['config']>['config'];
 
-/** The settings, and the secrets from wherever they stand. */
+/** The settings, with the secrets resolved from `token` or `token_file`. */
 export type ProvisionerConfig = Settings & {
-  /** Provisioning secrets, newest first; empty where the site has none. */
+  /** Provisioning secrets, newest first; empty if the site has none. */
   readonly tokens: readonly Secret[];
 };
 
@@ -224,18 +224,18 @@ function warningsAbout(config: ProvisionerConfig): string[] {
   const { jwt, ed25519, pki, upgrades } = config.features;
   if (!jwt && !ed25519 && !pki) {
     warnings.push(
-      'features.jwt, features.ed25519 and features.pki are all off: WHOEVER CAN REPORT A NODE GETS IT CONFIGURED; ' +
-        'keep everybody but the nodes away from the node listener of discovery',
+      'features.jwt, features.ed25519 and features.pki are all off: ANY MACHINE THAT REPORTS AS A NODE GETS A CONFIGURATION; ' +
+        'allow only nodes to reach the discovery node listener',
     );
   }
   if (pki && !jwt) {
     warnings.push(
-      'features.pki is on and features.jwt is off: no node shows a token to this provisioner before it gets a ' +
-        'certificate in its name; turn features.jwt on',
+      'features.pki is on and features.jwt is off: nodes receive certificates without presenting a ' +
+        'provisioning token; turn features.jwt on',
     );
   }
   if (config.tokens.length === 0) {
-    warnings.push('token is not set: nodes that hold a provisioning secret will refuse this provisioner');
+    warnings.push('token is not set: nodes that hold a provisioning secret will reject this provisioner');
   }
   const withoutEffect = (setting: string, feature: string) =>
     warnings.push(`${setting} has no effect: features.${feature} is off`);
@@ -247,8 +247,8 @@ function warningsAbout(config: ProvisionerConfig): string[] {
   if (config.upgrades_optional && !upgrades) withoutEffect('upgrades_optional', 'upgrades');
   if (upgrades && config.upgrades_repository === undefined) {
     warnings.push(
-      `features.upgrades is on and upgrades_repository is not set: every upgrade that the helper wants is refused${config.upgrades_optional ? ', and nodes are configured with the release that they have' : ''}; ` +
-        'set upgrades_repository to where nodes get releases from',
+      `features.upgrades is on and upgrades_repository is not set: every upgrade that the helper requests is refused${config.upgrades_optional ? ', and nodes are configured with their current release' : ''}; ` +
+        'set upgrades_repository to the URL that nodes download releases from',
     );
   }
   return warnings;

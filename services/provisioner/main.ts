@@ -1,4 +1,4 @@
-// The provisioner's process: the only place of it that touches `process`.
+// The provisioner's entry point. It installs signal handlers before it loads the rest of the program.
 
 import { exitOnSignals } from '../../shared/process/early-signals.js';
 

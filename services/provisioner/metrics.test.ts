@@ -38,7 +38,7 @@ function started(eventLog?: EventLogStatus) {
 }
 
 describe("the provisioner's metrics", () => {
-  it('are all there from the start', async () => {
+  it('all exist from startup', async () => {
     const { lines } = started();
     const names = [
       'credential_expiry_seconds',
@@ -74,7 +74,7 @@ describe("the provisioner's metrics", () => {
     ]);
   });
 
-  it('show what is the case', async () => {
+  it('report the current state', async () => {
     const { lines } = started();
     expect(await lines('hosts{state="BACKING_OFF"')).toEqual([expect.stringMatching(/ 4$/)]);
     expect(await lines('oldest_queued_seconds')).toEqual([expect.stringMatching(/ 1.5$/)]);
@@ -85,7 +85,7 @@ describe("the provisioner's metrics", () => {
     ]);
   });
 
-  it('show how the event log does', async () => {
+  it('report the event log status', async () => {
     const { lines } = started(written);
     expect(await lines('events_subscribers')).toEqual([expect.stringMatching(/ 2$/)]);
     expect(await lines('events_log_sequence')).toEqual([expect.stringMatching(/ 42$/)]);
@@ -93,7 +93,7 @@ describe("the provisioner's metrics", () => {
     expect(await lines('events_lost_total')).toEqual([expect.stringMatching(/ 5$/)]);
   });
 
-  it('tell upgrades that take long from those that take too long', async () => {
+  it('have buckets up to the upgrade timeout', async () => {
     const { meters, lines } = started();
     for (const seconds of [45, 90, 121]) meters.observe('UpdateRelease', 'OK', seconds * 1_000);
     const within = async (seconds: number) =>
@@ -104,7 +104,7 @@ describe("the provisioner's metrics", () => {
     expect([await within(30), await within(60), await within(120)]).toEqual(['0', '1', '2']);
   });
 
-  it('count what happens', async () => {
+  it('count events and calls', async () => {
     const { meters, lines } = started();
     meters.sighted('INVALID');
     meters.observe('Configure', 'UNAVAILABLE', 20);

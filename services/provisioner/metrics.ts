@@ -1,5 +1,4 @@
-// The provisioner's metrics (design, section 11): what there is, counted from events and calls, and read from
-// the fleet. Whoever does the work knows nothing of them.
+// Defines the provisioner's Prometheus metrics.
 
 import type { Metrics } from '../../shared/telemetry/metrics.js';
 import { hostStates } from './fleet/admission.js';
@@ -17,82 +16,82 @@ import type {
 import type { AttemptObserver, NodeRpc } from './node-client/node-client.js';
 import type { EventLogStatus } from './status/status.js';
 
-/** What counts: hand it to those who work. */
+/** Updates the counters and histograms from events and calls. */
 export interface Meters extends EventSink, AttemptObserver {
   sighted(type: NodeEvent['type'] | 'INVALID'): void;
   helperRan(observation: HelperObservation): void;
 }
 
-/** What the gauges show. */
+/** The values that are read at each scrape. */
 export interface GaugeSources {
   fleet(): FleetStatus;
   paused(): boolean;
-  /** Watches of discovery services that stand. */
+  /** The number of connected discovery watches. */
   discoveriesConnected(): number;
-  /** Undefined where there is no event log. */
+  /** Undefined if there is no event log. */
   eventLog(): EventLogStatus | undefined;
-  /** Seconds until each credential expires, of those that there are and that do. */
+  /** Seconds until each credential expires. Omits credentials that are not configured or never expire. */
   credentialExpiry(): Partial<Record<CredentialName, number>>;
 }
 
 const credentialNames = ['tls', 'signing_token'] as const;
 
-/** The credentials whose expiry is shown. */
+/** The `name` label of credential_expiry_seconds. */
 export type CredentialName = (typeof credentialNames)[number];
 
 const rpcSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120];
 const runSeconds = [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600];
 
-/** Makes the metrics that count what happens; all are there at zero. */
+/** Registers the counters and histograms, with every series initialised to zero. */
 export function createMeters(metrics: Metrics): Meters {
   const sightings = metrics.counter({
     name: 'sightings_total',
-    help: 'Node events that discovery services sent, by type; INVALID are those that could not be understood.',
+    help: 'Node events received from discovery services, by type. INVALID counts malformed events.',
     labels: { type: [...keys(eventTypes), 'INVALID'] },
   });
   const dropped = metrics.counter({
     name: 'dropped_total',
-    help: 'Sightings of hosts that did not fit into the queue.',
+    help: 'Sightings dropped because the queue was full.',
   });
   const runs = metrics.counter({
     name: 'runs_total',
-    help: 'Finished runs by outcome, and for those that failed, or whose upgrade did, by reason.',
+    help: 'Finished runs by outcome. FAILED and UPGRADE_FAILED runs also have a reason.',
     labels: { outcome: keys(outcomes), reason: ['', ...keys(reasons), ...keys(upgradeReasons)] },
     only: runSeries,
   });
   const runDuration = metrics.histogram({
     name: 'run_duration_seconds',
-    help: 'How long runs took.',
+    help: 'Duration of runs.',
     buckets: runSeconds,
   });
   const rpcDuration = metrics.histogram({
     name: 'rpc_duration_seconds',
-    help: 'How long attempts of calls to nodes took.',
+    help: 'Latency of node RPC attempts.',
     labels: { rpc: keys(rpcs) },
     buckets: rpcSeconds,
   });
   const rpcErrors = metrics.counter({
     name: 'rpc_errors_total',
-    help: 'Attempts of calls to nodes that failed, by status code.',
+    help: 'Failed node RPC attempts, by status code.',
     labels: { rpc: keys(rpcs), code: keys(codes) },
   });
   const helperDuration = metrics.histogram({
     name: 'helper_duration_seconds',
-    help: 'How long helpers ran, the wait for a slot aside.',
+    help: 'Duration of helper calls, excluding the wait for a free slot.',
     buckets: rpcSeconds,
   });
   const helperErrors = metrics.counter({
     name: 'helper_errors_total',
-    help: 'Helpers that gave no usable reply, by reason.',
+    help: 'Helper calls without a usable reply, by reason.',
     labels: { reason: keys(helperReasons) },
   });
   const confirmed = metrics.counter({
     name: 'confirmed_total',
-    help: 'Nodes that said that they came up with the configuration of a run.',
+    help: 'Runs whose node confirmed that it started with the configuration.',
   });
   const missed = metrics.counter({
     name: 'confirmations_missed_total',
-    help: 'Runs whose node did not say so in time.',
+    help: 'Runs that were not confirmed within confirm_timeout.',
   });
   const activationFailures = metrics.counter({
     name: 'activation_failures_total',
@@ -133,11 +132,11 @@ export function createMeters(metrics: Metrics): Meters {
   };
 }
 
-/** Makes the metrics that show what is the case. */
+/** Registers the metrics that are read at each scrape. */
 export function registerGauges(metrics: Metrics, state: GaugeSources): void {
   metrics.gauge({
     name: 'paused',
-    help: '1 while no runs are started because an operator paused the provisioner.',
+    help: '1 if an operator has paused the provisioner, otherwise 0.',
     read: () => Number(state.paused()),
   });
   metrics.gauge({
@@ -149,22 +148,22 @@ export function registerGauges(metrics: Metrics, state: GaugeSources): void {
       for (const name of hostStates) set({ state: name }, hosts[name]);
     },
   });
-  metrics.gauge({ name: 'queue_entries', help: 'Hosts that wait.', read: () => state.fleet().queued });
+  metrics.gauge({ name: 'queue_entries', help: 'Queued hosts.', read: () => state.fleet().queued });
   metrics.gauge({
     name: 'oldest_queued_seconds',
-    help: 'How long the first in the queue has waited; 0 where none does.',
+    help: 'Wait time of the oldest queued host; 0 if the queue is empty.',
     read: () => state.fleet().oldestQueuedMs / 1000,
   });
-  metrics.gauge({ name: 'busy_workers', help: 'Runs that go on.', read: () => state.fleet().busyWorkers });
+  metrics.gauge({ name: 'busy_workers', help: 'Runs in progress.', read: () => state.fleet().busyWorkers });
   metrics.gauge({
     name: 'discovery_connected',
-    help: 'Discovery services whose watch stands.',
+    help: 'Discovery services with a connected watch.',
     read: () => state.discoveriesConnected(),
   });
   registerEventLogMetrics(metrics, () => state.eventLog());
   metrics.gauge({
     name: 'credential_expiry_seconds',
-    help: 'Seconds until a credential expires, below 0 once it has; +Inf where there is none, or it does not.',
+    help: 'Seconds until a credential expires; negative if expired, +Inf if not configured or without expiry.',
     labels: { name: credentialNames },
     read: (set) => {
       const expiry = state.credentialExpiry();
@@ -176,12 +175,12 @@ export function registerGauges(metrics: Metrics, state: GaugeSources): void {
 function registerEventLogMetrics(metrics: Metrics, log: GaugeSources['eventLog']): void {
   metrics.gauge({
     name: 'events_subscribers',
-    help: 'Watches of the event log that are open.',
+    help: 'Open WatchEvents streams.',
     read: () => log()?.subscribers ?? 0,
   });
   metrics.gauge({
     name: 'events_log_sequence',
-    help: 'The number of the last event that readers are given; 0 where there is none.',
+    help: 'Sequence number of the last committed event; 0 if there is none.',
     read: () => log()?.last ?? 0,
   });
   metrics.counter({
@@ -191,7 +190,7 @@ function registerEventLogMetrics(metrics: Metrics, log: GaugeSources['eventLog']
   });
 }
 
-// The values that labels take, as records so that one that is missing does not compile.
+// Label values. They are records so that a missing value is a compile error.
 
 const eventTypes: Readonly<Record<NodeEvent['type'], true>> = {
   STARTUP: true,
@@ -289,7 +288,7 @@ const codes: Readonly<Record<CallCode, true>> = {
   UNAUTHENTICATED: true,
 };
 
-/** Only a run that failed, or whose upgrade did, has a reason. */
+/** Only FAILED and UPGRADE_FAILED runs have a reason. */
 const runSeries: readonly {
   outcome: OutcomeKind;
   reason: FailureReason | UpgradeFailureReason | '';

@@ -1,10 +1,10 @@
-// The provisioner as a service that runs in a process: how it is loaded, logs and starts.
+// Runs the provisioner as a service process, with configuration loading and logging.
 
 import { runService } from '../../shared/process/run-service.js';
 import { createApp } from './app.js';
 import { loadProvisionerConfig, type ProvisionerConfig } from './config.js';
 
-/** Runs the provisioner until it is told to stop. */
+/** Runs the provisioner until it receives a stop signal. */
 export function runProvisioner(process: NodeJS.Process): Promise<void> {
   return runService<ProvisionerConfig>(
     {

@@ -22,8 +22,8 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 function open(settings: Readonly<Record<string, unknown>>) {
   const file = join(folder, 'provisioner.yaml');
-  const least = { tls: { mode: 'insecure' }, discovery: ['d:1'], helper: 'h' };
-  writeFileSync(file, stringify({ ...least, ...settings }));
+  const minimal = { tls: { mode: 'insecure' }, discovery: ['d:1'], helper: 'h' };
+  writeFileSync(file, stringify({ ...minimal, ...settings }));
   const { config } = loadProvisionerConfig({ file, env: {} });
   const lines: string[] = [];
   const write = (line: string) => lines.push(line);
@@ -43,8 +43,8 @@ async function problemsOf(settings: Readonly<Record<string, unknown>>): Promise<
 
 const keys = { jwt_verify_cert: site.publicKey, jwt_signing_key: 'signing.seed' };
 
-describe('what the provisioner trusts', () => {
-  it('is told at start where it cannot be used: everything at once, with the file', async () => {
+describe('openTrust', () => {
+  it('reports all unusable files at once, with their paths', async () => {
     const problems = await problemsOf({
       tls: { cert: 'cert.pem', key: 'key.pem', ca: 'ca.pem' },
       features: { ed25519: true },
@@ -62,13 +62,13 @@ describe('what the provisioner trusts', () => {
 
   it.each([
     [
-      'a signing key that is none',
+      'an invalid signing key',
       randomBytes(31).toString('hex'),
       undefined,
       /^jwt_signing_key: .*signing\.seed/,
     ],
-    ['a signing token that is none', site.seed, 'no token', /^jwt_signing_token: .*token\.jwt/],
-  ])('refuses %s, and does not quote it', async (_name, key, token, problem) => {
+    ['an invalid signing token', site.seed, 'no token', /^jwt_signing_token: .*token\.jwt/],
+  ])('rejects %s without quoting it', async (_name, key, token, problem) => {
     writeFileSync(join(folder, 'signing.seed'), key);
     writeFileSync(join(folder, 'token.jwt'), token ?? '');
     const given = token === undefined ? {} : { jwt_signing_token: 'token.jwt' };
@@ -80,14 +80,14 @@ describe('what the provisioner trusts', () => {
   it.each([
     ['the public key', site.publicKey],
     ['the seed', site.seed],
-  ])('refuses %s where the key to sign with and the key to verify with are one', async (_name, key) => {
+  ])('rejects %s as both the signing key and the verification key', async (_name, key) => {
     writeFileSync(join(folder, 'signing.seed'), `${key.toUpperCase()}\n`);
     const problems = await problemsOf({ features: { ed25519: true }, ...keys, jwt_verify_cert: key });
     expect(problems).toEqual([expect.stringMatching(/^jwt_signing_key: .*the same as jwt_verify_cert/)]);
     expect(problems.join().toLowerCase()).not.toContain(key);
   });
 
-  it('warns of secrets that everybody may read', async () => {
+  it('warns about world-readable secrets', async () => {
     for (const [file, text] of [
       ['signing.seed', site.seed],
       ['tokens', 'secret'],
@@ -103,7 +103,7 @@ describe('what the provisioner trusts', () => {
     ]);
   });
 
-  it('names the signing key also where its token is missing', async () => {
+  it('reports an invalid signing key even if the signing token is missing', async () => {
     writeFileSync(join(folder, 'signing.seed'), 'nonsense');
     const problems = await problemsOf({
       features: { ed25519: true },
@@ -116,7 +116,7 @@ describe('what the provisioner trusts', () => {
     ]);
   });
 
-  it('needs no file of a feature that is off', async () => {
+  it('does not need the files of a disabled feature', async () => {
     const { trust } = open(keys);
     const { enrolment, signing, tls, close } = await trust;
     expect(enrolment.tokens).toBeUndefined();
@@ -125,7 +125,7 @@ describe('what the provisioner trusts', () => {
     close();
   });
 
-  it('verifies tokens, signs, and looks at no file after it was closed', async () => {
+  it('verifies tokens, loads the signing key, and stops watching files when closed', async () => {
     writeFileSync(join(folder, 'signing.seed'), site.seed);
     writeFileSync(join(folder, 'tokens'), 'new\nold\n');
     const { trust, clock, lines } = open({

@@ -1,5 +1,4 @@
-// What the provisioner trusts and shows itself with: certificates, keys, tokens and secrets, opened before it starts,
-// so that what cannot be used is told then, all of it at once (design, section 8).
+// Loads the provisioner's certificates, keys, tokens and secrets at startup, and reports all problems together.
 
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../shared/async/clock.js';
@@ -19,18 +18,18 @@ import type { CredentialName } from './metrics.js';
 import type { Enrolment } from './run/run-context.js';
 
 export interface Trust {
-  /** undefined where tls.mode is insecure. */
+  /** Undefined if tls.mode is insecure. */
   readonly tls: Tls | undefined;
-  /** Gives the provisioning secrets as they are now, newest first. */
+  /** Returns the current provisioning secrets, newest first. */
   readonly tokens: () => readonly Secret[];
   readonly enrolment: Enrolment;
-  /** What {@link Enrolment} signs with; undefined where it does not. */
+  /** The files for signing server tokens; undefined if features.ed25519 is off. */
   readonly signing: SigningFiles | undefined;
-  /** Looks at no file any more. */
+  /** Stops watching the files. */
   close(): void;
 }
 
-/** What the problems are told to be of. */
+/** The source that a ConfigError names. */
 const source = 'the configuration of provisioner';
 
 export interface TrustOptions {
@@ -39,9 +38,9 @@ export interface TrustOptions {
 }
 
 /**
- * Opens what the settings name.
+ * Loads the configured credentials and starts watching their files.
  *
- * @throws ConfigError naming every setting whose file cannot be used, and what to do
+ * @throws ConfigError with a problem for every setting whose file is unusable
  */
 export async function openTrust(config: ProvisionerConfig, options: TrustOptions): Promise<Trust> {
   const problems: Problem[] = [];
@@ -78,7 +77,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
   };
 }
 
-/** @returns undefined where opening failed; its problems are with the others then */
+/** Awaits `opening`. On a ConfigError, appends its problems to `problems` and returns undefined. */
 async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
   try {
     return await opening;
@@ -89,7 +88,7 @@ async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Pro
   }
 }
 
-/** A fleet has few tokens: each is verified once while the key stays. */
+/** A fleet has few distinct tokens, so verification results are cached until the key changes. */
 const tokenCacheSize = 1_000;
 
 async function openTokens(
@@ -98,7 +97,8 @@ async function openTokens(
 ): Promise<TokenVerifier | undefined> {
   if (!features.jwt || setting === undefined) return undefined;
   try {
-    const warn = (message: string) => log.warn(`jwt_verify_cert: ${message}`);
+    const warn = (message: string) =>
+      log.warn({ event: 'jwt_verify_key_reload_failed' }, `jwt_verify_cert: ${message}`);
     const key = await VerificationKeySource.open(setting, { clock, warn });
     return new TokenVerifier(() => key.current(), tokenCacheSize);
   } catch (error) {
@@ -108,7 +108,7 @@ async function openTokens(
   }
 }
 
-/** Its files are read anew for each node; whether they are good is looked at once here. */
+/** Validates the signing files at startup. They are read again for each node. */
 async function openSigning(
   config: ProvisionerConfig,
   options: TrustOptions,
@@ -116,7 +116,7 @@ async function openSigning(
   const { features, jwt_signing_key: key, jwt_signing_token: token } = config;
   if (!features.ed25519 || key === undefined) return undefined;
   const files = new SigningFiles({ key, token }, options);
-  // The key is looked at also by itself, so that a token that cannot be used does not hide what is wrong with it.
+  // Also check the key alone, so that an unusable token does not hide a problem with the key.
   const states = await Promise.all([
     new SigningFiles({ key, token: undefined }, options).load(),
     files.load(),
@@ -129,15 +129,15 @@ async function openSigning(
   const verification = config.jwt_verify_cert;
   if (problems.size === 0 && verification !== undefined && (await isSameText(key, verification))) {
     const message =
-      `${key}: holds the same as jwt_verify_cert; here the private key belongs (of ed25519 in hex the seed), there ` +
-      'the public key';
+      `${key}: is the same as jwt_verify_cert; jwt_signing_key must be the private key (for ed25519 in hex, the seed) ` +
+      'and jwt_verify_cert the public key';
     problems.set('jwt_signing_key', { path: 'jwt_signing_key', message });
   }
   if (problems.size > 0) throw new ConfigError(source, [...problems.values()]);
   return files;
 }
 
-/** In hex a seed and a public key look alike; what the wrong one signs nobody can verify. */
+/** A hex seed and a hex public key look alike. Tokens signed with the public key by mistake could not be verified. */
 async function isSameText(...settings: [string, string]): Promise<boolean> {
   const [one, other] = await Promise.all(
     settings.map(async (setting) => {
@@ -149,8 +149,9 @@ async function isSameText(...settings: [string, string]): Promise<boolean> {
 }
 
 /**
+ * Returns the seconds until each credential expires, omitting those that are not configured or never expire.
+ *
  * @param now Unix milliseconds
- * @returns seconds until each of the credentials expires; without those that are not there, or never do
  */
 export function secondsToExpiry(
   { tls, signing }: Pick<Trust, 'tls' | 'signing'>,

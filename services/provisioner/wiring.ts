@@ -97,7 +97,12 @@ export function createProvisioner(
   const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
   const meters = createMeters(metrics);
   const staleness = new StalenessPolicy(clock, config.interval);
-  const events = new FanOut((err, event) => log.error({ err, event: event.type }, 'an event was not taken'));
+  const events = new FanOut((err, event) =>
+    log.error(
+      { event: 'event_sink_failed', err, event_type: event.type },
+      'an event sink failed to handle an event',
+    ),
+  );
 
   // Node connections and confirmations.
   const dialing: DialerOptions = {
@@ -178,7 +183,7 @@ export function createProvisioner(
     breaker,
     startRun,
     isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
-    onProvisioned: (arrival) => confirm(arrival, true),
+    onProvisioned: (event) => confirm(event, true),
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
     onRelease: (host, cause) => overview.recordRelease(host, cause),
     sink: events,
@@ -197,7 +202,7 @@ export function createProvisioner(
         meters.sighted(event.type);
         overview.recordNodeEvent(event.type);
         fleet.handle(event);
-        // The fleet withholds `arrived` while another machine may own the identity. A matching run ID and
+        // The fleet withholds `onProvisioned` while another machine may own the identity. A matching run ID and
         // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
         if (event.type === 'PROVISIONED') confirm(event, false);
       },

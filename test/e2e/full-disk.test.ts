@@ -78,7 +78,7 @@ describe.skipIf(!mayMount)('a full disk', () => {
     expect(await logStatus(stack)).toMatchObject({ logId });
 
     await expect(pause(stack, 'why')).rejects.toThrow(
-      /it took effect, but a restart will not know of it: ENOSPC/,
+      /the change took effect but could not be saved, so a restart will undo it: ENOSPC/,
     );
     await resume(stack);
     await untilFailing(stack);

@@ -75,7 +75,7 @@ describe('WatchEvents', () => {
     const error = await eventsClient(server.address).watch({ start: 'after', after }).ended;
     expect(error).toMatchObject({
       code: status.OUT_OF_RANGE,
-      details: `after.sequence: the log ${log.logId} has no event 1: its last one is 0`,
+      details: `after.sequence: the log ${log.logId} has no event 1: its last event is 0`,
     });
   });
 

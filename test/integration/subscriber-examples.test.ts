@@ -125,7 +125,7 @@ describe.each(languages)('$file', ({ file, command, missing }) => {
       const again = await serveEvents({}, server.address);
       again.log.append(plain(2));
       expect(await subscriber.ended).not.toBe(0);
-      expect(subscriber.errors.join('\n')).toMatch(/trying again.*has no event 3: its last one is 2/s);
+      expect(subscriber.errors.join('\n')).toMatch(/trying again.*has no event 3: its last event is 2/s);
     },
     60_000,
   );

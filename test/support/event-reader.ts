@@ -16,13 +16,13 @@ export class Watching {
   readonly clock = new FakeClock();
   readonly slices: SliceCache;
   readonly notifier: CommitNotifier;
-  readonly turns: TimeSlicer;
+  readonly timeSlicer: TimeSlicer;
 
   constructor(log: FakeEventLog) {
     this.log = log;
     this.slices = new SliceCache(log);
     this.notifier = new CommitNotifier(log, this.clock);
-    this.turns = new TimeSlicer(this.clock);
+    this.timeSlicer = new TimeSlicer(this.clock);
   }
 }
 

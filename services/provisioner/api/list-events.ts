@@ -31,7 +31,7 @@ export async function listEvents(
 ): Promise<Buffer> {
   const { pageSize: size, pageToken, filter, newestFirst: order } = checked(requestSchema, request);
   const place = pageToken === '' ? firstCursor(log, order) : placeOf(pageToken, log.logId, order);
-  const { events, gaps, next } = await list({ log, turns, filter, cursor: place, size, signal });
+  const { events, gaps, next } = await list({ log, timeSlicer: turns, filter, cursor: place, size, signal });
   const nextPageToken = next === undefined ? '' : tokenOf(log.logId, next);
   return encodePage({ logId: log.logId, events, gaps, nextPageToken });
 }

@@ -73,7 +73,7 @@ export class EventWatches {
         log: this.#log,
         slices: this.#passages,
         notifier: this.#commits,
-        turns: this.#turns,
+        timeSlicer: this.#turns,
         clock: this.#clock,
         start: beginning,
         filter,

@@ -5,7 +5,7 @@ import { FanOut } from './fan-out.js';
 
 const event: ProvisioningEvent = { type: 'PAUSED', by: '', message: '' };
 
-it('an event reaches all who take events, whatever one of them throws', () => {
+it('publishes an event to every sink even if one throws', () => {
   const failures: unknown[] = [];
   const fanOut = new FanOut((error, failed) => failures.push([error, failed]));
   const [first, last] = [new RecordingSink(), new RecordingSink()];

@@ -1,13 +1,12 @@
-// Gives every event to all who take events. One that fails harms neither the others nor the publisher.
+// Publishes each event to several sinks. A sink that throws affects neither the other sinks nor the publisher.
 
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 
-/** The order of those who take events is that in which they were added. */
+/** Calls the sinks in the order in which they were added. */
 export class FanOut implements EventSink {
   readonly #sinks: EventSink[] = [];
   readonly #onError: (error: unknown, event: ProvisioningEvent) => void;
 
-  /** @param onError is told what a sink threw */
   constructor(onError: (error: unknown, event: ProvisioningEvent) => void) {
     this.#onError = onError;
   }

@@ -41,10 +41,11 @@ function logged(level: 'debug' | 'info', events: readonly ProvisioningEvent[]) {
 }
 
 describe('the log of a run', () => {
-  it('is one info line, with who, which run, how it ended, why and how long it took', () => {
+  it('has one info line with the identity, run ID, outcome, reason and duration', () => {
     const infos = logged('info', run).filter(({ level }) => level === 'info');
     expect(infos).toEqual([
       expect.objectContaining({
+        event: 'run_finished',
         identity: 'a.example.net',
         run_id: runId,
         outcome: 'FAILED',

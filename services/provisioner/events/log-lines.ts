@@ -1,12 +1,11 @@
-// Log lines made from events: one info line per run and one when its node is confirmed, failed attempts at
-// warn, the rest of a run at debug (design, section 6), what stops all runs at error.
+// Writes a log line for each provisioning event. Operators' scripts match the message texts and the field names.
 
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 
 type EventType = ProvisioningEvent['type'];
 
-/** @returns a sink that logs every event of the levels that are on */
+/** Returns a sink that logs each event whose level is enabled. */
 export function logLines(log: Logger): EventSink {
   const nameOf = logNames();
   return {
@@ -73,9 +72,9 @@ function messageOf(event: ProvisioningEvent): string {
   }
 }
 
-/** The event's own fields under the names of logs; what is empty is left out, and times are rounded. */
+/** Returns the lower-case type as `event`, then the event's non-empty properties, with numbers rounded. */
 function fieldsOf(event: ProvisioningEvent, nameOf: (key: string) => string): Record<string, unknown> {
-  const fields: Record<string, unknown> = {};
+  const fields: Record<string, unknown> = { event: event.type.toLowerCase() };
   for (const [key, value] of Object.entries(event)) {
     if (key === 'type' || value === '' || value === undefined) continue;
     fields[nameOf(key)] = logValue(value);
@@ -88,7 +87,7 @@ function logValue(value: unknown): unknown {
   return typeof value === 'bigint' ? value.toString() : value;
 }
 
-/** `runId` is `run_id`: names in logs are spelled as in the design. Each is made once; events have few. */
+/** Returns a memoised camelCase to snake_case converter. The cache is bounded by the event types' property names. */
 function logNames(): (key: string) => string {
   const names = new Map<string, string>();
   return (key) => {

@@ -94,7 +94,7 @@ it.each(['after', 'before'])(
   },
 );
 
-it('does not count a rollback that was reported during its run as a comeback later', async () => {
+it('does not count a rollback reported during its run towards a provisioning loop', async () => {
   const bench = new Bench();
   for (let round = 0; round < 4; round += 1) {
     bench.rollBack();

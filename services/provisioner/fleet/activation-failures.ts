@@ -21,8 +21,8 @@ export interface ActivationFailuresOptions {
 }
 
 /**
- * Handles the sighting's activation failure, if it has a new one. Call this before the sighting is admitted:
- * {@link Enqueuer} applies the backoff to hosts that are unknown, held or still running.
+ * Handles the sighting's activation failure, if it has a new one. Call this before the sighting is admitted: {@link
+ * Enqueuer} applies the backoff to hosts that are unknown, held or still running.
  *
  * @param host undefined if the fleet has no record of the node
  */

@@ -9,7 +9,7 @@ type EventType = NodeEvent['type'];
 const sightings: EventType[] = ['STARTUP', 'SIGHTED', 'UPGRADED'];
 const departures: EventType[] = ['SHUTDOWN', 'EXPIRED'];
 
-// The table of design, section 5, a line per cell: host, events, boots, action.
+// The expected admission table: host state, event types, boot relations, action.
 const cells: [AdmissionState, EventType[], BootRelation[], Action][] = [
   ['UNKNOWN', sightings, ['NEW'], 'ADMIT'],
   ['UNKNOWN', [...departures, 'PROVISIONED', 'CONFLICT'], ['NEW'], 'IGNORE'],
@@ -50,7 +50,7 @@ for (const [host, events, boots, action] of cells) {
   }
 }
 
-describe('the table of admission', () => {
+describe('admission table', () => {
   for (const [host, row] of Object.entries(admission)) {
     const relations: BootRelation[] = host === 'UNKNOWN' ? ['NEW'] : ['CURRENT', 'NEW', 'REPLACED'];
     for (const event of everyEventType) {

@@ -1,5 +1,5 @@
-// THE table of admission (design, section 5): what each kind of event does to a host in each state.
-// Data and a classifier, both pure; the fleet carries the actions out.
+// The admission table: the action that each category of node event causes for a host in each state. The table and the
+// classifier are pure; fleet.ts executes the actions.
 
 import type { NodeEvent } from '../model/node-event.js';
 import type { BootRelation } from './boots.js';
@@ -8,37 +8,37 @@ export const hostStates = ['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'] as const;
 
 export type HostState = (typeof hostStates)[number];
 
-/** UNKNOWN is a node that the fleet has no record of. */
+/** A row of the admission table. UNKNOWN means that the fleet has no record of the node. */
 export type AdmissionState = HostState | 'UNKNOWN';
 
-/** What an event means to the record of its node: the columns of the table. */
+/** A column of the admission table. */
 export type EventCategory =
-  /** It wants provisioning, in the boot that the record knows. */
+  /** The node is in provisioning mode, in the host's current boot. */
   | 'SIGHTED_SAME_BOOT'
-  /** It wants provisioning, in a boot that the record has not seen. */
+  /** The node is in provisioning mode, in a boot that the host has not seen. */
   | 'SIGHTED_NEW_BOOT'
-  /** It is gone, or came up configured. */
+  /** The node is gone, or has started with a configuration. */
   | 'LEFT'
-  /** It speaks of a boot that was replaced, or of none that matters: changes nothing. */
+  /** The event is irrelevant, for example because it is about a replaced boot. */
   | 'NOTHING';
 
 export type Action =
   | 'IGNORE'
-  /** Record the node and queue it at the tail, if it fits. */
+  /** Create a host and append it to the queue, if the queue has capacity. */
   | 'ADMIT'
-  /** Take over address, certificate and time in place; the host keeps its turn. */
+  /** Update the address, certificate and sighting time. The host keeps its queue position. */
   | 'REFRESH'
-  /** The same, and clear what was fetched. */
+  /** Like REFRESH, and discard the data fetched from the previous boot. */
   | 'REFRESH_AND_FORGET'
   | 'RELEASE'
-  /** Store for the next run; the state does not change. */
+  /** Record the event for the next run without changing the state. */
   | 'NOTE'
-  /** Store it, and interrupt the run before its point of no return. */
+  /** Like NOTE, and interrupt the run unless it is past its point of no return. */
   | 'NOTE_AND_SUPERSEDE'
-  /** Queue it at the tail with nothing fetched and not provisioned, if it fits. */
+  /** Discard the previous boot's data and append the host to the queue, if the queue has capacity. */
   | 'END_HOLD';
 
-/** The table. A cell that is missing does not compile. */
+/** The type makes a missing cell a compile error. */
 export const admission: Readonly<Record<AdmissionState, Readonly<Record<EventCategory, Action>>>> = {
   UNKNOWN: {
     SIGHTED_SAME_BOOT: 'ADMIT',
@@ -73,8 +73,9 @@ export const admission: Readonly<Record<AdmissionState, Readonly<Record<EventCat
 };
 
 /**
- * @param boot how the event's boot relates to the record; NEW where there is no record
- * @returns the column of the table that an event belongs to
+ * Returns the admission table's column for an event.
+ *
+ * @param boot how the event's boot relates to the host; NEW if there is no host
  */
 export function classifyEvent(type: NodeEvent['type'], boot: BootRelation): EventCategory {
   switch (type) {

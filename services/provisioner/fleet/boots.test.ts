@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { boot } from '../../../test/support/node-events.js';
 import { Boots } from './boots.js';
 
-describe('the boots of a node', () => {
-  it('are new only once', () => {
+describe('Boots', () => {
+  it('treats a boot as new only once', () => {
     const boots = new Boots(boot(1));
     expect(boots.relation(boot(2))).toBe('NEW');
     boots.add(boot(2));
@@ -13,14 +13,14 @@ describe('the boots of a node', () => {
     expect(boots.current).toBe(boot(2));
   });
 
-  it('are remembered for the last eight', () => {
+  it('remembers the last eight boots', () => {
     const boots = new Boots(boot(1));
     for (let number = 2; number <= 9; number++) boots.add(boot(number));
     expect(boots.relation(boot(2))).toBe('REPLACED');
     expect(boots.relation(boot(1))).toBe('NEW');
   });
 
-  it('take in one that came between, which is current only where nothing came after', () => {
+  it('makes an inserted boot current only if no later boot is known', () => {
     const boots = new Boots(boot(1));
     boots.insertAfter(boot(1), boot(2));
     expect(boots.current).toBe(boot(2));
@@ -30,7 +30,7 @@ describe('the boots of a node', () => {
   });
 });
 
-it('makes current a boot that was met, also one that had been replaced', () => {
+it('makes an identified boot current even if it was replaced', () => {
   const boots = new Boots(boot(1));
   boots.add(boot(2));
   boots.makeCurrent(boot(1));

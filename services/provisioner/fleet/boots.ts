@@ -1,13 +1,13 @@
-// Which boots of a node its record has seen: a boot is new only once (design, section 5).
+// Tracks a node's recent boots, so that a late event from a replaced boot is not mistaken for a new boot.
 
 import type { BootId } from '../../../shared/model/identity.js';
 
-/** How a boot relates to what a record has seen. */
+/** How a boot relates to the boots that a host has seen. */
 export type BootRelation = 'CURRENT' | 'REPLACED' | 'NEW';
 
 const maxBoots = 8;
 
-/** The last 8 boots of one node; the last to come is the current one. */
+/** The last {@link maxBoots} boots of one node. The newest is the current boot. */
 export class Boots {
   /** Oldest first. */
   readonly #seen: BootId[];
@@ -25,21 +25,21 @@ export class Boots {
     return this.#seen.includes(boot) ? 'REPLACED' : 'NEW';
   }
 
-  /** Makes a boot the current one. A boot that was seen keeps its place. */
+  /** Adds a new boot as the current one. Does nothing if the boot is already known. */
   add(boot: BootId): void {
     if (this.#seen.includes(boot)) return;
     this.#seen.push(boot);
     if (this.#seen.length > maxBoots) this.#seen.shift();
   }
 
-  /** Makes a boot the current one, also where it was replaced: whoever calls has met it. */
+  /** Makes a boot current even if it was replaced. Use this when the node itself has just reported the boot. */
   makeCurrent(boot: BootId): void {
     const at = this.#seen.indexOf(boot);
     if (at >= 0) this.#seen.splice(at, 1);
     this.add(boot);
   }
 
-  /** Records a boot that came after `predecessor`, which may have been replaced since. */
+  /** Inserts a boot directly after `predecessor`, which may no longer be current. */
   insertAfter(predecessor: BootId, boot: BootId): void {
     if (this.#seen.includes(boot)) return;
     const at = this.#seen.indexOf(predecessor);

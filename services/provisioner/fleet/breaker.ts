@@ -1,5 +1,5 @@
-// The helper's breaker (design, section 7). A row of failures of the helper opens it: no run starts, and a failure of the
-// helper is held against no node, until a probe, one run at a time after growing pauses, has a usable reply.
+// The helper's circuit breaker. Consecutive helper failures open it. While it is open, only one probe run starts at a
+// time, with backoff, and helper failures do not count against nodes. The first usable reply closes it.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import type { Clock } from '../../../shared/async/clock.js';
@@ -10,48 +10,47 @@ import type { HelperFailureReason, Outcome } from '../model/outcome.js';
 import { cancelledByBreaker, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.js';
 
 export interface BreakerOptions {
-  /** Failures in a row at which it opens, at least 1. */
+  /** The number of consecutive failures that opens the breaker; at least 1. */
   readonly limit: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly sink: EventSink;
 }
 
-/** Who starts runs. */
 export interface BreakerListener {
-  /** Runs that have no reply of the helper yet are to give their worker back. */
+  /** The breaker has opened. Runs that have no helper reply yet must release their workers. */
   readonly opened: () => void;
-  /** Runs, or one run, may start again. */
+  /** The breaker has closed, or a probe is due. */
   readonly mayStart: () => void;
 }
 
-/** How the helper does for all nodes. Times are Unix milliseconds. */
+/** The breaker's current state. Times are Unix milliseconds. */
 export interface BreakerStatus {
   readonly failuresInRow: number;
-  /** Of the last failure; empty where there was none. */
+  /** The reason of the last failure; empty if there was none. */
   readonly reason: HelperFailureReason | '';
   readonly message: string;
-  /** Undefined where it is closed. */
+  /** Undefined while the breaker is closed. */
   readonly open: OpenBreaker | undefined;
 }
 
 export interface OpenBreaker {
   readonly since: number;
-  /** When the next probe may start. Not later than now where one may, or goes on. */
+  /** When the next probe may start. Not in the future if a probe is due or in progress. */
   readonly nextProbeAt: number;
 }
 
 interface OpenState {
-  /** Wall clock. */
+  /** Unix milliseconds. */
   readonly since: number;
-  /** Monotonic, like the next. */
+  /** Monotonic milliseconds, as is `probeAt`. */
   readonly openedAt: number;
   probeAt: number;
   probesFailed: number;
   probe: 'PAUSED' | 'DUE' | RunId;
 }
 
-/** A helper that was mended is found out within this time, as soon as a node can be asked about. */
+/** The maximum bounds how long a repaired helper goes unnoticed, provided that a host is queued. */
 const probeBackoff = { initialMs: 1_000, maxMs: 10_000 };
 
 export class Breaker implements HelperBreaker {
@@ -75,7 +74,7 @@ export class Breaker implements HelperBreaker {
     return { failuresInRow: this.#failuresInRow, reason, message, open };
   }
 
-  /** Tells who starts runs of every change that concerns them. */
+  /** Sets the only listener. */
   watch(listener: BreakerListener): void {
     this.#listener = listener;
   }
@@ -85,12 +84,12 @@ export class Breaker implements HelperBreaker {
     return this.#open === undefined || this.#open.probe === 'DUE';
   }
 
-  /** A run has started. While it is open that is the probe. */
+  /** Records the start of a run. If a probe is due, this run is the probe. */
   started(runId: RunId): void {
     if (this.#open?.probe === 'DUE') this.#open.probe = runId;
   }
 
-  /** A run has ended. One that was to show whether the helper works, and has not, makes room for another. */
+  /** Records the end of a run. If a probe ended without calling the helper, the next probe is due immediately. */
   ended(runId: RunId): void {
     if (this.#open?.probe === runId) this.#open.probe = 'DUE';
   }
@@ -138,7 +137,7 @@ export class Breaker implements HelperBreaker {
     open.probe = 'PAUSED';
     open.probeAt = clock.monotonic() + ms;
     clock.setTimer(ms, () => {
-      // Any usable reply closes it meanwhile.
+      // A usable reply from any run may have closed the breaker in the meantime.
       if (this.#open !== open) return;
       open.probe = 'DUE';
       this.#listener?.mayStart();

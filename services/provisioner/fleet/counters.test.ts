@@ -6,8 +6,8 @@ import { Counters } from './counters.js';
 
 const a = identity('a');
 
-describe('failures in a row', () => {
-  it('count up and end with a success', () => {
+describe('consecutive failures', () => {
+  it('are counted until a success', () => {
     const counters = new Counters(new FakeClock());
     expect([counters.failed(a), counters.failed(a)]).toEqual([1, 2]);
     counters.succeeded(a);
@@ -15,7 +15,7 @@ describe('failures in a row', () => {
     expect(counters.failed(a)).toBe(1);
   });
 
-  it('are forgotten two hours after the last', async () => {
+  it('expire two hours after the last failure', async () => {
     const clock = new FakeClock();
     const counters = new Counters(clock);
     counters.failed(a);
@@ -26,7 +26,7 @@ describe('failures in a row', () => {
     expect(counters.size).toBe(0);
   });
 
-  it('are forgotten of the one counted longest ago when there are too many', () => {
+  it('are evicted for the least recently updated node when the cache is full', () => {
     const counters = new Counters(new FakeClock(), { maxEntries: 2, ttlMs: 1000 });
     counters.failed(a);
     counters.failed(identity('b'));
@@ -38,8 +38,8 @@ describe('failures in a row', () => {
   });
 });
 
-describe('comebacks', () => {
-  it('are none where the node was made to come back, that once', () => {
+describe('returns to provisioning mode', () => {
+  it('exclude one return that an operator caused', () => {
     const counters = new Counters(new FakeClock());
     counters.provisioned(a, boot(1));
     counters.expectReturn(a);
@@ -48,7 +48,7 @@ describe('comebacks', () => {
     expect(counters.sighted(a, boot(3))).toBe(1);
   });
 
-  it('are boots in provisioning mode after one that was provisioned, each counted once', () => {
+  it('count the first sighting of a new boot after a provisioned one', () => {
     const counters = new Counters(new FakeClock());
     expect(counters.sighted(a, boot(1))).toBe(0);
     counters.provisioned(a, boot(1));
@@ -59,7 +59,7 @@ describe('comebacks', () => {
     expect(counters.sighted(a, boot(3))).toBe(2);
   });
 
-  it('count within an hour', async () => {
+  it('are counted within a one-hour window', async () => {
     const clock = new FakeClock();
     const counters = new Counters(clock);
     expect(counters.countReturn(a)).toBe(1);
@@ -70,8 +70,8 @@ describe('comebacks', () => {
   });
 });
 
-describe('upgrades in a row', () => {
-  it('are kept by the versions from which they started, until the node is provisioned', () => {
+describe('consecutive upgrades', () => {
+  it('keep their starting versions until the node is provisioned', () => {
     const counters = new Counters(new FakeClock());
     expect(counters.upgradedFrom(a)).toEqual([]);
     counters.upgraded(a, '1.0');
@@ -83,14 +83,14 @@ describe('upgrades in a row', () => {
     expect(counters.upgradedFrom(a)).toEqual([]);
   });
 
-  it('end as well when the node comes up by other means', () => {
+  it('are cleared when the node starts with a configuration from elsewhere', () => {
     const counters = new Counters(new FakeClock());
     counters.upgraded(a, '1.0');
     counters.reportedConfigured(a, boot(1));
     expect(counters.upgradedFrom(a)).toEqual([]);
   });
 
-  it('do not end with old news of a boot that came up before them', () => {
+  it('are not cleared by a replayed report from an earlier boot', () => {
     const counters = new Counters(new FakeClock());
     counters.provisioned(a, boot(1));
     counters.reportedConfigured(a, boot(2));
@@ -101,14 +101,14 @@ describe('upgrades in a row', () => {
     expect(counters.upgradedFrom(a)).toEqual([]);
   });
 
-  it('are the last 16', () => {
+  it('are limited to the last 16', () => {
     const counters = new Counters(new FakeClock());
     const versions = Array.from({ length: 40 }, (_, number) => `1.${number}`);
     for (const version of versions) counters.upgraded(a, version);
     expect(counters.upgradedFrom(a)).toEqual(versions.slice(-16));
   });
 
-  it('are forgotten two hours after each, however often the node fails since', async () => {
+  it('expire individually after two hours, even if the node keeps failing', async () => {
     const clock = new FakeClock();
     const counters = new Counters(clock);
     counters.upgraded(a, '1.0');
@@ -123,8 +123,8 @@ describe('upgrades in a row', () => {
   });
 });
 
-describe('the memory of counters', () => {
-  it('is 400 bytes at most for each node that was provisioned once', () => {
+describe('Counters memory use', () => {
+  it('is under 400 bytes per provisioned node', () => {
     const count = 10_000;
     const nodes = Array.from({ length: count }, (_, index) => identity(`node-${index}`));
     const bytes = heapBytesOf(() => {
@@ -136,7 +136,7 @@ describe('the memory of counters', () => {
       }
       return counters;
     });
-    // Some 290, or 310 where the engine keeps a number in an object of its own; twice as much with a shape for each entry.
+    // Typically 290 bytes, or 310 if V8 boxes a number. A hidden class per entry would double that.
     expect(bytes / count).toBeLessThan(400);
   });
 });

@@ -1,13 +1,12 @@
-// What is remembered of an identity across its records: failures in a row, whether it comes back from being
-// provisioned again and again, from which versions it was upgraded (design, section 5), and which run left it without
-// its restart. Bounded in number and in time.
+// Per-node history that outlives a host: consecutive failures, provisioning loops, recent upgrades and the last
+// incomplete run. It is kept in a size-bounded cache with a TTL.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { maxConsecutiveUpgrades } from '../run/decision.js';
 
-/** How long an identity is remembered after it was last counted, and how many are. */
+/** The TTL counts from the last time something was recorded for the node. */
 export interface CountersLimits {
   readonly maxEntries: number;
   readonly ttlMs: number;
@@ -15,18 +14,18 @@ export interface CountersLimits {
 
 const countersLimits: CountersLimits = { maxEntries: 100_000, ttlMs: 2 * 3_600_000 };
 
-/** Comebacks within this time are of one loop. */
+/** The window in which a node's returns to provisioning mode are counted. */
 export const loopWindowMs = 3_600_000;
 
-/** From this many comebacks on, a node is looping. */
+/** A node that returns to provisioning mode this many times within the window is in a provisioning loop. */
 export const loopThreshold = 3;
 
-/** Comebacks beyond this many make no difference any more. */
+/** Higher counts would not lengthen the backoff. */
 const maxLoopCount = 32;
 
-/** An upgrade that has ended well, as far as anybody knows. */
+/** An upgrade that is not known to have failed. */
 interface Upgrade {
-  /** The version before. */
+  /** The version before the upgrade. */
   readonly from: string;
   /** Monotonic milliseconds. */
   readonly at: number;
@@ -35,9 +34,9 @@ interface Upgrade {
 /** A run that configured its node and did not see it restart. */
 export interface IncompleteRun {
   readonly runId: RunId;
-  /** False where it may have configured it. */
+  /** False if it is unknown whether the node received the configuration. */
   readonly certain: boolean;
-  /** Set where it may have restarted it: then it was cut off only while the node is still in this boot. */
+  /** Set if the restart may have happened. The run then counts as incomplete only while the node is in this boot. */
   readonly boot?: BootId | undefined;
 }
 
@@ -52,26 +51,25 @@ interface Rollbacks {
 
 interface NodeCounters {
   failuresInRow: number;
-  /** Monotonic milliseconds, oldest first. */
+  /** When the node returned to provisioning mode after being provisioned: monotonic milliseconds, oldest first. */
   returnTimes: readonly number[];
-  /** The boot that was last provisioned, until another one of the node is seen. */
+  /** The last provisioned boot. Cleared when another boot is sighted. */
   provisionedBoot: BootId | undefined;
-  /** The boot in which the node last said that it came up configured. */
+  /** The last boot that reported starting with a configuration. */
   configuredBoot: BootId | undefined;
   incompleteRun: IncompleteRun | undefined;
-  /** In a row, oldest first. */
+  /** Consecutive upgrades, oldest first. */
   upgrades: readonly Upgrade[];
   /** Separate from failuresInRow, which each of these runs resets by ending as PROVISIONED. */
   rollbacks: Rollbacks | undefined;
 }
 
-/** What most nodes have of each list: one for all of them. */
+/** A shared empty list, which saves two allocations for most nodes. */
 const none: readonly never[] = [];
 
 export class Counters {
   readonly #clock: Clock;
   readonly #limits: CountersLimits;
-  /** Set anew whenever it is touched. */
   readonly #entries: TtlCache<Identity, NodeCounters>;
 
   constructor(clock: Clock, limits: CountersLimits = countersLimits) {
@@ -94,14 +92,14 @@ export class Counters {
     return (entry?.failuresInRow ?? 0) + (entry?.rollbacks?.count ?? 0);
   }
 
-  /** @returns how many failures in a row it has now */
+  /** Counts a failure and returns the number of consecutive failures. */
   failed(identity: Identity): number {
     const entry = this.#touch(identity);
     entry.failuresInRow += 1;
     return this.failuresInRow(identity);
   }
 
-  /** Ends a row of failures. */
+  /** Resets the number of consecutive run failures. */
   succeeded(identity: Identity): void {
     const entry = this.#entries.get(identity);
     if (entry !== undefined) entry.failuresInRow = 0;
@@ -112,7 +110,7 @@ export class Counters {
     return this.#entries.get(identity)?.rollbacks?.count ?? 0;
   }
 
-  /** Counts an activation failure. The node's return to provisioning mode is then not a comeback. */
+  /** Counts an activation failure. The node's return to provisioning mode then does not count towards a loop. */
   activationFailed(identity: Identity, runId: RunId, backoffMs: number | undefined): void {
     const entry = this.#touch(identity);
     const retryAt = backoffMs === undefined ? undefined : this.#clock.monotonic() + backoffMs;
@@ -144,31 +142,30 @@ export class Counters {
     if (entry !== undefined) entry.rollbacks = undefined;
   }
 
-  /** Remembers which boot was provisioned, so that the node's next one in provisioning mode counts. */
+  /** Records the provisioned boot, so that a sighting of a later boot counts towards a loop. */
   provisioned(identity: Identity, boot: BootId): void {
     const entry = this.#touch(identity);
     entry.provisionedBoot = boot;
     entry.upgrades = none;
   }
 
-  /** Remembers the version from which the node was upgraded. */
+  /** Records the version that the node was upgraded from. */
   upgraded(identity: Identity, from: string): void {
     const entry = this.#touch(identity);
     const at = this.#clock.monotonic();
     entry.upgrades = [...this.#upgradesOf(entry).slice(1 - maxConsecutiveUpgrades), { from, at }];
   }
 
-  /** @returns the versions from which its upgrades since it was last provisioned started, oldest first */
+  /** Returns the starting version of each upgrade since the node was last provisioned, oldest first. */
   upgradedFrom(identity: Identity): readonly string[] {
     const entry = this.#entries.get(identity);
     return entry === undefined ? [] : this.#upgradesOf(entry).map(({ from }) => from);
   }
 
   /**
-   * To be told each boot in provisioning mode. The first one after that which was provisioned is a
-   * comeback.
+   * Records a boot in provisioning mode. The first boot after a provisioned one counts as a return.
    *
-   * @returns how many comebacks there were within an hour, or 0 where this is none
+   * @returns the number of returns within the loop window, or 0 if this sighting is not a return
    */
   sighted(identity: Identity, boot: BootId): number {
     const before = this.#entries.get(identity)?.provisionedBoot;
@@ -176,7 +173,7 @@ export class Counters {
     return this.countReturn(identity);
   }
 
-  /** Counts a comeback, also that of a node that says it would come back. @returns as {@link sighted} */
+  /** Counts an actual or prevented return to provisioning mode. Returns the count within the loop window. */
   countReturn(identity: Identity): number {
     const entry = this.#touch(identity);
     const now = this.#clock.monotonic();
@@ -186,18 +183,21 @@ export class Counters {
     return entry.returnTimes.length;
   }
 
-  /** It was made to come back: its next boot in provisioning mode is no comeback. */
+  /** Exempts the node's next boot from loop detection, because an operator caused it. */
   expectReturn(identity: Identity): void {
     const entry = this.#entries.get(identity);
     if (entry !== undefined) entry.provisionedBoot = undefined;
   }
 
-  /** Remembers, of several, the last run that left the node configured and not restarted. */
+  /** Records the latest run that left the node configured but not restarted. */
   recordIncompleteRun(identity: Identity, run: IncompleteRun): void {
     this.#touch(identity).incompleteRun = run;
   }
 
-  /** The node says that it came up configured. Snapshots say it again, also when it wants provisioning anew since. */
+  /**
+   * Records that the node started with a configuration. Repeats for the same boot are ignored, because discovery
+   * snapshots replay the report even after the node has returned to provisioning mode.
+   */
   reportedConfigured(identity: Identity, boot: BootId): void {
     const entry = this.#entries.get(identity);
     if (entry === undefined || entry.configuredBoot === boot) return;
@@ -205,7 +205,7 @@ export class Counters {
     this.restarted(identity);
   }
 
-  /** The node has restarted into a configuration: whatever was left undone before is done. */
+  /** Clears the incomplete run and the upgrade history, because the node has restarted with a configuration. */
   restarted(identity: Identity): void {
     const entry = this.#entries.get(identity);
     if (entry === undefined) return;
@@ -213,13 +213,16 @@ export class Counters {
     entry.upgrades = none;
   }
 
-  /** @returns the run that left the node configured and not restarted, where it is now in this boot */
+  /** Returns the run that left the node configured but not restarted, if that still applies to `boot`. */
   incompleteRun(identity: Identity, boot: BootId): IncompleteRun | undefined {
     const run = this.#entries.get(identity)?.incompleteRun;
     return run?.boot === undefined || run.boot === boot ? run : undefined;
   }
 
-  /** Each is forgotten by itself, however often the node fails since: then what has made a loop may be mended. */
+  /**
+   * Returns the unexpired upgrades. Each expires individually, even if failures keep renewing the cache entry, so
+   * that a node is retried after the cause of an upgrade loop has been fixed.
+   */
   #upgradesOf({ upgrades }: NodeCounters): readonly Upgrade[] {
     const since = this.#clock.monotonic() - this.#limits.ttlMs;
     return upgrades.filter(({ at }) => at > since);
@@ -232,7 +235,7 @@ export class Counters {
   }
 }
 
-/** Entries of one shape: of those that are put together by spreading, each would have a shape of its own, as large as it. */
+/** Uses one literal so that all entries share a V8 hidden class. Spreading would double the memory per entry. */
 function newEntry(): NodeCounters {
   return {
     failuresInRow: 0,

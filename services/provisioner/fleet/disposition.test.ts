@@ -11,10 +11,10 @@ import {
 
 const policy: DispositionPolicy = { holdMs: 45_000, backoffMaxMs: 600_000, intervalMs: 60_000 };
 const middle = () => 0.5;
-const noPast: FailureHistory = { failuresInRow: 0, loopCount: 0, outdated: false };
+const noHistory: FailureHistory = { failuresInRow: 0, loopCount: 0, outdated: false };
 
-function nextAfter(outcome: Outcome, past: Partial<FailureHistory> = {}): NextState {
-  return afterRun(outcome, { ...noPast, ...past }, policy, middle);
+function nextAfter(outcome: Outcome, history: Partial<FailureHistory> = {}): NextState {
+  return afterRun(outcome, { ...noHistory, ...history }, policy, middle);
 }
 
 function failed(failuresInRow: number, loopCount = 0): NextState {
@@ -25,7 +25,7 @@ describe('after a run', () => {
   const rows: [string, Outcome, NextState][] = [
     ['PROVISIONED is held', { kind: 'PROVISIONED', unsettled: false }, { state: 'HELD', ms: 45_000 }],
     [
-      'PROVISIONED, unsettled, likewise',
+      'unsettled PROVISIONED is held',
       { kind: 'PROVISIONED', unsettled: true },
       { state: 'HELD', ms: 45_000 },
     ],
@@ -36,12 +36,12 @@ describe('after a run', () => {
       { state: 'RELEASED' },
     ],
     [
-      'DEFERRED at once is released, so that it is no loop',
+      'DEFERRED with a zero delay is released, which avoids a busy loop',
       { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 0 },
       { state: 'RELEASED' },
     ],
     [
-      'DEFERRED backs off for as long as was asked',
+      'DEFERRED backs off for the requested time',
       { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 90_000 },
       { state: 'BACKING_OFF', ms: 90_000 },
     ],
@@ -56,7 +56,7 @@ describe('after a run', () => {
       { state: 'RELEASED' },
     ],
     [
-      'DEFERRED by the node backs off for as long as it asked',
+      'DEFERRED by the node backs off for the requested time',
       { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: 90_000 },
       { state: 'BACKING_OFF', ms: 90_000 },
     ],
@@ -68,18 +68,22 @@ describe('after a run', () => {
       { state: 'QUEUED', at: 'TAIL' },
     ],
     [
-      'SUPERSEDED by a fence is held for a minute, whatever the hold',
+      'SUPERSEDED by a fence is held for a minute, regardless of the hold setting',
       { kind: 'SUPERSEDED', by: 'FENCE', message: '' },
       { state: 'HELD', ms: 60_000 },
     ],
-    ['CANCELLED by a pause is next', { kind: 'CANCELLED', cause: 'PAUSED' }, { state: 'QUEUED', at: 'HEAD' }],
     [
-      'CANCELLED because the helper fails is next',
+      'CANCELLED by a pause is queued at the head',
+      { kind: 'CANCELLED', cause: 'PAUSED' },
+      { state: 'QUEUED', at: 'HEAD' },
+    ],
+    [
+      'CANCELLED by the breaker is queued at the head',
       { kind: 'CANCELLED', cause: 'BREAKER' },
       { state: 'QUEUED', at: 'HEAD' },
     ],
     [
-      'CANCELLED as the probe that has shown so is the last',
+      'CANCELLED as a failed probe is queued at the tail',
       { kind: 'CANCELLED', cause: 'BREAKER', probe: true },
       { state: 'QUEUED', at: 'TAIL' },
     ],
@@ -88,15 +92,15 @@ describe('after a run', () => {
   ];
   for (const [name, outcome, next] of rows) it(name, () => expect(nextAfter(outcome)).toEqual(next));
 
-  it('SUPERSEDED by a boot that nobody has sighted yet is released, for nobody could reach it', () => {
+  it('SUPERSEDED by a boot that has not been sighted is released, because it is unreachable', () => {
     const superseded: Outcome = { kind: 'SUPERSEDED', by: 'BOOT', message: '' };
     expect(nextAfter(superseded, { outdated: true })).toEqual({ state: 'RELEASED' });
     expect(nextAfter(superseded, { outdated: true, failuresInRow: 3 }).state).toBe('BACKING_OFF');
   });
 });
 
-describe('after an upgrade that failed', () => {
-  it('the node is held for a minute, whatever the hold, and from the second in a row as after failures', () => {
+describe('after a failed upgrade', () => {
+  it('the host is held for a minute the first time, then treated as for other failures', () => {
     const failure: Outcome = { kind: 'UPGRADE_FAILED', reason: 'UPGRADE_RPC_FAILED', message: '' };
     expect([1, 2, 3, 4].map((failuresInRow) => nextAfter(failure, { failuresInRow }))).toEqual([
       { state: 'HELD', ms: 60_000 },
@@ -107,23 +111,23 @@ describe('after an upgrade that failed', () => {
   });
 });
 
-describe('after failures in a row', () => {
-  it('the first two are released', () => {
+describe('after consecutive failures', () => {
+  it('the host is released the first two times', () => {
     expect([failed(1), failed(2)]).toEqual([{ state: 'RELEASED' }, { state: 'RELEASED' }]);
   });
 
-  it('the next back off, twice as long each time', () => {
+  it('the backoff starts with the third failure and then doubles', () => {
     expect([3, 4].map((row) => failed(row))).toEqual([
       { state: 'BACKING_OFF', ms: 120_000 },
       { state: 'BACKING_OFF', ms: 240_000 },
     ]);
   });
 
-  it('with jitter, and never longer than backoff_max', () => {
+  it('the backoff has jitter and never exceeds backoff_max', () => {
     const outcome: Outcome = { kind: 'FAILED', reason: 'UNREACHABLE', message: '' };
     const waits = [0, 0.3, 0.999].flatMap((drawn) =>
       [3, 6, 50].map((failuresInRow) => {
-        const next = afterRun(outcome, { ...noPast, failuresInRow }, policy, () => drawn);
+        const next = afterRun(outcome, { ...noHistory, failuresInRow }, policy, () => drawn);
         return next.state === 'BACKING_OFF' ? next.ms : 0;
       }),
     );
@@ -132,30 +136,30 @@ describe('after failures in a row', () => {
     expect(new Set(waits).size).toBeGreaterThan(3);
   });
 
-  it('a new boot supersedes twice in a row, and then backs off likewise', () => {
+  it('a host superseded by new boots is requeued twice and then backs off', () => {
     const superseded: Outcome = { kind: 'SUPERSEDED', by: 'BOOT', message: '' };
     expect(nextAfter(superseded, { failuresInRow: 2 })).toEqual({ state: 'QUEUED', at: 'TAIL' });
     expect(nextAfter(superseded, { failuresInRow: 3 })).toEqual({ state: 'BACKING_OFF', ms: 120_000 });
   });
 
-  it('a node that wants to be left alone is twice in a row, and then backs off likewise', () => {
+  it('a host deferred by its node is released twice and then backs off', () => {
     const deferred: Outcome = { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: undefined };
     expect(nextAfter(deferred, { failuresInRow: 2 })).toEqual({ state: 'RELEASED' });
     expect(nextAfter(deferred, { failuresInRow: 3 })).toEqual({ state: 'BACKING_OFF', ms: 120_000 });
   });
 
-  it('a node that names a time is left alone for the longer of the two', () => {
+  it('the delay is the longer of the backoff and the time that the node requested', () => {
     const deferred: Outcome = { kind: 'DEFERRED', by: 'NODE', message: '', retryAfterMs: 150_000 };
     expect(nextAfter(deferred, { failuresInRow: 3 })).toEqual({ state: 'BACKING_OFF', ms: 150_000 });
     expect(nextAfter(deferred, { failuresInRow: 4 })).toEqual({ state: 'BACKING_OFF', ms: 240_000 });
   });
 
-  it('a helper that defers is asked again each time, or when it said', () => {
+  it('a deferral by the helper adds no backoff', () => {
     const deferred: Outcome = { kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: undefined };
     expect(nextAfter(deferred, { failuresInRow: 9 })).toEqual({ state: 'RELEASED' });
   });
 
-  it('a loop backs off likewise, from the third comeback on', () => {
+  it('a provisioning loop backs off from the third return', () => {
     expect(failed(1, 2)).toEqual({ state: 'RELEASED' });
     expect(failed(1, 3)).toEqual({ state: 'BACKING_OFF', ms: 120_000 });
     expect(failed(1, 4)).toEqual({ state: 'BACKING_OFF', ms: 240_000 });
@@ -163,7 +167,7 @@ describe('after failures in a row', () => {
   });
 });
 
-describe('a row of failures', () => {
+describe('the failure streak', () => {
   const rows: [string, Outcome, 'ADDS' | 'ENDS' | 'KEEPS'][] = [
     ['FAILED', { kind: 'FAILED', reason: 'UNREACHABLE', message: '' }, 'ADDS'],
     ['PROVISIONED', { kind: 'PROVISIONED', unsettled: true }, 'ENDS'],

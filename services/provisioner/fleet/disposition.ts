@@ -1,12 +1,11 @@
-// What follows the end of a run (design, section 5): the table of outcomes as data, and the one function
-// that reads it. Whoever asks carries it out.
+// Pure functions that decide a host's next state, and its backoff, from the outcome of its run.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import type { Random } from '../../../shared/async/random.js';
 import { maxDeferralMs, type Outcome } from '../model/outcome.js';
 import { loopThreshold } from './counters.js';
 
-/** @returns what an outcome does to the row of failures of its node: adds to it, ends it, or leaves it as it is */
+/** Returns the effect of an outcome on the node's streak of consecutive failures. */
 export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
   switch (outcome.kind) {
     case 'PROVISIONED':
@@ -14,13 +13,13 @@ export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
     case 'SHUT_DOWN':
       return 'ENDS';
     case 'DEFERRED':
-      // A node that is about to stop for ever would be run once a sighting, for ever.
+      // Otherwise a node that always claims to be shutting down would be run at every sighting.
       return outcome.by === 'NODE' ? 'ADDS' : 'ENDS';
     case 'FAILED':
     case 'UPGRADE_FAILED':
       return 'ADDS';
     case 'SUPERSEDED':
-      // A node that boots anew in every run, or says so, would be run without a pause for ever.
+      // Otherwise a node that reports a new boot during every run would be retried without backoff.
       return outcome.by === 'BOOT' ? 'ADDS' : 'KEEPS';
     case 'SKIPPED_STALE':
     case 'CANCELLED':
@@ -28,7 +27,7 @@ export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {
   }
 }
 
-/** What becomes of a host; times in milliseconds. */
+/** A host's state after a run. `ms` is how long that state lasts. */
 export type NextState =
   | { readonly state: 'RELEASED' }
   | { readonly state: 'HELD'; readonly ms: number }
@@ -38,25 +37,25 @@ export type NextState =
 export interface DispositionPolicy {
   readonly holdMs: number;
   readonly backoffMaxMs: number;
-  /** The interval in which live nodes are sighted. */
+  /** The interval at which live nodes are sighted. */
   readonly intervalMs: number;
 }
 
-/** What is known of the node's past, the run that ended included. */
+/** The node's recent history, including the run that has just ended. */
 export interface FailureHistory {
   readonly failuresInRow: number;
-  /** Times within an hour that it came back, or said it would, after it was provisioned. */
+  /** Actual or prevented returns to provisioning mode within the loop window. */
   readonly loopCount: number;
-  /** Its record names a boot that is gone, and the certificate of that boot: who it is now only a sighting tells. */
+  /** True if the host's pinned certificate is from the boot that was run. Reaching a new boot needs a sighting. */
   readonly outdated: boolean;
 }
 
-/** Failures in a row after which a host is only released. */
+/** A host is released without backoff for up to this many consecutive failures. */
 const maxFailuresWithoutBackoff = 2;
 const fenceHoldMs = 60_000;
 const upgradeHoldMs = 60_000;
 
-/** @returns what becomes of a host whose run ended so */
+/** Returns the next state of a host whose run ended with `outcome`. */
 export function afterRun(
   outcome: Outcome,
   history: FailureHistory,
@@ -69,8 +68,8 @@ export function afterRun(
       return { state: 'HELD', ms: policy.holdMs };
     case 'DEFERRED': {
       const requestedMs = Math.min(outcome.retryAfterMs ?? 0, maxDeferralMs);
-      const pause = outcome.by === 'NODE' ? backoffAfterFailures(history, policy, random) : undefined;
-      const ms = Math.max(requestedMs, pause?.ms ?? 0);
+      const backoffState = outcome.by === 'NODE' ? backoffAfterFailures(history, policy, random) : undefined;
+      const ms = Math.max(requestedMs, backoffState?.ms ?? 0);
       return ms > 0 ? { state: 'BACKING_OFF', ms } : { state: 'RELEASED' };
     }
     case 'FAILED':
@@ -90,7 +89,7 @@ export function afterRun(
         case 'PAUSED':
           return { state: 'QUEUED', at: 'HEAD' };
         case 'BREAKER':
-          // The next probe is to be another host.
+          // A failed probe goes to the tail so that the next probe uses another host.
           return { state: 'QUEUED', at: outcome.probe === true ? 'TAIL' : 'HEAD' };
         case 'RELEASED':
         case 'STOPPING':
@@ -99,14 +98,15 @@ export function afterRun(
   }
 }
 
-/** A run before the node's next sighting would meet with the same. */
+/** An outdated host is released, because another run before the next sighting would fail the same way. */
 function afterNewBoot({ outdated }: FailureHistory): NextState {
   return outdated ? { state: 'RELEASED' } : { state: 'QUEUED', at: 'TAIL' };
 }
 
 /**
- * Nothing after the first two failures in a row, then backing off for interval × 2ⁿ with jitter, at most
- * `backoffMaxMs`; n is the failures in a row less two. A loop backs off likewise, from its third comeback.
+ * Returns undefined for the first two consecutive failures. After that, returns a backoff of interval × 2ⁿ with
+ * jitter, capped at `backoffMaxMs`, with n = failures − 2. A provisioning loop backs off the same way from its third
+ * return.
  */
 function backoffAfterFailures(
   history: FailureHistory,
@@ -120,7 +120,7 @@ function backoffAfterFailures(
   return n <= 0 ? undefined : { state: 'BACKING_OFF', ms: backoff(n, policy, random) };
 }
 
-/** @returns milliseconds for which a node backs off that came back so many times within an hour */
+/** Returns the backoff in milliseconds for a node with `loopCount` returns within the loop window. */
 export function loopBackoffMs(loopCount: number, policy: DispositionPolicy, random: Random): number {
   return backoff(loopCount - loopThreshold + 1, policy, random);
 }

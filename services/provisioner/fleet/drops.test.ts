@@ -5,7 +5,7 @@ import { identity } from '../../../test/support/node-events.js';
 import { Drops } from './drops.js';
 
 describe('dropped hosts', () => {
-  it('are told once a second, all counted, some named', async () => {
+  it('are all counted, and reported with examples at most once per second', async () => {
     const clock = new FakeClock();
     const sink = new RecordingSink();
     const drops = new Drops(clock, sink);

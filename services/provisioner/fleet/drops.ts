@@ -1,5 +1,4 @@
-// Hosts that did not fit the queue: each counted, and reported as one event a second at most, with the
-// number and some names (design, section 5).
+// Counts hosts that were dropped because the queue was full, and emits at most one HOST_DROPPED event per second.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';

@@ -1,5 +1,5 @@
-// How hosts get into line: admission, the end of a hold, the end of backing off. A node that keeps coming
-// back after it was provisioned is stopped at this door and backs off first (design, section 5).
+// Queues hosts on admission and when a hold or backoff ends. A node in a provisioning loop, or with a recent
+// activation failure, backs off first.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
@@ -20,7 +20,7 @@ export interface EnqueuerOptions {
   readonly random: Random;
   readonly sink: EventSink;
   readonly policy: () => DispositionPolicy;
-  /** Told when a host got into line by itself. */
+  /** Called when a backoff has ended, which may have queued a host. */
   readonly queued: () => void;
 }
 
@@ -32,9 +32,9 @@ export class Enqueuer {
   }
 
   /**
-   * Records a node that was not known, if it fits.
+   * Creates a host for an unknown node. The node is dropped if it needs a queue slot and the queue is full.
    *
-   * @param sightedAt monotonic milliseconds; default now
+   * @param sightedAt monotonic milliseconds; defaults to now
    */
   admit(node: SightedNode, sightedAt: number = this.#options.clock.monotonic()): void {
     const { hosts } = this.#options;
@@ -44,17 +44,17 @@ export class Enqueuer {
     else hosts.admitBackingOff(host, delayMs, () => this.#onBackoffEnded(host));
   }
 
-  /** Ends a hold because the node booted anew. */
+  /** Ends a hold early because the node has rebooted. */
   endHold(host: Host): void {
     const delayMs = this.#delayMs(host);
     if (delayMs === undefined) this.#options.hosts.requeue(host, 'NEW_BOOT');
     else this.backOff(host, delayMs);
   }
 
-  /** Has a host wait before it is queued again. */
+  /** Delays a host for `ms` before it is queued again. */
   backOff(host: Host, ms: number): void {
     const { hosts, staleness } = this.#options;
-    // It will be too old by then; those of a whole fleet would fill the memory meanwhile.
+    // Discard an inventory that will expire during the backoff. Keeping one per node would waste memory.
     if (ms >= inventoryTtlIntervals * staleness.intervalMs && host.fetched !== undefined) {
       const { inventory: _, ...kept } = host.fetched;
       host.fetched = kept;
@@ -74,7 +74,7 @@ export class Enqueuer {
     return this.#options.counters.activationBackoffLeftMs(host.identity) ?? this.#loopBackoffMs(host);
   }
 
-  /** Milliseconds for which a looping host is to back off; undefined where it does not loop. */
+  /** Returns the backoff in milliseconds if the node is in a provisioning loop, otherwise undefined. */
   #loopBackoffMs({ identity, node }: Host): number | undefined {
     const { counters, sink, policy, random } = this.#options;
     const times = counters.sighted(identity, node.bootId);

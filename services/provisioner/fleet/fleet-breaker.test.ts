@@ -1,4 +1,4 @@
-// What a helper that fails for every node does to the fleet (design, section 7).
+// Tests how the helper's circuit breaker affects the fleet.
 
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
@@ -11,21 +11,21 @@ import type { HelperFailure } from '../run/helper-breaker.js';
 const helperFailed: HelperFailure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' };
 const cancelled = (cause: 'BREAKER' | 'PAUSED'): Outcome => ({ kind: 'CANCELLED', cause });
 
-/** Runs that ask the helper, and do as they are told. */
+/** A fleet whose runs report helper results to the breaker on demand. */
 class Bench extends FleetBench {
   constructor(workers: number, limit: number, names: string) {
     super({ workers }, limit);
     for (const name of names) this.fleet.handle(sighted(name));
   }
 
-  /** The run of that node that goes on. */
+  /** Returns the node's active run. */
   run(name: string): FakeRun {
     const run = this.runs.open.find(({ task }) => task.node.identity === name);
-    if (run === undefined) throw new Error(`no run of ${name} goes on`);
+    if (run === undefined) throw new Error(`${name} has no active run`);
     return run;
   }
 
-  /** The helper fails for the nodes, one after the other. */
+  /** Fails the helper call of each node in turn. */
   async fails(...names: string[]): Promise<void> {
     for (const name of names) {
       const run = this.run(name);
@@ -34,8 +34,8 @@ class Bench extends FleetBench {
     }
   }
 
-  /** Whoever was told to stop does, in the order of the names. */
-  async giveBack(...names: string[]): Promise<void> {
+  /** Ends the runs that the breaker interrupted, in the given order. */
+  async cancel(...names: string[]): Promise<void> {
     for (const name of names) {
       const run = this.run(name);
       expect(run.interruptions).toEqual(['BREAKER']);
@@ -44,7 +44,7 @@ class Bench extends FleetBench {
     }
   }
 
-  /** The helper answers the run of the node, which goes on. */
+  /** Reports a usable helper reply. The node's run continues. */
   async answers(name: string): Promise<void> {
     this.run(name);
     this.breaker.answered();
@@ -61,8 +61,8 @@ class Bench extends FleetBench {
     return this.runs.open.map(({ task }) => task.node.identity).sort();
   }
 
-  get inLine(): string[] {
-    const names = new Set(this.fleet.hostReader.page(everybody).hosts.map(({ identity }) => identity));
+  get queued(): string[] {
+    const names = new Set(this.fleet.hostReader.page(allHosts).hosts.map(({ identity }) => identity));
     return [...this.fleet.hostReader.queuePositions(names).keys()];
   }
 
@@ -71,10 +71,10 @@ class Bench extends FleetBench {
   }
 }
 
-const everybody = { after: '', prefix: '', states: undefined, size: 1_000 };
+const allHosts = { after: '', prefix: '', states: undefined, size: 1_000 };
 
-describe('a helper that fails for every node', () => {
-  it('stops all runs at the limit; those below it have failed, and the one that opened it has not', async () => {
+describe('a fleet whose helper keeps failing', () => {
+  it('stops starting runs at the limit, and cancels the run that opened the breaker', async () => {
     const bench = new Bench(1, 3, 'abcde');
     await bench.fails('a', 'b', 'c');
     expect(['a', 'b', 'c'].map((name) => bench.outcomesOf(name))).toEqual([
@@ -83,19 +83,19 @@ describe('a helper that fails for every node', () => {
       ['CANCELLED'],
     ]);
     expect(bench.running).toEqual([]);
-    expect(bench.inLine).toEqual(['c', 'd', 'e']);
+    expect(bench.queued).toEqual(['c', 'd', 'e']);
     expect(bench.fleet.status.busyWorkers).toBe(0);
   });
 
-  it('has all runs give their worker back, to the head of the queue in the order that they had', async () => {
+  it('returns interrupted hosts to the head of the queue in their original order', async () => {
     const bench = new Bench(4, 1, 'abcdefg');
     await bench.fails('b');
-    await bench.giveBack('d', 'a', 'c');
+    await bench.cancel('d', 'a', 'c');
     expect(bench.running).toEqual([]);
-    expect(bench.inLine).toEqual(['a', 'b', 'c', 'd', 'e', 'f', 'g']);
+    expect(bench.queued).toEqual(['a', 'b', 'c', 'd', 'e', 'f', 'g']);
   });
 
-  it('lets those that have their reply go on', async () => {
+  it('lets runs that already have a helper reply finish', async () => {
     const bench = new Bench(2, 1, 'abc');
     await bench.fails('a');
     bench.run('b').end(provisioned);
@@ -104,10 +104,10 @@ describe('a helper that fails for every node', () => {
     expect(bench.running).toEqual([]);
   });
 
-  it('is tried with one host at a time, each time another, and no host fails', async () => {
+  it('probes with a different host each time and fails none of them', async () => {
     const bench = new Bench(4, 1, 'abc');
     await bench.fails('a');
-    await bench.giveBack('b', 'c');
+    await bench.cancel('b', 'c');
     const probes: (string | undefined)[] = [];
     for (let probe = 0; probe < 6; probe++) {
       const name = await bench.next();
@@ -121,7 +121,7 @@ describe('a helper that fails for every node', () => {
     );
   });
 
-  it('leaves the failures of nodes as they were', async () => {
+  it('does not count cancelled runs as node failures', async () => {
     const bench = new Bench(1, 2, 'a');
     await bench.end(failure());
     bench.fleet.handle(sighted('a'));
@@ -139,10 +139,10 @@ describe('a helper that fails for every node', () => {
     ]);
   });
 
-  it('works again at the first reply: every worker takes a host at once', async () => {
+  it('fills all workers after the first usable reply', async () => {
     const bench = new Bench(3, 1, 'abcdef');
     await bench.fails('a');
-    await bench.giveBack('b', 'c');
+    await bench.cancel('b', 'c');
     expect(await bench.next()).toBe('a');
     await bench.answers('a');
     expect(bench.running).toEqual(['a', 'b', 'c']);
@@ -154,7 +154,7 @@ describe('a helper that fails for every node', () => {
     expect(bench.sink.of('BREAKER_CLOSED')).toHaveLength(1);
   });
 
-  it('is tried with the next host at once where a probe says nothing of it', async () => {
+  it('probes with the next host immediately if a probe does not reach the helper', async () => {
     const bench = new Bench(1, 1, 'abc');
     await bench.fails('a');
     expect(await bench.next()).toBe('a');
@@ -169,21 +169,21 @@ describe('a helper that fails for every node', () => {
     expect(bench.running).toEqual(['d']);
   });
 
-  it('keeps a host that an operator wants run in the queue', async () => {
+  it('keeps a host queued even if an operator requests a run', async () => {
     const bench = new Bench(1, 1, 'ab');
     await bench.fails('a');
-    const wish = { identity: sighted('a').node.identity, force: false };
-    expect(bench.fleet.requests.provision(wish)).toBe('DONE');
+    const request = { identity: sighted('a').node.identity, force: false };
+    expect(bench.fleet.requests.provision(request)).toBe('DONE');
     expect(bench.running).toEqual([]);
     expect(await bench.next()).toBe('a');
     await bench.fails('a');
-    expect(bench.inLine).toEqual(['b', 'a']);
+    expect(bench.queued).toEqual(['b', 'a']);
   });
 
-  it('is not tried while an operator has paused, and then with one host again', async () => {
+  it('does not probe while paused, and resumes with a single probe', async () => {
     const bench = new Bench(2, 1, 'abc');
     await bench.fails('a');
-    await bench.giveBack('b');
+    await bench.cancel('b');
     expect(await bench.next()).toBe('a');
     bench.fleet.pause();
     expect(bench.run('a').interruptions).toEqual(['PAUSED']);
@@ -192,10 +192,10 @@ describe('a helper that fails for every node', () => {
     bench.fleet.resume();
     expect(bench.running).toEqual(['a']);
     await bench.fails('a');
-    expect(bench.inLine).toEqual(['b', 'c', 'a']);
+    expect(bench.queued).toEqual(['b', 'c', 'a']);
   });
 
-  it('lets a host go that has left, and one that is released while it is the probe', async () => {
+  it('probes with the next host if the probing host is released', async () => {
     const bench = new Bench(1, 1, 'ab');
     await bench.fails('a');
     expect(await bench.next()).toBe('a');
@@ -205,7 +205,7 @@ describe('a helper that fails for every node', () => {
     expect(bench.sink.of('HOST_RELEASED').map(({ identity }) => identity)).toEqual(['a']);
   });
 
-  it('is not tried by a provisioner that stops', async () => {
+  it('does not probe while stopping', async () => {
     const bench = new Bench(1, 1, 'ab');
     await bench.fails('a');
     await bench.fleet.stop(20_000);

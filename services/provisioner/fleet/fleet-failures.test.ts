@@ -9,8 +9,8 @@ import {
 } from '../../../test/support/harnesses/fleet-harness.js';
 import { boot, gone, sighted } from '../../../test/support/node-events.js';
 
-describe('failures', () => {
-  it('are released twice and admitted again by a later sighting, then back off', async () => {
+describe('a failing host', () => {
+  it('is released and readmitted twice, then backs off', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const failures of [1, 2]) {
@@ -32,7 +32,7 @@ describe('failures', () => {
     expect(bench.sink.of('HOST_QUEUED').at(-1)?.cause).toBe('RETRIED');
   });
 
-  it('keep the inventory of a host that backs off only where it will be of use', async () => {
+  it('keeps its inventory only if it will still be valid after the backoff', async () => {
     const bench = new FleetBench();
     const { inventory } = new FakeNode(bench.clock);
     const inventoryAfter = async (retryAfterMs: number) => {
@@ -55,7 +55,7 @@ describe('failures', () => {
     expect(await inventoryAfter(2 * intervalMs)).toBeUndefined();
   });
 
-  it('release a host that was not sighted while it backed off', async () => {
+  it('is released if it was not sighted during its backoff', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -65,7 +65,7 @@ describe('failures', () => {
     expect(bench.sink.of('HOST_RELEASED')).toMatchObject([{ identity: 'a', cause: 'NOT_SIGHTED' }]);
   });
 
-  it('end backing off when the node leaves, and note its new boot', async () => {
+  it('is released if its node leaves during the backoff, and keeps backing off after a reboot', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b']) {
@@ -81,8 +81,8 @@ describe('failures', () => {
   });
 });
 
-describe('a node that is about to stop, and never does,', () => {
-  it('is run at its next sighting twice, and then backs off as after failures', async () => {
+describe('a node that always claims to be shutting down', () => {
+  it('is retried twice on its next sighting, then backs off', async () => {
     const bench = new FleetBench();
     for (let times = 0; times < 3; times++) {
       bench.fleet.handle(sighted('a'));
@@ -98,8 +98,8 @@ describe('a node that is about to stop, and never does,', () => {
   });
 });
 
-describe('a node that boots anew in every run', () => {
-  it('is run again at once twice, and then backs off as after failures', async () => {
+describe('a node that reboots during every run', () => {
+  it('is retried immediately twice, then backs off', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     for (let times = 0; times < 3; times++) await bench.end(supersededByBoot);
@@ -115,7 +115,7 @@ describe('a node that boots anew in every run', () => {
     expect(bench.runs.all).toHaveLength(4);
   });
 
-  it('does so also where each Identify names another boot', async () => {
+  it('backs off if each Identify returns a different boot', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     for (let times = 0; times < 3; times++) {
@@ -125,7 +125,7 @@ describe('a node that boots anew in every run', () => {
     expect(bench.fleet.status.hosts.BACKING_OFF).toBe(1);
   });
 
-  it('does so also where discovery sights each boot', async () => {
+  it('backs off if discovery sights each boot', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     for (let times = 0; times < 3; times++) {
@@ -136,8 +136,8 @@ describe('a node that boots anew in every run', () => {
   });
 });
 
-describe('a node that shows another certificate than that of its last sighting', () => {
-  it('is not run again before it is sighted again, and then at once', async () => {
+describe('a node whose certificate differs from its last sighting', () => {
+  it('is retried only after its next sighting', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a', 1, { certificateSha256: 'cc' }));
@@ -148,7 +148,7 @@ describe('a node that shows another certificate than that of its last sighting',
     expect(bench.runs.last.task.node).toMatchObject({ bootId: boot(2), certificateSha256: 'dd' });
   });
 
-  it('is queued again where its new boot was sighted meanwhile', async () => {
+  it('is requeued if its new boot was sighted during the run', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a', 1, { certificateSha256: 'cc' }));
@@ -176,15 +176,15 @@ describe('a stale host', () => {
   });
 });
 
-describe('a provision loop', () => {
-  it('is noticed at the third comeback within an hour, and backs off', async () => {
+describe('a provisioning loop', () => {
+  it('is detected at the third return within an hour, and causes a backoff', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
-    for (const comeback of [1, 2]) {
+    for (const round of [1, 2]) {
       await bench.end(provisioned);
-      fleet.handle(sighted('a', 1 + comeback));
-      expect(bench.runs.all).toHaveLength(1 + comeback);
+      fleet.handle(sighted('a', 1 + round));
+      expect(bench.runs.all).toHaveLength(1 + round);
     }
     await bench.end(provisioned);
     await bench.clock.advance(60_000);
@@ -203,7 +203,7 @@ describe('a provision loop', () => {
     expect(bench.runs.all).toHaveLength(4);
   });
 
-  it('is also a node that refuses to restart because it would come back', async () => {
+  it('is detected if the node refuses configurations that enable provisioning', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (let times = 0; times < 3; times++) {

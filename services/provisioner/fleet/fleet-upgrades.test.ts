@@ -19,7 +19,7 @@ async function upgradedBench(): Promise<FleetBench> {
 }
 
 describe('a node that was upgraded', () => {
-  it('is released, told with both versions, and run with its next boot', async () => {
+  it('is released, reports both versions, and is run again in its next boot', async () => {
     const bench = await upgradedBench();
     expect(bench.sink.of('RUN_FINISHED')).toMatchObject([
       {
@@ -36,16 +36,16 @@ describe('a node that was upgraded', () => {
     expect(bench.fleet.status.hosts.HELD).toBe(1);
   });
 
-  it('is told apart where nobody could say what became of the upgrade', async () => {
+  it('reports that the upgrade is unsettled if its result is unknown', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     await bench.end({ kind: 'UPGRADED', from: '1.0', to: '2.0', unsettled: true });
     expect(bench.sink.of('RUN_FINISHED')[0]?.message).toBe(
-      'from 1.0 to 2.0; the upgrade is not settled: only the next run will tell',
+      'from 1.0 to 2.0; the upgrade is not settled: the next run checks the version',
     );
   });
 
-  it('is not run in the boot that it left, for a minute', async () => {
+  it('is not run in its old boot for a minute', async () => {
     const bench = await upgradedBench();
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle({ type: 'STARTUP', node: node('a') });
@@ -57,7 +57,7 @@ describe('a node that was upgraded', () => {
     expect(bench.runs.all).toHaveLength(2);
   });
 
-  it('is not disturbed in its next boot by late news of the one that it left', async () => {
+  it('is unaffected in its new boot by late events from the old one', async () => {
     const bench = await upgradedBench();
     bench.fleet.handle(sighted('a', 2));
     bench.fleet.handle(sighted('a'));
@@ -69,13 +69,13 @@ describe('a node that was upgraded', () => {
     expect(bench.fleet.status.hosts.HELD).toBe(1);
   });
 
-  it('leaves others alone that say the same boot', async () => {
+  it('does not block another node with the same boot ID', async () => {
     const bench = await upgradedBench();
     bench.fleet.handle(sighted('b'));
     expect(bench.runs.all).toHaveLength(2);
   });
 
-  it('whose next boot was sighted before the run had ended is admitted at once', async () => {
+  it('is readmitted immediately if its new boot was sighted during the run', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(sighted('a', 2));
@@ -85,7 +85,7 @@ describe('a node that was upgraded', () => {
     expect(bench.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
   });
 
-  it('and was sighted so while nobody is admitted, is not', async () => {
+  it('is not readmitted while the fleet is paused', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(sighted('a', 2));
@@ -94,7 +94,7 @@ describe('a node that was upgraded', () => {
     expect(bench.fleet.status.hosts.QUEUED).toBe(0);
   });
 
-  it('and has left again meanwhile is released', async () => {
+  it('is released if its new boot has already gone', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(sighted('a', 2));
@@ -104,7 +104,7 @@ describe('a node that was upgraded', () => {
     expect(bench.runs.all).toHaveLength(1);
   });
 
-  it('ends a row of failures', async () => {
+  it('has its consecutive failures reset', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     await bench.end(upgradeFailed());
@@ -115,20 +115,20 @@ describe('a node that was upgraded', () => {
     expect(bench.sink.of('RUN_FINISHED').at(-1)).toMatchObject({ nextState: 'HELD', failuresInRow: 1 });
   });
 
-  it('brings the versions of its upgrades to the next run, until it is provisioned', async () => {
+  it('passes its previous versions to each run until it is provisioned', async () => {
     const bench = new FleetBench();
-    const told: unknown[] = [];
+    const versions: unknown[] = [];
     for (const [index, outcome] of [upgraded('1.0'), upgraded('1.1'), provisioned, upgraded()].entries()) {
       bench.fleet.handle(sighted('a', index + 1));
-      told.push(bench.runs.last.task.upgradedFrom);
+      versions.push(bench.runs.last.task.upgradedFrom);
       await bench.end(outcome);
     }
-    expect(told).toEqual([[], ['1.0'], ['1.0', '1.1'], []]);
+    expect(versions).toEqual([[], ['1.0'], ['1.0', '1.1'], []]);
   });
 });
 
 describe('a node whose upgrade failed', () => {
-  it('is held for a minute, told with the reason, and then as after failures', async () => {
+  it('is held for a minute, then released, then backs off', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     await bench.end(upgradeFailed());
@@ -146,7 +146,7 @@ describe('a node whose upgrade failed', () => {
     ]);
   });
 
-  it('is run again at once when it boots anew', async () => {
+  it('is retried immediately after a reboot', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     await bench.end(upgradeFailed());

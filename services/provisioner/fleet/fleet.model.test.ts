@@ -1,4 +1,5 @@
-// Any order of sightings, departures, ends of runs, failures of the helper, pauses and time keeps the promises of design, section 5.
+// Property test: the fleet's invariants hold for any sequence of node events, run outcomes, helper failures, pauses
+// and delays.
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -82,48 +83,48 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-class World extends FleetBench {
+class Simulation extends FleetBench {
   paused = false;
   #startedWhenPaused = 0;
   /** Runs that had started when the breaker opened; undefined while it is closed. */
   #startedWhenOpened: number | undefined;
-  #looked = 0;
-  /** By node and boot: until when nobody runs it. */
+  #checkedRuns = 0;
+  /** The monotonic time until which each upgraded boot must not be run, keyed by node and boot. */
   readonly #upgraded = new Map<string, number>();
 
   constructor(incumbentAnswers: boolean) {
     super({ workers, queueLimit, isStillThere: () => Promise.resolve(incumbentAnswers) }, breakerLimit);
   }
 
-  async take(what: Step): Promise<void> {
-    switch (what.do) {
+  async take(action: Step): Promise<void> {
+    switch (action.do) {
       case 'SIGHT':
         this.fleet.handle(
-          sighted(what.name, what.boot, { discovery: what.discovery, address: what.address }),
+          sighted(action.name, action.boot, { discovery: action.discovery, address: action.address }),
         );
         break;
       case 'LEAVE':
-        this.fleet.handle(gone(what.name, what.boot));
+        this.fleet.handle(gone(action.name, action.boot));
         break;
       case 'COME_UP': {
-        const run = this.runs.open.find(({ task }) => task.node.identity === what.name);
-        this.fleet.handle(cameUp(what.name, what.boot, what.ofItsRun ? run?.runId : undefined));
+        const run = this.runs.open.find(({ task }) => task.node.identity === action.name);
+        this.fleet.handle(cameUp(action.name, action.boot, action.ofItsRun ? run?.runId : undefined));
         break;
       }
       case 'END':
-        this.#end(this.runs.open[what.run], what.outcome);
+        this.#end(this.runs.open[action.run], action.outcome);
         break;
       case 'HELPER_FAILS':
-        this.#helperFails(this.runs.open[what.run]);
+        this.#helperFails(this.runs.open[action.run]);
         break;
       case 'HELPER_ANSWERS': {
-        const run = this.runs.open[what.run];
+        const run = this.runs.open[action.run];
         if (run !== undefined && this.breaker.allowsCall(run.runId)) this.breaker.answered();
         break;
       }
       case 'IDENTIFY': {
-        const run = this.runs.open[what.run];
-        if (run !== undefined) run.bootId ??= sighted('x', what.boot).node.bootId;
+        const run = this.runs.open[action.run];
+        if (run !== undefined) run.bootId ??= sighted('x', action.boot).node.bootId;
         break;
       }
       case 'PAUSE':
@@ -136,7 +137,7 @@ class World extends FleetBench {
         this.fleet.resume();
         break;
       case 'WAIT':
-        await this.clock.advance(what.ms);
+        await this.clock.advance(action.ms);
     }
     await settle();
     this.check();
@@ -151,10 +152,12 @@ class World extends FleetBench {
     expect(open.length).toBeLessThanOrEqual(workers);
     expect([busyWorkers, hosts.RUNNING]).toEqual([open.length, open.length]);
     expect(hosts.QUEUED, 'queue and hosts agree').toBe(queued);
-    expect(queued, 'only who comes back from a run exceeds the limit').toBeLessThanOrEqual(
+    expect(queued, 'only hosts requeued from a run exceed the limit').toBeLessThanOrEqual(
       queueLimit + workers,
     );
-    expect(this.knownByEvents(), 'every host is told of').toBe(Object.values(hosts).reduce((a, b) => a + b));
+    expect(this.knownByEvents(), 'events account for every host').toBe(
+      Object.values(hosts).reduce((a, b) => a + b),
+    );
     expect(this.sink.of('RUN_FINISHED').length).toBe(this.sink.of('RUN_STARTED').length - open.length);
     if (this.paused)
       expect(this.runs.all.length, 'nothing starts while paused').toBe(this.#startedWhenPaused);
@@ -172,7 +175,7 @@ class World extends FleetBench {
     run.end(outcome);
   }
 
-  /** Whoever was told that the helper fails gives the worker back. */
+  /** Fails a run's helper call, and ends the runs that the breaker interrupts. */
   #helperFails(run: FakeRun | undefined): void {
     if (run === undefined || !this.breaker.allowsCall(run.runId)) return;
     run.end(this.breaker.failed(run.runId, { kind: 'FAILED', reason: 'HELPER_EXIT', message: '' }));
@@ -192,14 +195,14 @@ class World extends FleetBench {
   }
 
   #checkNewRuns(): void {
-    for (const { task } of this.runs.all.slice(this.#looked)) {
+    for (const { task } of this.runs.all.slice(this.#checkedRuns)) {
       const until = this.#upgraded.get(`${task.node.identity} ${task.node.bootId}`) ?? 0;
       expect(until, 'a boot that was upgraded is not run').toBeLessThanOrEqual(this.clock.monotonic());
     }
-    this.#looked = this.runs.all.length;
+    this.#checkedRuns = this.runs.all.length;
   }
 
-  /** How many hosts are known, as who reads the events would count. */
+  /** Counts the hosts as an event subscriber would. */
   knownByEvents(): number {
     const known = new Set<string>();
     for (const event of this.sink.events) {
@@ -209,17 +212,17 @@ class World extends FleetBench {
     return known.size;
   }
 
-  /** Lets everything come to its end, with no more news. */
-  async wind(): Promise<void> {
+  /** Finishes all runs and timers without further node events, and checks that no host remains. */
+  async drain(): Promise<void> {
     await this.take({ do: 'RESUME' });
     this.breaker.answered();
     await settle();
     await this.#endAllRuns();
-    // Long enough for every wait; who was sighted short of that is run once more.
+    // Outlast every hold and backoff. A recently sighted host may be run once more.
     await this.take({ do: 'WAIT', ms: dayMs });
     await this.#endAllRuns();
     await this.take({ do: 'WAIT', ms: dayMs });
-    expect(this.fleet.status.hosts, 'nobody is forgotten in a state').toEqual({
+    expect(this.fleet.status.hosts, 'no host is stuck in a state').toEqual({
       QUEUED: 0,
       RUNNING: 0,
       HELD: 0,
@@ -235,12 +238,12 @@ class World extends FleetBench {
   }
 }
 
-it('keeps its promises whatever happens in whatever order', async () => {
+it('keeps the fleet invariants for any sequence of steps', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), fc.boolean(), async (steps, incumbentAnswers) => {
-      const world = new World(incumbentAnswers);
-      for (const what of steps) await world.take(what);
-      await world.wind();
+      const simulation = new Simulation(incumbentAnswers);
+      for (const action of steps) await simulation.take(action);
+      await simulation.drain();
     }),
     { numRuns: 300 },
   );

@@ -14,7 +14,7 @@ describe('admission', () => {
     expect(bench.sink.types).toEqual(['HOST_QUEUED', 'RUN_STARTED']);
   });
 
-  it('keeps the turn of a host that is sighted again, and takes over what is new', async () => {
+  it('keeps the queue position and updates the details when a host is sighted again', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b', 'c']) fleet.handle(sighted(name));
@@ -25,7 +25,7 @@ describe('admission', () => {
     );
   });
 
-  it('forgets who left while it was queued', async () => {
+  it('releases a queued host whose node has left', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b', 'c', 'd']) fleet.handle(sighted(name));
@@ -39,7 +39,7 @@ describe('admission', () => {
     ]);
   });
 
-  it('does not care for a boot that was replaced', async () => {
+  it('ignores events from a replaced boot', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
@@ -50,7 +50,7 @@ describe('admission', () => {
     expect(bench.runs.last.task.node).toMatchObject({ bootId: boot(2), address: '192.0.2.9:1' });
   });
 
-  it('drops, counts and forgets who does not fit, and admits it later', async () => {
+  it('drops a node if the queue is full, and admits it on a later sighting', async () => {
     const bench = new FleetBench({ queueLimit: 1 });
     const { fleet } = bench;
     for (const name of ['a', 'b', 'c']) fleet.handle(sighted(name));
@@ -62,7 +62,7 @@ describe('admission', () => {
     expect(bench.ran).toEqual(['a', 'b', 'c']);
   });
 
-  it('of a conflict only tells', () => {
+  it('only emits NODE_CONFLICT for a conflict event', () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     const newcomer = { newcomerAddress: '192.0.2.7:1', newcomerBootId: boot(2) };
@@ -98,7 +98,7 @@ describe('a running host', () => {
     expect(bench.runs.last.interruptions).toEqual(['SUPERSEDED']);
   });
 
-  it('takes over what is sighted of a boot later than the one that its Identify found', async () => {
+  it('keeps a sighted boot that is newer than the one Identify returned', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -109,7 +109,7 @@ describe('a running host', () => {
     expect(bench.runs.last.task.node).toMatchObject({ bootId: boot(3), address: '192.0.2.9:1' });
   });
 
-  it('is settled by the word of its node that it came up with the configuration of this run', () => {
+  it('settles its run when the node reports starting with the configuration of that run', () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -120,7 +120,7 @@ describe('a running host', () => {
     expect(bench.runs.last.interruptions).toEqual([]);
   });
 
-  it('keeps what was fetched for the next run of the same boot', async () => {
+  it('keeps fetched data for the next run of the same boot', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -134,7 +134,7 @@ describe('a running host', () => {
     expect(bench.runs.last.task.fetched).toBeUndefined();
   });
 
-  it('loses what was fetched when it waits again and a new boot is sighted', async () => {
+  it('discards fetched data if a new boot is sighted after it is requeued', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -145,7 +145,7 @@ describe('a running host', () => {
     expect(bench.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
   });
 
-  it('is let go when its turn comes again and it has left', async () => {
+  it('is released instead of rerun if its node has left', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -157,7 +157,7 @@ describe('a running host', () => {
 });
 
 describe('a hold', () => {
-  it('keeps the same boot out until it is over', async () => {
+  it('prevents another run of the same boot until it expires', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -192,7 +192,7 @@ describe('a hold', () => {
     expect(bench.runs.last.task.node.bootId).toBe(boot(2));
   });
 
-  it('does not end with a boot that came up configured while the run was still busy', async () => {
+  it('continues if the node started with its configuration during the run', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -202,7 +202,7 @@ describe('a hold', () => {
     expect(bench.runs.all).toHaveLength(1);
   });
 
-  it('does not end when the node comes up configured in a new boot', async () => {
+  it('continues if the node starts with its configuration after the run', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -213,7 +213,7 @@ describe('a hold', () => {
     expect(bench.runs.all).toHaveLength(1);
   });
 
-  it('that ends with a full queue is a drop', async () => {
+  it('drops the host if it ends while the queue is full', async () => {
     const bench = new FleetBench({ queueLimit: 1 });
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -226,8 +226,8 @@ describe('a hold', () => {
   });
 });
 
-describe('a new boot that another discovery service names', () => {
-  it('takes over where the incumbent does not answer', async () => {
+describe('a node reported by another discovery service', () => {
+  it('takes over if the incumbent does not answer', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
@@ -237,7 +237,7 @@ describe('a new boot that another discovery service names', () => {
     expect(bench.runs.last.task.node).toMatchObject(elsewhere);
   });
 
-  it('changes nothing and is told as a conflict where the incumbent answers', async () => {
+  it('only causes NODE_CONFLICT if the incumbent answers', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));
@@ -264,8 +264,8 @@ describe('a new boot that another discovery service names', () => {
       gone('b', 1, 'SHUTDOWN', { ...elsewhere, certificateSha256: 'ee' }),
     ],
     ['that another boot of it is configured', cameUp('b', 2, undefined, 'd1', elsewhere)],
-  ])('cannot move or remove an incumbent that answers by reporting %s', async (_name, event) => {
-    const bench = new FleetBench({ onProvisioned: () => expect.fail('nobody came up') });
+  ])('cannot move or remove a live incumbent by reporting %s', async (_name, event) => {
+    const bench = new FleetBench({ onProvisioned: () => expect.fail('onProvisioned must not be called') });
     const { fleet } = bench;
     fleet.handle(sighted('a'));
     const seen = sighted('b', 1, { certificateSha256: 'cc' });
@@ -278,7 +278,7 @@ describe('a new boot that another discovery service names', () => {
     expect(bench.runs.last.task.node).toEqual(seen.node);
   });
 
-  it('is doubted likewise where the service is the same and was restarted: it has met nobody', async () => {
+  it('is also checked if the same discovery service has restarted', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     const { address } = elsewhere;
@@ -294,7 +294,7 @@ describe('a new boot that another discovery service names', () => {
     expect(bench.runs.last.task.node).toEqual(incumbent.node);
   });
 
-  it('is believed where it is the incumbent itself that another service hears', async () => {
+  it('is accepted if its boot and certificate match the incumbent', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b']) fleet.handle(sighted(name, 1, { certificateSha256: 'cc' }));
@@ -302,7 +302,7 @@ describe('a new boot that another discovery service names', () => {
     expect(fleet.status.hosts.QUEUED).toBe(0);
   });
 
-  it('is believed to have come up where nobody else has its name', async () => {
+  it('is reported as provisioned if no live node owns its identity', async () => {
     const arrived: string[] = [];
     const { fleet } = new FleetBench({ onProvisioned: ({ node }) => arrived.push(node.bootId) });
     fleet.handle(cameUp('a', 1));
@@ -314,7 +314,7 @@ describe('a new boot that another discovery service names', () => {
     expect(arrived).toEqual([boot(1), boot(3), boot(5)]);
   });
 
-  it('takes over from no boot but the one that was asked', async () => {
+  it('is checked again if the incumbent rebooted during the liveness check', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
@@ -328,7 +328,7 @@ describe('a new boot that another discovery service names', () => {
     expect(bench.sink.of('NODE_CONFLICT')).toHaveLength(1);
   });
 
-  it('is admitted where the incumbent was released in the meantime', async () => {
+  it('is admitted if the incumbent was released in the meantime', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
@@ -340,7 +340,7 @@ describe('a new boot that another discovery service names', () => {
 });
 
 describe('a pause', () => {
-  it('keeps the queue, refreshes who is known, admits nobody and starts nothing', async () => {
+  it('keeps the queue and updates known hosts, but admits no nodes and starts no runs', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
@@ -359,7 +359,7 @@ describe('a pause', () => {
 });
 
 describe('a stop', () => {
-  it('interrupts and hurries the runs, starts nothing and waits for their end', async () => {
+  it('interrupts runs, shortens their deadlines, starts no more and waits for them', async () => {
     const bench = new FleetBench({ workers: 2 });
     const { fleet } = bench;
     for (const name of ['a', 'b', 'c']) fleet.handle(sighted(name));
@@ -381,8 +381,8 @@ describe('a stop', () => {
   });
 });
 
-describe('the numbers', () => {
-  it('say how long the first in line has waited', async () => {
+describe('the fleet status', () => {
+  it('reports how long the oldest queued host has waited', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     expect(fleet.status.oldestQueuedMs).toBe(0);
@@ -396,7 +396,7 @@ describe('the numbers', () => {
     });
   });
 
-  it('count the wait anew from the tail, and on from the head', async () => {
+  it('resets the wait for a host requeued at the tail, but not at the head', async () => {
     const bench = new FleetBench();
     const { fleet } = bench;
     fleet.handle(sighted('a'));

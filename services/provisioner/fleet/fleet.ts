@@ -1,5 +1,4 @@
-// The fleet: what the provisioner knows of its nodes, and what becomes of them (design, section 5). Ties
-// the table of admission, the records, the workers and the table of outcomes together.
+// The fleet: applies node events to hosts through the admission table, and schedules runs on the workers.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
@@ -23,27 +22,27 @@ import { UpgradedBoots } from './upgraded-boots.js';
 import { Workers } from './workers.js';
 
 export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBack'> {
-  /** Runs that go on at once. */
+  /** The maximum number of concurrent runs. */
   readonly workers: number;
-  /** Hosts that the queue holds. */
+  /** The maximum number of queued hosts. */
   readonly queueLimit: number;
   readonly holdMs: number;
   readonly backoffMaxMs: number;
   readonly clock: Clock;
   readonly random: Random;
   readonly staleness: StalenessPolicy;
-  /** The same that runs tell of the helper. */
+  /** Must be the same breaker that runs report helper results to. */
   readonly breaker: Breaker;
   readonly startRun: StartRun;
   readonly isStillThere: LivenessCheck;
-  /** Told of each node that came up configured, unless another that is there has its name. */
+  /** Called when a node has started with a configuration, unless another live node owns its identity. */
   readonly onProvisioned: (event: ProvisionedEvent) => void;
-  /** Told of each host that is forgotten, as it was. */
+  /** Called just before a host is released. */
   readonly onRelease?: (host: HostView, cause: ReleaseCause) => void;
   readonly sink: EventSink;
 }
 
-/** The fleet in numbers, at this moment. */
+/** A snapshot of the fleet's counts. */
 export interface FleetStatus {
   readonly hosts: Readonly<Record<HostState, number>>;
   readonly queued: number;
@@ -54,9 +53,7 @@ export interface FleetStatus {
 type HostEvent = Sighting | NodeGoneEvent | ProvisionedEvent;
 
 export class Fleet {
-  /** For those who only look. */
   readonly hostReader: HostReader;
-  /** For operators. */
   readonly requests: OperatorRequests;
   readonly #clock: Clock;
   readonly #sink: EventSink;
@@ -119,7 +116,7 @@ export class Fleet {
     };
   }
 
-  /** Takes what a discovery service says of a node. */
+  /** Applies an event from a discovery service. */
   handle(event: NodeEvent): void {
     if (event.type === 'CONFLICT') this.#publishConflict(event);
     else this.#apply(event);
@@ -131,7 +128,7 @@ export class Fleet {
     this.#counters.confirmed(identity);
   }
 
-  /** Admits nobody, starts nothing, and interrupts the runs before their point of no return. */
+  /** Stops admitting nodes and starting runs, and interrupts runs that are before their point of no return. */
   pause(): void {
     this.#paused = true;
     this.#workers.interrupt('PAUSED');
@@ -142,7 +139,7 @@ export class Fleet {
     this.#workers.fill();
   }
 
-  /** Starts nothing any more and waits for the end of the runs, which are told that they have `graceMs`. */
+  /** Stops starting runs, gives active runs `graceMs` to finish, and waits for them. */
   async stop(graceMs: number): Promise<void> {
     this.#stopping = true;
     await this.#workers.stop(graceMs);
@@ -150,10 +147,10 @@ export class Fleet {
     this.#upgradedBoots.stopPurging();
   }
 
-  /** @param deadBoot the boot that was asked and did not answer, where one was */
+  /** @param deadBoot the incumbent's boot, if it has just failed a liveness check */
   #apply(event: HostEvent, deadBoot?: BootId): void {
     const { identity, bootId } = event.node;
-    // It makes room for the boot with the release that it was told to change to, which may not be sighted yet.
+    // A boot that was just upgraded counts as replaced, even if its successor has not been sighted yet.
     const isReplaced = this.#upgradedBoots.has(identity, bootId);
     const host = this.#hosts.get(identity);
     if (host === undefined) {
@@ -203,7 +200,7 @@ export class Fleet {
     }
   }
 
-  /** Another discovery service names another boot: two machines under one name, or the node moved on. */
+  /** Resolves a competing claim to an identity: it is a conflict if the incumbent still answers, else a new boot. */
   #checkIncumbent(host: Host, event: HostEvent): void {
     const incumbent = host.node;
     this.#incumbents.check(incumbent, (isAlive) => {
@@ -225,16 +222,17 @@ export class Fleet {
 }
 
 /**
- * Whether another discovery service than the host's own, or that one restarted, speaks of another boot than the host
- * is in. A boot is known by its certificate too: its id is no secret, and a service that has not met the node cannot
- * tell who speaks for it.
+ * Returns true if a different or restarted discovery service reports a boot other than the host's current one.
+ *
+ * The certificate is compared too, because a boot ID is not secret and a discovery service that has never seen the
+ * node cannot detect an impostor.
  */
 function claimsIdentity(host: Host, { node }: HostEvent): boolean {
   if (node.discovery === host.node.discovery && node.epoch === host.node.epoch) return false;
   return node.bootId !== host.boots.current || node.certificateSha256 !== host.node.certificateSha256;
 }
 
-/** The node came up with the configuration of the run that is still busy with it. */
+/** Settles the host's active run if the node reports that it started with that run's configuration. */
 function settleRun(host: Host, event: HostEvent): void {
   if (event.type !== 'PROVISIONED' || host.state.kind !== 'RUNNING') return;
   const { run } = host.state;

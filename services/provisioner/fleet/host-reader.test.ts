@@ -13,8 +13,8 @@ const all: HostQuery = { after: '', prefix: '', states: undefined, size: 1_000 }
 
 const names = (hosts: readonly HostView[]) => hosts.map((host): string => host.identity);
 
-describe('a host as others see it', () => {
-  it('says in which state it is, since when and until when', async () => {
+describe('a host view', () => {
+  it('has the state, with its start and end times', async () => {
     const bench = new FleetBench();
     const a = identity('a');
     const start = bench.clock.now();
@@ -50,7 +50,7 @@ describe('a host as others see it', () => {
     });
   });
 
-  it('shows the version that was fetched for as long as that boot lives', async () => {
+  it('has the fetched version until the node reboots', async () => {
     const bench = new FleetBench();
     const b = identity('b');
     bench.fleet.handle(sighted('b'));
@@ -62,7 +62,7 @@ describe('a host as others see it', () => {
     expect(bench.fleet.hostReader.get(b)?.version).toBe('');
   });
 
-  it('is stale where no run would start any more', async () => {
+  it('is stale if the last sighting is too old for a run', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(sighted('b'));
@@ -70,16 +70,16 @@ describe('a host as others see it', () => {
     expect(bench.fleet.hostReader.get(identity('b'))?.isStale).toBe(true);
   });
 
-  it('is told as it was when it is forgotten', async () => {
-    const forgotten: [string, HostState, string][] = [];
+  it('is passed to onRelease with the state before the release', async () => {
+    const released: [string, HostState, string][] = [];
     const bench = new FleetBench({
-      onRelease: ({ identity: name, state }, cause) => forgotten.push([name, state, cause]),
+      onRelease: ({ identity: name, state }, cause) => released.push([name, state, cause]),
     });
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(sighted('b'));
     bench.fleet.handle(gone('b'));
     await bench.end(failure());
-    expect(forgotten).toEqual([
+    expect(released).toEqual([
       ['b', 'QUEUED', 'GONE'],
       ['a', 'RUNNING', 'RUN_FINISHED'],
     ]);
@@ -88,7 +88,7 @@ describe('a host as others see it', () => {
 });
 
 describe('a page of hosts', () => {
-  it('has those behind the one before, in order of identity, and says whether there are more', () => {
+  it('continues after the previous page in identity order, and reports whether more follow', () => {
     const bench = new FleetBench({ workers: 0 });
     for (const name of ['c', 'a', 'e', 'b', 'd']) bench.fleet.handle(sighted(name));
     const { hostReader } = bench.fleet;
@@ -102,7 +102,7 @@ describe('a page of hosts', () => {
     expect(hostReader.page({ ...all, after: 'z' })).toEqual({ hosts: [], more: false });
   });
 
-  it('has those that begin with the prefix and are in one of the states', () => {
+  it('is filtered by prefix and state', () => {
     const bench = new FleetBench();
     for (const name of ['web2', 'web1', 'db1', 'web10', 'x']) bench.fleet.handle(sighted(name));
     const { hostReader } = bench.fleet;
@@ -113,14 +113,14 @@ describe('a page of hosts', () => {
   });
 });
 
-it('places in the queue are those of the turns', () => {
+it('reports queue positions in dequeue order', () => {
   const bench = new FleetBench({ workers: 0, queueLimit: 4 });
   const at = (source: number) => ({ address: `192.0.2.${source}:1` });
   for (const name of ['a', 'b', 'c']) bench.fleet.handle(sighted(name, 1, at(1)));
   bench.fleet.handle(sighted('d', 1, at(2)));
-  const places = bench.fleet.hostReader.queuePositions(new Set(['a', 'b', 'd', 'x'].map(identity)));
-  // Over half full turns go round the sources.
-  expect([...places]).toEqual([
+  const positions = bench.fleet.hostReader.queuePositions(new Set(['a', 'b', 'd', 'x'].map(identity)));
+  // The queue is more than half full, so it is round-robin by source.
+  expect([...positions]).toEqual([
     ['a', 1],
     ['d', 2],
     ['b', 3],

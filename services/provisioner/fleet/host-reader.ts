@@ -1,5 +1,4 @@
-// The hosts as others may look at them: what is so at this moment, with all times in Unix milliseconds. Nothing that is
-// given out changes the fleet.
+// Read-only snapshots of hosts, with times converted to Unix milliseconds.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
@@ -11,37 +10,36 @@ import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
 import type { StalenessPolicy } from './staleness.js';
 
-/** The run that works on a host. */
+/** A host's active run. */
 export interface RunView {
   readonly runId: RunId;
   readonly fence: bigint;
   readonly progress: RunProgress;
 }
 
-/** A host as it stands. */
 export interface HostView {
   readonly identity: Identity;
   readonly state: HostState;
   readonly since: number;
-  /** When the state ends by itself; undefined where it does not. */
+  /** When the hold or backoff ends; undefined in other states. */
   readonly until: number | undefined;
-  /** As last sighted. */
+  /** The node's latest sighting. */
   readonly node: SightedNode;
-  /** Of the agent's release; empty where it was not fetched in this boot. */
+  /** The agent's version; empty if it has not been fetched from this boot. */
   readonly version: string;
   readonly admittedAt: number;
   readonly lastSightedAt: number;
-  /** True where that was too long ago for a run to start, and no operator wants one. */
+  /** True if the last sighting is too old for a run to start and no operator request is pending. */
   readonly isStale: boolean;
-  /** Set where it is RUNNING. */
+  /** Set if the state is RUNNING. */
   readonly run: RunView | undefined;
 }
 
 export interface HostQuery {
-  /** The identity that the page begins behind; empty for the first. */
+  /** The page starts after this identity; empty for the first page. */
   readonly after: string;
   readonly prefix: string;
-  /** States, of which one must match; undefined for all. */
+  /** The states to include; undefined for all. */
   readonly states: ReadonlySet<HostState> | undefined;
   readonly size: number;
 }
@@ -71,12 +69,12 @@ export class HostReader {
     return host && this.view(host);
   }
 
-  /** Known or not, as far as it is remembered. */
+  /** Returns the node's consecutive failures, even if its host has been released. */
   failuresInRow(identity: Identity): number {
     return this.#options.counters.failuresInRow(identity);
   }
 
-  /** The versions from which its last upgrades in a row started, as far as is remembered. */
+  /** Returns the starting versions of the node's recent consecutive upgrades. */
   upgradedFrom(identity: Identity): readonly string[] {
     return this.#options.counters.upgradedFrom(identity);
   }
@@ -94,7 +92,7 @@ export class HostReader {
     return { hosts: found, more: false };
   }
 
-  /** The places in the queue of those of the nodes that are in it, 1 for the next. One walk, whoever is asked for. */
+  /** Returns the 1-based position of each given node that is queued. Scans the queue at most once. */
   queuePositions(identities: ReadonlySet<Identity>): ReadonlyMap<Identity, number> {
     const queuePositions = new Map<Identity, number>();
     if (identities.size === 0) return queuePositions;
@@ -124,7 +122,7 @@ export class HostReader {
     };
   }
 
-  /** The moment of the clock that jumps at which the other one showed this. */
+  /** Converts monotonic milliseconds to Unix milliseconds. */
   #toWallClock(monotonic: number): number {
     const { clock } = this.#options;
     return clock.now() - (clock.monotonic() - monotonic);

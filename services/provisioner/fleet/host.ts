@@ -15,52 +15,52 @@ export interface Deadline {
 
 export type HostStateData =
   | { readonly kind: 'QUEUED' }
-  /** `boot` is the one that the run was given; Identify may have named another. */
+  /** `boot` is the boot that the run started with; Identify may have returned a different one. */
   | { readonly kind: 'RUNNING'; readonly run: RunInProgress; readonly boot: BootId }
   | { readonly kind: 'HELD'; readonly end: Deadline }
   | { readonly kind: 'BACKING_OFF'; readonly end: Deadline };
 
-/** What an operator wants of a host. */
+/** An operator's pending request for a host. */
 export type OperatorRequest =
-  /** That it is run. Kept until a run that was started for it has ended in any way but back in the queue. */
+  /** Run the host. The request lasts until a run ends without requeueing the host. */
   | {
       readonly kind: 'PROVISION';
-      /** Overtake a fence that is far ahead of the clock. */
+      /** Override a fence that is far ahead of the clock. */
       readonly force: boolean;
-      /** True where they said where the node is, and it answered there. */
+      /** True if the operator supplied an address and the node answered there. */
       readonly addressOverridden: boolean;
     }
-  /** That it is forgotten when its run has ended. */
+  /** Release the host when its run ends. */
   | { readonly kind: 'RELEASE' };
 
 export interface Host {
   readonly identity: Identity;
   readonly boots: Boots;
-  /** As last sighted. */
+  /** The node's latest sighting. */
   node: SightedNode;
   /** Monotonic milliseconds. */
   readonly admittedAt: number;
-  /** When it came into its state, monotonic milliseconds. */
+  /** When the host entered its current state, in monotonic milliseconds. */
   since: number;
   /** Monotonic milliseconds. */
   lastSightedAt: number;
   /** Monotonic milliseconds; kept when the host goes back to the head of the queue. */
   queuedAt: number;
-  /** Which in the order of all that were taken from the queue; kept when the host goes back to the head of the queue. */
+  /** Sequence number assigned when the host is dequeued. It orders hosts that go back to the head of the queue. */
   dequeueOrder: number;
-  /** Set where the node went away, or came up configured, since it was last sighted. */
+  /** Set if the node has gone, or has started with a configuration, since its last sighting. */
   left: 'GONE' | 'CONFIGURED' | undefined;
-  /** What runs fetched from the current boot. */
+  /** Data that earlier runs fetched from the current boot. */
   fetched: Fetched | undefined;
-  /** Of the agent's release, as last fetched from the current boot; empty where it was not. */
+  /** The agent's version; empty if it has not been fetched from the current boot. */
   version: string;
-  /** True where the current boot was provisioned. */
+  /** True if the current boot has been provisioned. */
   provisioned: boolean;
   request: OperatorRequest | undefined;
   state: HostStateData;
 }
 
-/** The record of a node that was not known, to be queued. */
+/** Creates a host in the QUEUED state. `now` is in monotonic milliseconds. */
 export function newHost(node: SightedNode, now: number): Host {
   return {
     identity: node.identity,
@@ -80,13 +80,13 @@ export function newHost(node: SightedNode, now: number): Host {
   };
 }
 
-/** The IP address that a host is sighted at: what its turn in the queue is counted by. */
+/** Returns the node's address without the port. The queue uses it as the key for fair scheduling. */
 export function sourceOf(node: SightedNode): string {
   const colon = node.address.lastIndexOf(':');
   return colon < 0 ? node.address : node.address.slice(0, colon);
 }
 
-/** Stores what an event says of a node, for the next run. The state does not change. */
+/** Updates a host from a node event without changing its state. */
 export function recordEvent(
   host: Host,
   event: Sighting | NodeGoneEvent | ProvisionedEvent,
@@ -114,7 +114,7 @@ export function recordEvent(
   host.node = node;
 }
 
-/** Stores what an operator's call has found a node to be, whatever was heard of it before. The state does not change. */
+/** Updates a host from an operator's Identify call, which overrides earlier sightings. The state does not change. */
 export function recordIdentified(host: Host, node: SightedNode, now: number): void {
   if (host.boots.current !== node.bootId) clearBootData(host);
   host.boots.makeCurrent(node.bootId);
@@ -124,7 +124,6 @@ export function recordIdentified(host: Host, node: SightedNode, now: number): vo
   host.node = node;
 }
 
-/** What is known of one boot says nothing of another. */
 function clearBootData(host: Host): void {
   host.fetched = undefined;
   host.version = '';
@@ -132,7 +131,7 @@ function clearBootData(host: Host): void {
   if (host.request?.kind === 'PROVISION') host.request = { ...host.request, addressOverridden: false };
 }
 
-/** Where an operator has met a boot counts for more than where discovery hears of it, until it has been run. */
+/** An operator-supplied address overrides sighted addresses for the same boot until the request has been run. */
 function keepOverriddenAddress({ node: known, request }: Host, node: SightedNode): SightedNode {
   const sameBoot = node.bootId === known.bootId && node.certificateSha256 === known.certificateSha256;
   const keeps = sameBoot && request?.kind === 'PROVISION' && request.addressOverridden;
@@ -140,20 +139,20 @@ function keepOverriddenAddress({ node: known, request }: Host, node: SightedNode
 }
 
 /**
- * Takes over the boot that a run's Identify named, which may be sighted only later: Identify is the truth
- * (design, section 5).
+ * Records the boot that the active run's Identify call returned. Identify is authoritative, and the sighting of that
+ * boot may arrive later.
  *
- * @returns the boot that the run works on, or the current one where the host is not running
+ * @returns the boot that the run is working on, or the current boot if the host is not running
  */
 export function learnBootOfRun(host: Host): BootId {
   if (host.state.kind !== 'RUNNING') return host.node.bootId;
   const { run, boot } = host.state;
-  const named = run.bootId;
-  if (named === undefined || named === boot) return boot;
-  if (host.boots.relation(named) === 'NEW') {
+  const identified = run.bootId;
+  if (identified === undefined || identified === boot) return boot;
+  if (host.boots.relation(identified) === 'NEW') {
     const current = host.boots.current === boot;
-    host.boots.insertAfter(boot, named);
-    if (current) host.node = { ...host.node, bootId: named };
+    host.boots.insertAfter(boot, identified);
+    if (current) host.node = { ...host.node, bootId: identified };
   }
-  return named;
+  return identified;
 }

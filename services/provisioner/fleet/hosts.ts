@@ -1,5 +1,5 @@
-// The records of the fleet, and every way from one state to another: queue, counts and deadlines cannot
-// disagree with a host's state, because only this file moves them. When to move is decided elsewhere.
+// The host table and all state transitions. Making every transition here keeps the queue, the counts and the timers
+// consistent with each host's state.
 
 import { createRequire } from 'node:module';
 import type sortedBtree from 'sorted-btree';
@@ -20,7 +20,7 @@ export interface HostsOptions {
   readonly clock: Clock;
   readonly sink: EventSink;
   readonly queueLimit: number;
-  /** Told of each host that is forgotten, while it still is as it was. */
+  /** Called just before a host is released, while its state is still intact. */
   readonly onRelease?: (host: Host, cause: ReleaseCause) => void;
 }
 
@@ -52,7 +52,7 @@ export class Hosts {
     return this.#sorted.values(start);
   }
 
-  /** The hosts that wait, in the order of their turns as things are. Not to be used across changes. */
+  /** Iterates over the queued hosts in dequeue order. Invalid once the queue changes. */
   queuedInOrder(): Iterable<Host> {
     return this.#queue.inOrder();
   }
@@ -65,18 +65,17 @@ export class Hosts {
     return this.#queue.size;
   }
 
-  /** Whether another host fits the queue. */
   get hasCapacity(): boolean {
     return this.#queue.hasCapacity;
   }
 
-  /** Milliseconds for which the oldest in line has waited; 0 where none waits. */
+  /** How long the oldest queued host has waited, in milliseconds; 0 if the queue is empty. */
   get oldestQueuedMs(): number {
     const oldest = this.#queue.oldest;
     return oldest === undefined ? 0 : this.#clock.monotonic() - oldest.queuedAt;
   }
 
-  /** Records a node and queues it. One that does not fit is not recorded, but counted as dropped. */
+  /** Adds and queues a host. If the queue is full, the host is counted as dropped instead. */
   admit(host: Host, cause: QueueCause = 'ADMITTED'): void {
     if (!this.#queue.hasCapacity) {
       this.#drops.add(host.identity);
@@ -86,13 +85,13 @@ export class Hosts {
     this.#enqueue(host, 'TAIL', cause);
   }
 
-  /** Records a node that is to back off before it may be queued. */
+  /** Adds a host in the BACKING_OFF state. */
   admitBackingOff(host: Host, ms: number, onEnd: () => void): void {
     this.#record(host);
     this.backOff(host, ms, onEnd);
   }
 
-  /** Queues a host whose hold or backing off is over. One that does not fit is released and counted. */
+  /** Queues a host after a hold or backoff. If the queue is full, the host is released and counted as dropped. */
   requeue(host: Host, cause: QueueCause): void {
     if (!this.#queue.hasCapacity) {
       this.#drops.add(host.identity);
@@ -102,12 +101,12 @@ export class Hosts {
     this.#enqueue(host, 'TAIL', cause);
   }
 
-  /** Queues a host that comes back from a run: it always fits. */
+  /** Queues a host after its run, even if the queue is full. */
   requeueFromRun(host: Host, at: 'HEAD' | 'TAIL', cause: QueueCause): void {
     this.#enqueue(host, at, cause);
   }
 
-  /** Takes the next host from the queue. Whoever calls runs, holds or releases it in the same turn. */
+  /** Dequeues the next host. The caller must synchronously move it to another state or release it. */
   take(): Host | undefined {
     return this.#queue.take();
   }
@@ -117,7 +116,7 @@ export class Hosts {
   }
 
   hold(host: Host, ms: number): void {
-    // What was fetched serves no more: a hold ends with a release or with another boot.
+    // The fetched data is no longer needed: a hold ends with either a release or a new boot.
     host.fetched = undefined;
     const end = this.#deadline(ms, () => this.release(host, 'HOLD_OVER'));
     this.#move(host, { kind: 'HELD', end });
@@ -167,7 +166,7 @@ export class Hosts {
     host.since = this.#clock.monotonic();
   }
 
-  /** Undoes what a state holds on to. */
+  /** Removes the host from the queue or cancels its timer, depending on its current state. */
   #leave(host: Host): void {
     const state = host.state;
     switch (state.kind) {

@@ -13,7 +13,7 @@ import { Counters } from './counters.js';
 const a = identity('a');
 const restartUnsettled = { kind: 'PROVISIONED', unsettled: true } as const;
 
-async function cutOff(bench: FleetBench, bootNumber = 1) {
+async function failAfterConfigure(bench: FleetBench, bootNumber = 1) {
   bench.fleet.handle(sighted('a', bootNumber));
   const { runId } = bench.runs.last;
   await bench.end(failure('RPC_FAILED'), undefined, 'CONFIGURED');
@@ -26,23 +26,23 @@ function messages(bench: FleetBench): string[] {
 }
 
 describe('a node that a run configured and could not restart', () => {
-  it('is run again by one that knows, and says so when it is done', async () => {
+  it('passes the incomplete run to the next run, whose message names it', async () => {
     const bench = new FleetBench();
-    const runId = await cutOff(bench);
+    const runId = await failAfterConfigure(bench);
     bench.fleet.handle(sighted('a'));
     expect(bench.runs.last.task.incompleteRun).toBe(runId);
     await bench.end(provisioned);
     expect(messages(bench).at(-1)).toBe(`run ${runId} had configured it and could not restart it`);
   });
 
-  it('likewise where it has booted anew in provisioning mode', async () => {
+  it('keeps the incomplete run after a reboot into provisioning mode', async () => {
     const bench = new FleetBench();
-    const runId = await cutOff(bench);
+    const runId = await failAfterConfigure(bench);
     bench.fleet.handle(sighted('a', 2));
     expect(bench.runs.last.task.incompleteRun).toBe(runId);
   });
 
-  it('says perhaps where nobody knew whether it was configured', async () => {
+  it('is reported as perhaps configured if the result of Configure is unknown', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     const { runId } = bench.runs.last;
@@ -50,23 +50,23 @@ describe('a node that a run configured and could not restart', () => {
     bench.fleet.handle(sighted('a'));
     await bench.end(restartUnsettled);
     expect(messages(bench).at(-1)).toBe(
-      `the restart is not settled: only its confirmation will tell; run ${runId} had perhaps configured it and could not restart it`,
+      `the restart is not settled: check that the node confirms the run; run ${runId} had perhaps configured it and could not restart it`,
     );
   });
 
-  it('is remembered through runs that come to nothing, and of two the later', async () => {
+  it('keeps the latest incomplete run across deferred runs', async () => {
     const bench = new FleetBench();
-    await cutOff(bench);
-    const later = await cutOff(bench);
+    await failAfterConfigure(bench);
+    const later = await failAfterConfigure(bench);
     bench.fleet.handle(sighted('a'));
     await bench.end({ kind: 'DEFERRED', by: 'HELPER', message: 'later', retryAfterMs: undefined });
     bench.fleet.handle(sighted('a'));
     expect(bench.runs.last.task.incompleteRun).toBe(later);
   });
 
-  it('is no news any more once a run has restarted it', async () => {
+  it('has no incomplete run once a later run restarts it', async () => {
     const bench = new FleetBench();
-    await cutOff(bench);
+    await failAfterConfigure(bench);
     bench.fleet.handle(sighted('a'));
     await bench.end(provisioned);
     bench.fleet.handle(sighted('a', 2));
@@ -75,35 +75,35 @@ describe('a node that a run configured and could not restart', () => {
     expect(messages(bench).at(-1)).toBe('');
   });
 
-  it('is none any more once it came up by itself', async () => {
+  it('has no incomplete run once it restarts by itself', async () => {
     const bench = new FleetBench();
-    const runId = await cutOff(bench);
+    const runId = await failAfterConfigure(bench);
     bench.fleet.handle(cameUp('a', 2, runId));
     bench.fleet.handle(sighted('a', 3));
     expect(bench.runs.last.task.incompleteRun).toBeUndefined();
   });
 
-  it('is not cleared by old news of a boot before, such as another snapshot of what came up of late', async () => {
+  it('keeps the incomplete run if a snapshot replays a report from an earlier boot', async () => {
     const bench = new FleetBench();
     bench.fleet.handle(sighted('a'));
     await bench.end(provisioned);
     bench.fleet.handle(cameUp('a', 2, bench.runs.last.runId));
-    const runId = await cutOff(bench, 3);
+    const runId = await failAfterConfigure(bench, 3);
     bench.fleet.handle(cameUp('a', 2, bench.runs.all[0]?.runId));
     bench.fleet.handle(sighted('a', 3));
     expect(bench.runs.last.task.incompleteRun).toBe(runId);
   });
 
-  it('is told of also where its new configuration is confirmed before the run has ended', async () => {
+  it('reports the incomplete run even if the next run is confirmed before it ends', async () => {
     const bench = new FleetBench();
-    const runId = await cutOff(bench);
+    const runId = await failAfterConfigure(bench);
     bench.fleet.handle(sighted('a'));
     bench.fleet.handle(cameUp('a', 2, bench.runs.last.runId));
     await bench.end(provisioned);
     expect(messages(bench).at(-1)).toContain(runId);
   });
 
-  it('is also one whose restart was never settled, in the boot that was to end', async () => {
+  it('keeps a run with an unsettled restart only while it stays in the same boot', async () => {
     for (const bootNumber of [1, 2]) {
       const bench = new FleetBench();
       bench.fleet.handle(sighted('a'));
@@ -116,8 +116,8 @@ describe('a node that a run configured and could not restart', () => {
   });
 });
 
-describe('which run was cut off', () => {
-  it('is forgotten two hours after', async () => {
+describe('an incomplete run', () => {
+  it('expires after two hours', async () => {
     const clock = new FakeClock();
     const counters = new Counters(clock);
     const run = { runId: newRunId(), certain: true };

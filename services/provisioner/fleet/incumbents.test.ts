@@ -4,47 +4,47 @@ import { node } from '../../../test/support/node-events.js';
 import type { SightedNode } from '../model/node-event.js';
 import { Incumbents } from './incumbents.js';
 
-/** Answers when told to. */
-class Asked {
+/** A liveness check that the test resolves by hand. */
+class FakeCheck {
   readonly names: string[] = [];
-  readonly answers: ((there: boolean) => void)[] = [];
+  readonly answers: ((alive: boolean) => void)[] = [];
 
-  readonly isStillThere = (sighted: SightedNode): Promise<boolean> => {
+  readonly isAlive = (sighted: SightedNode): Promise<boolean> => {
     this.names.push(sighted.identity);
     return new Promise((resolve) => this.answers.push(resolve));
   };
 }
 
-describe('incumbents', () => {
-  it('are asked one question at a time', async () => {
-    const asked = new Asked();
-    const incumbents = new Incumbents(asked.isStillThere);
-    const heard: boolean[] = [];
-    incumbents.check(node('a'), (there) => heard.push(there));
-    incumbents.check(node('a'), (there) => heard.push(there));
-    expect(asked.names).toEqual(['a']);
-    asked.answers[0]?.(true);
+describe('Incumbents', () => {
+  it('runs one check per node at a time', async () => {
+    const fake = new FakeCheck();
+    const incumbents = new Incumbents(fake.isAlive);
+    const results: boolean[] = [];
+    incumbents.check(node('a'), (alive) => results.push(alive));
+    incumbents.check(node('a'), (alive) => results.push(alive));
+    expect(fake.names).toEqual(['a']);
+    fake.answers[0]?.(true);
     await settle();
-    expect(heard).toEqual([true]);
-    incumbents.check(node('a'), (there) => heard.push(there));
-    expect(asked.names).toEqual(['a', 'a']);
+    expect(results).toEqual([true]);
+    incumbents.check(node('a'), (alive) => results.push(alive));
+    expect(fake.names).toEqual(['a', 'a']);
   });
 
-  it('are asked some at once, the others after them', async () => {
-    const asked = new Asked();
-    const incumbents = new Incumbents(asked.isStillThere, 2);
+  it('queues checks beyond the concurrency limit', async () => {
+    const fake = new FakeCheck();
+    const incumbents = new Incumbents(fake.isAlive, 2);
     for (const name of ['a', 'b', 'c']) incumbents.check(node(name), () => {});
-    expect(asked.names).toEqual(['a', 'b']);
-    asked.answers[0]?.(false);
+    expect(fake.names).toEqual(['a', 'b']);
+    fake.answers[0]?.(false);
     await settle();
-    expect(asked.names).toEqual(['a', 'b', 'c']);
+    expect(fake.names).toEqual(['a', 'b', 'c']);
   });
 
-  it('are gone where asking fails', async () => {
-    const heard: boolean[] = [];
+  it('treats a node as dead if its check throws', async () => {
+    const results: boolean[] = [];
     const incumbents = new Incumbents(() => Promise.reject(new Error('no route')));
-    incumbents.check(node('a'), (there) => heard.push(there));
+    incumbents.check(node('a'), (alive) => results.push(alive));
     await settle();
-    expect(heard).toEqual([false]);
+    expect(results).toEqual([false]);
   });
 });

@@ -1,11 +1,11 @@
-// Asks incumbents whether they are still there, before a newcomer that another discovery service names
-// takes over their record (design, section 5). One question at a time per node, some nodes at once.
+// Checks whether the node that owns an identity (the incumbent) is still alive before another boot takes over its
+// host. Runs one check per node at a time, with a limit on concurrent checks.
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { SightedNode } from '../model/node-event.js';
 import { LinkedList } from './linked-list.js';
 
-/** Whether a node still answers with its boot, on its pinned certificate. */
+/** Resolves to true if the node still answers with the same boot and its pinned certificate. */
 export type LivenessCheck = (node: SightedNode) => Promise<boolean>;
 
 const defaultConcurrency = 64;
@@ -18,7 +18,7 @@ interface PendingCheck {
 export class Incumbents {
   readonly #isAlive: LivenessCheck;
   readonly #concurrency: number;
-  /** Nodes that are being asked or wait to be. */
+  /** Nodes whose check is running or waiting. */
   readonly #inProgress = new Set<Identity>();
   readonly #waiting = new LinkedList<PendingCheck>();
   #active = 0;
@@ -28,7 +28,7 @@ export class Incumbents {
     this.#concurrency = concurrency;
   }
 
-  /** Asks, unless a question to this node is open already; then the newcomer's next sighting asks again. */
+  /** Starts a check. Does nothing if one is in progress for this node; the newcomer's next sighting retries. */
   check(node: SightedNode, onResult: (alive: boolean) => void): void {
     if (this.#inProgress.has(node.identity)) return;
     this.#inProgress.add(node.identity);

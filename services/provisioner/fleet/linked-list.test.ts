@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { LinkedList } from './linked-list.js';
 
 describe('a linked list', () => {
-  it('keeps the order of both ends and forgets what was removed', () => {
+  it('keeps insertion order and omits removed values', () => {
     const list = new LinkedList<string>();
     list.push('a');
     const b = list.push('b');
@@ -17,12 +17,12 @@ describe('a linked list', () => {
     expect(list.first).toBeUndefined();
   });
 
-  it('does not touch a place of another list', () => {
+  it('ignores a node from another list', () => {
     const one = new LinkedList<string>();
     const other = new LinkedList<string>();
-    const place = one.push('a');
+    const node = one.push('a');
     other.push('b');
-    other.remove(place);
+    other.remove(node);
     expect([...one, ...other]).toEqual(['a', 'b']);
   });
 });

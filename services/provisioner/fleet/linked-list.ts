@@ -1,6 +1,6 @@
-// A doubly linked list: first, last, and removal of any place, all in constant time.
+// A doubly linked list with constant-time push, shift and removal.
 
-/** A place in a list. It belongs to the list that made it. */
+/** A handle for removing a value from the list that returned it. */
 export interface ListNode<T> {
   readonly value: T;
 }
@@ -24,7 +24,7 @@ export class LinkedList<T> {
     return this.#first?.value;
   }
 
-  /** Adds at the tail. */
+  /** Appends a value. */
   push(value: T): ListNode<T> {
     const link: Link<T> = { value, previous: this.#last, next: undefined, in: this };
     if (this.#last === undefined) this.#first = link;
@@ -34,14 +34,14 @@ export class LinkedList<T> {
     return link;
   }
 
-  /** Takes the first value out; undefined where there is none. */
+  /** Removes and returns the first value; undefined if the list is empty. */
   shift(): T | undefined {
     const first = this.#first;
     if (first !== undefined) this.remove(first);
     return first?.value;
   }
 
-  /** Takes a place out. A place that was taken out already, or of another list, changes nothing. */
+  /** Removes a node. Does nothing if it was already removed or belongs to another list. */
   remove(node: ListNode<T>): void {
     const link = node as Link<T>;
     if (link.in !== this) return;

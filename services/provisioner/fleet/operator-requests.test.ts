@@ -14,18 +14,18 @@ import type { ProvisionParams } from './operator-requests.js';
 const a = identity('a');
 const elsewhere = { address: '198.51.100.7:7430', discovery: 'operator', epoch: '' };
 
-function wish(over: Partial<ProvisionParams> = {}): ProvisionParams {
+function request(over: Partial<ProvisionParams> = {}): ProvisionParams {
   return { identity: a, force: false, ...over };
 }
 
-/** A bench whose one worker is busy, so that others wait. */
+/** Returns a fleet whose only worker is busy, so that further hosts are queued. */
 function busy(over: ConstructorParameters<typeof FleetBench>[0] = {}): FleetBench {
   const bench = new FleetBench(over);
   bench.fleet.handle(sighted('busy'));
   return bench;
 }
 
-/** A bench on which node a has come into a state. */
+/** Returns a fleet in which node `a` is in the given state. */
 async function inState(state: HostState): Promise<FleetBench> {
   const bench = state === 'QUEUED' ? busy() : new FleetBench();
   bench.fleet.handle(sighted('a'));
@@ -41,74 +41,78 @@ function queueCauses({ sink }: FleetBench): string[] {
   return sink.of('HOST_QUEUED').flatMap((event) => (event.identity === a ? [event.cause] : []));
 }
 
-describe('a host that is to be run', () => {
-  it('is admitted where it is not known and was met, and is run', () => {
+describe('a provision request', () => {
+  it('admits and runs an unknown node that has been identified', () => {
     const bench = new FleetBench();
     expect(
-      bench.fleet.requests.provision(wish({ identified: node('a', 1, elsewhere), addressOverridden: true })),
+      bench.fleet.requests.provision(
+        request({ identified: node('a', 1, elsewhere), addressOverridden: true }),
+      ),
     ).toBe('DONE');
     expect(queueCauses(bench)).toEqual(['OPERATOR']);
     expect(bench.runs.last.task).toMatchObject({ node: { address: elsewhere.address } });
     expect(bench.runs.last.task.force).toBeUndefined();
   });
 
-  it('has to be met where it is not known, or was provisioned', async () => {
-    expect(new FleetBench().fleet.requests.provision(wish())).toBe('NOT_IDENTIFIED');
+  it('requires Identify for an unknown or held node', async () => {
+    expect(new FleetBench().fleet.requests.provision(request())).toBe('NOT_IDENTIFIED');
     const held = await inState('HELD');
-    expect(held.fleet.requests.provision(wish())).toBe('NOT_IDENTIFIED');
+    expect(held.fleet.requests.provision(request())).toBe('NOT_IDENTIFIED');
     expect(held.fleet.hostReader.get(a)?.state).toBe('HELD');
   });
 
-  it('is taken out of backing off without being met', async () => {
+  it('ends a backoff without Identify', async () => {
     const bench = await inState('BACKING_OFF');
-    expect(bench.fleet.requests.provision(wish())).toBe('DONE');
+    expect(bench.fleet.requests.provision(request())).toBe('DONE');
     expect(queueCauses(bench)).toEqual(['ADMITTED', 'OPERATOR']);
     expect(bench.ran).toEqual(['a', 'a']);
   });
 
-  it('is run again where it was provisioned and is in provisioning mode all the same', async () => {
+  it('runs a held host again if its node is in provisioning mode', async () => {
     const bench = await inState('HELD');
     bench.fleet.handle(gone('a'));
-    expect(bench.fleet.requests.provision(wish({ identified: node('a') }))).toBe('DONE');
+    expect(bench.fleet.requests.provision(request({ identified: node('a') }))).toBe('DONE');
     expect(bench.ran).toEqual(['a', 'a']);
     expect(bench.runs.open).toHaveLength(1);
   });
 
-  it('keeps its turn where it waits', async () => {
+  it('keeps the position of a queued host', async () => {
     const bench = await inState('QUEUED');
     bench.fleet.handle(sighted('b'));
-    expect(bench.fleet.requests.provision(wish({ force: true }))).toBe('DONE');
+    expect(bench.fleet.requests.provision(request({ force: true }))).toBe('DONE');
     expect(queueCauses(bench)).toEqual(['ADMITTED']);
     await bench.end(provisioned);
     expect(bench.runs.last.task).toMatchObject({ node: { identity: 'a' }, force: true });
   });
 
-  it('is left alone where a run works on it', async () => {
+  it('does not affect a running host', async () => {
     const bench = await inState('RUNNING');
     expect(
-      bench.fleet.requests.provision(wish({ identified: node('a', 2, elsewhere), addressOverridden: true })),
+      bench.fleet.requests.provision(
+        request({ identified: node('a', 2, elsewhere), addressOverridden: true }),
+      ),
     ).toBe('DONE');
     expect(bench.runs.last.interruptions).toEqual([]);
     expect(bench.runs.all).toHaveLength(1);
   });
 
-  it('is run however long ago it was sighted', async () => {
+  it('runs a stale host', async () => {
     const bench = busy();
     bench.fleet.handle(sighted('stale'));
-    bench.fleet.requests.provision(wish({ identified: node('a') }));
+    bench.fleet.requests.provision(request({ identified: node('a') }));
     await bench.clock.advance(5 * intervalMs);
     await bench.end(provisioned);
     expect(bench.ran).toEqual(['busy', 'a']);
     expect(bench.sink.of('RUN_FINISHED').map(({ outcome }) => outcome)).toContain('SKIPPED_STALE');
   });
 
-  it('still counts its failures in a row', async () => {
+  it('does not reset the count of consecutive failures', async () => {
     const bench = new FleetBench();
     for (let times = 0; times < 3; times++) {
       bench.fleet.handle(sighted('a'));
       await bench.end(failure());
     }
-    bench.fleet.requests.provision(wish());
+    bench.fleet.requests.provision(request());
     await bench.end(failure());
     expect(bench.sink.of('RUN_FINISHED').at(-1)).toMatchObject({
       nextState: 'BACKING_OFF',
@@ -116,17 +120,17 @@ describe('a host that is to be run', () => {
     });
   });
 
-  it('is not taken for one that comes back by itself', async () => {
+  it('does not count towards a provisioning loop', async () => {
     const bench = new FleetBench();
     for (let times = 1; times <= 6; times++) {
-      bench.fleet.requests.provision(wish({ identified: node('a', times) }));
+      bench.fleet.requests.provision(request({ identified: node('a', times) }));
       await bench.end(provisioned);
     }
     expect(bench.ran).toHaveLength(6);
     expect(bench.sink.of('PROVISION_LOOP')).toEqual([]);
   });
 
-  it('comes back for no fault of its own where an operator has put it back', async () => {
+  it('does not count a reprovisioned node towards a provisioning loop', async () => {
     const bench = new FleetBench();
     for (let times = 1; times <= 6; times++) {
       bench.fleet.handle(sighted('a', times));
@@ -138,39 +142,39 @@ describe('a host that is to be run', () => {
   });
 });
 
-describe('what stands in the way of an operator', () => {
-  it('is a pause, and a stop', async () => {
+describe('a provision request is rejected', () => {
+  it('while the fleet is paused or stopping', async () => {
     const bench = await inState('BACKING_OFF');
     bench.fleet.pause();
     expect(bench.fleet.requests.rejectReason(a)).toBe('PAUSED');
-    expect(bench.fleet.requests.provision(wish())).toBe('PAUSED');
+    expect(bench.fleet.requests.provision(request())).toBe('PAUSED');
     bench.fleet.resume();
     expect(bench.fleet.requests.rejectReason(a)).toBeUndefined();
     void bench.fleet.stop(1_000);
-    expect(bench.fleet.requests.provision(wish())).toBe('STOPPING');
+    expect(bench.fleet.requests.provision(request())).toBe('STOPPING');
     expect(bench.fleet.hostReader.get(a)?.state).toBe('BACKING_OFF');
   });
 
-  it('is a full queue: who is known stays as it is, and nothing counts as dropped', async () => {
+  it('if the queue is full, without changing or dropping any host', async () => {
     const bench = new FleetBench({ queueLimit: 1 });
     bench.fleet.handle(sighted('a'));
     await bench.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 3_600_000 });
     bench.fleet.handle(sighted('busy'));
     bench.fleet.handle(sighted('b'));
-    expect(bench.fleet.requests.provision(wish())).toBe('QUEUE_FULL');
+    expect(bench.fleet.requests.provision(request())).toBe('QUEUE_FULL');
     expect(bench.fleet.hostReader.get(a)?.state).toBe('BACKING_OFF');
-    const c = wish({ identity: identity('c'), identified: node('c') });
+    const c = request({ identity: identity('c'), identified: node('c') });
     expect(bench.fleet.requests.provision(c)).toBe('QUEUE_FULL');
-    expect(bench.fleet.requests.provision(wish({ identity: identity('b'), force: true }))).toBe('DONE');
+    expect(bench.fleet.requests.provision(request({ identity: identity('b'), force: true }))).toBe('DONE');
     expect(bench.sink.of('HOST_DROPPED')).toEqual([]);
     expect(bench.sink.of('HOST_RELEASED')).toEqual([]);
   });
 });
 
-describe('the address of an operator', () => {
-  it('counts for more than that of discovery until the run has ended', async () => {
+describe('an operator-supplied address', () => {
+  it('overrides the sighted address until the run has ended', async () => {
     const bench = busy();
-    bench.fleet.requests.provision(wish({ identified: node('a', 1, elsewhere), addressOverridden: true }));
+    bench.fleet.requests.provision(request({ identified: node('a', 1, elsewhere), addressOverridden: true }));
     bench.fleet.handle(sighted('a'));
     await bench.end(provisioned);
     expect(bench.runs.last.task.node.address).toBe(elsewhere.address);
@@ -182,10 +186,10 @@ describe('the address of an operator', () => {
     expect(bench.fleet.hostReader.get(a)?.node.address).toBe(node('a').address);
   });
 
-  it('is that of a boot: another that is sighted elsewhere is asked for first, as between discovery services', async () => {
+  it('applies to one boot, which another boot replaces only after a liveness check', async () => {
     const bench = busy();
     const met = node('a', 1, elsewhere);
-    bench.fleet.requests.provision(wish({ identified: met, addressOverridden: true }));
+    bench.fleet.requests.provision(request({ identified: met, addressOverridden: true }));
     bench.stillThere.push(met);
     bench.fleet.handle(sighted('a', 2));
     await settle();
@@ -199,10 +203,10 @@ describe('the address of an operator', () => {
     expect(bench.fleet.hostReader.get(a)?.node.address).toBe('192.0.2.99:7430');
   });
 
-  it('makes who answers there the boot that counts, also one that was replaced', async () => {
+  it('makes the identified boot current even if it was replaced', async () => {
     const bench = await inState('QUEUED');
     bench.fleet.handle(sighted('a', 2));
-    bench.fleet.requests.provision(wish({ identified: node('a', 1, elsewhere), addressOverridden: true }));
+    bench.fleet.requests.provision(request({ identified: node('a', 1, elsewhere), addressOverridden: true }));
     await bench.end(provisioned);
     expect(bench.runs.last.task.node).toMatchObject({ bootId: boot(1), address: elsewhere.address });
     bench.fleet.handle(sighted('a', 1));
@@ -210,10 +214,10 @@ describe('the address of an operator', () => {
   });
 });
 
-describe('the wish to overtake a fence', () => {
-  it('lasts until a run was made of it', async () => {
+describe('a forced provision request', () => {
+  it('lasts until a run ends without requeueing the host', async () => {
     const bench = await inState('BACKING_OFF');
-    bench.fleet.requests.provision(wish({ force: true }));
+    bench.fleet.requests.provision(request({ force: true }));
     expect(bench.runs.last.task.force).toBe(true);
     await bench.end(supersededByBoot);
     expect(bench.runs.last.task.force).toBe(true);
@@ -223,9 +227,9 @@ describe('the wish to overtake a fence', () => {
   });
 });
 
-describe('a host that is to be forgotten', () => {
+describe('a release request', () => {
   it.each(['QUEUED', 'HELD', 'BACKING_OFF'] as const)(
-    'is, from %s, and its next sighting admits it',
+    'releases a %s host, and the next sighting admits it again',
     async (state) => {
       const bench = await inState(state);
       expect(bench.fleet.requests.release(a)).toEqual({ previous: state, run: undefined });
@@ -237,11 +241,11 @@ describe('a host that is to be forgotten', () => {
     },
   );
 
-  it('is not known', () => {
+  it('returns undefined for an unknown host', () => {
     expect(new FleetBench().fleet.requests.release(a)).toBeUndefined();
   });
 
-  it('is forgotten when its run, which is cancelled, has ended', async () => {
+  it('cancels the active run and releases the host when the run ends', async () => {
     const bench = await inState('RUNNING');
     const released = bench.fleet.requests.release(a);
     expect(bench.runs.last.interruptions).toEqual(['RELEASED']);
@@ -255,7 +259,7 @@ describe('a host that is to be forgotten', () => {
   });
 
   it.each([provisioned, failure(), supersededByBoot, { kind: 'CANCELLED', cause: 'PAUSED' }] as const)(
-    'is forgotten however its run ends: $kind',
+    'releases the host if its run ends as $kind',
     async (outcome) => {
       const bench = await inState('RUNNING');
       const released = bench.fleet.requests.release(a);
@@ -267,7 +271,7 @@ describe('a host that is to be forgotten', () => {
     },
   );
 
-  it('is not the node that comes up meanwhile', async () => {
+  it('releases the host even if its node starts with the configuration in the meantime', async () => {
     const bench = await inState('RUNNING');
     bench.fleet.requests.release(a);
     bench.fleet.handle(cameUp('a', 2, bench.runs.last.runId));

@@ -1,5 +1,4 @@
-// What operators want of hosts: that one is run now, or forgotten (design, section 10). What the fleet does by itself is
-// the table of admission's matter; how a node is met first, that of who asks here.
+// Applies operator requests to the fleet: provision a host now, or release it.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
@@ -14,9 +13,9 @@ export interface OperatorRequestsOptions {
   readonly hosts: Hosts;
   readonly counters: Counters;
   readonly clock: Clock;
-  /** Why nothing is admitted or started now; undefined where it is. */
+  /** Returns why the fleet is not admitting nodes or starting runs; undefined if it is. */
   readonly blockedReason: () => 'PAUSED' | 'STOPPING' | undefined;
-  /** Told when a host got into line. */
+  /** Called after a host has been queued. */
   readonly queued: () => void;
 }
 
@@ -25,17 +24,17 @@ export type RejectReason = 'PAUSED' | 'STOPPING' | 'QUEUE_FULL';
 
 export interface ProvisionParams {
   readonly identity: Identity;
-  /** Overtake a fence that is far ahead of the clock. */
+  /** Override a fence that is far ahead of the clock. */
   readonly force: boolean;
-  /** The node as it has answered just now, in provisioning mode; undefined where it was not asked. */
+  /** The node, if it has just answered Identify in provisioning mode. */
   readonly identified?: SightedNode;
-  /** True where `met` is at an address that the operator gave. */
+  /** True if the operator supplied the address in `identified`. */
   readonly addressOverridden?: boolean;
 }
 
 export interface ReleaseResult {
   readonly previous: HostState;
-  /** The run that works on it; undefined where none does. The host is released when it has ended. */
+  /** The active run, if there is one. The host is then released when the run ends. */
   readonly run: { readonly runId: RunId; readonly outcome: Promise<OutcomeKind> } | undefined;
 }
 
@@ -46,20 +45,20 @@ export class OperatorRequests {
     this.#options = options;
   }
 
-  /** @returns why a host cannot be queued now, undefined where it can, or a run works on it */
+  /** Returns why the host cannot be queued now. A full queue does not reject a queued or running host. */
   rejectReason(identity: Identity): RejectReason | undefined {
     const { hosts, blockedReason } = this.#options;
     const kind = hosts.get(identity)?.state.kind;
-    const why = blockedReason();
-    if (why !== undefined) return why;
+    const blocked = blockedReason();
+    if (blocked !== undefined) return blocked;
     return kind === 'QUEUED' || kind === 'RUNNING' || hosts.hasCapacity ? undefined : 'QUEUE_FULL';
   }
 
   /**
-   * Has a host run as soon as its turn comes: admits it, or ends its hold or backing off. One that waits keeps its turn,
-   * and one that is run is left alone. Its failures in a row are still counted.
+   * Queues a host, admitting it or ending its hold or backoff as needed. A queued host keeps its position, and a
+   * running host is left alone. The count of consecutive failures is not reset.
    *
-   * @returns NOT_IDENTIFIED where the node has to be asked first: it is not known, or was provisioned
+   * @returns NOT_IDENTIFIED if the node is unknown or held, and the caller must call Identify first
    */
   provision(request: ProvisionParams): RejectReason | 'NOT_IDENTIFIED' | 'DONE' {
     const { hosts } = this.#options;
@@ -84,7 +83,7 @@ export class OperatorRequests {
     return 'DONE';
   }
 
-  /** Forgets a host, so that its next sighting admits it. @returns undefined where it is not known */
+  /** Releases a host, so that its next sighting admits it again. Returns undefined if the host is unknown. */
   release(identity: Identity): ReleaseResult | undefined {
     const { hosts } = this.#options;
     const host = hosts.get(identity);
@@ -101,7 +100,7 @@ export class OperatorRequests {
     return { previous, run: { runId: run.runId, outcome: run.finished.then(({ outcome }) => outcome.kind) } };
   }
 
-  /** A node that an operator has put back into provisioning mode comes back for no fault of its own. */
+  /** Exempts the node's next boot from loop detection, because an operator has reprovisioned it. */
   expectReturn(identity: Identity): void {
     this.#options.counters.expectReturn(identity);
   }

@@ -31,7 +31,7 @@ function newPause(store: PauseStore = new PauseFile(folder)): OperatorPause {
 }
 
 describe("an operator's pause", () => {
-  it('survives a restart, with who asked and why', async () => {
+  it('survives a restart with its caller and message', async () => {
     await newPause().pause('10.0.0.1', 'maintenance');
     const restarted = newPause();
     await restarted.restore();
@@ -40,7 +40,7 @@ describe("an operator's pause", () => {
     expect(sink.events).toEqual([{ type: 'PAUSED', by: '10.0.0.1', message: 'maintenance' }]);
   });
 
-  it('is over after a resume, also for the next start', async () => {
+  it('stays ended after a resume and a restart', async () => {
     const pause = newPause();
     await pause.pause('', '');
     await pause.resume('', 'done');
@@ -51,7 +51,7 @@ describe("an operator's pause", () => {
     expect(await readdir(folder)).toEqual([]);
   });
 
-  it('said twice is said once', async () => {
+  it('ignores a repeated pause or resume', async () => {
     const pause = newPause();
     await pause.pause('', 'first');
     await pause.pause('', 'second');
@@ -62,7 +62,7 @@ describe("an operator's pause", () => {
     expect(sink.types).toEqual(['PAUSED', 'RESUMED']);
   });
 
-  it('is kept as it was last said, however quickly it changes', async () => {
+  it('persists the last of several concurrent changes', async () => {
     const pause = newPause();
     await Promise.all([pause.pause('', 'a'), pause.resume('', ''), pause.pause('', 'b')]);
     const restarted = newPause();
@@ -70,7 +70,7 @@ describe("an operator's pause", () => {
     expect(restarted.record?.message).toBe('b');
   });
 
-  it('takes effect also where it cannot be kept, and says so', async () => {
+  it('takes effect but rejects if it cannot be persisted', async () => {
     const full = new Error('no space left on device');
     const pause = newPause({
       load: () => Promise.resolve(undefined),
@@ -84,18 +84,18 @@ describe("an operator's pause", () => {
   });
 });
 
-describe('the file of a pause', () => {
-  it('is a pause while it is there, also where nobody can read what it says', async () => {
+describe('the pause file', () => {
+  it('counts as a pause even if it cannot be parsed', async () => {
     await writeFile(join(folder, 'paused.json'), '{"since":');
     expect(await new PauseFile(folder).load()).toEqual({ since: 0, by: '', message: '' });
   });
 
-  it('refuses the start, naming the file, where it cannot be read', async () => {
+  it('fails with an error that names the file if it cannot be read', async () => {
     await mkdir(join(folder, 'paused.json'));
     await expect(new PauseFile(folder).load()).rejects.toThrow(join(folder, 'paused.json'));
   });
 
-  it('is not there where the folder is not, and makes the folder when it is needed', async () => {
+  it('tolerates a missing folder and creates it on save', async () => {
     const file = new PauseFile(join(folder, 'state'));
     expect(await file.load()).toBeUndefined();
     await file.clear();

@@ -1,5 +1,4 @@
-// The operator's pause: set and ended by hand, and kept on disk, so that a restart does not end it (design,
-// section 5). What it stops is the fleet's matter.
+// The operator's pause, persisted so that it survives a restart.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { EventSink } from '../model/event.js';
@@ -9,12 +8,12 @@ export interface PauseOptions {
   readonly store: PauseStore;
   readonly clock: Clock;
   readonly sink: EventSink;
-  /** Told when a pause begins, also one that was kept. */
+  /** Called when a pause begins or is restored. */
   readonly paused: () => void;
   readonly resumed: () => void;
 }
 
-/** It took effect, but could not be kept: the next start does not know of it. */
+/** The pause or resume took effect but could not be persisted, so it will not survive a restart. */
 export class PauseNotKeptError extends Error {
   override readonly name = 'PauseNotKeptError';
 }
@@ -22,26 +21,26 @@ export class PauseNotKeptError extends Error {
 export class OperatorPause {
   readonly #options: PauseOptions;
   #record: PauseRecord | undefined;
-  /** Reads and writes of the store, one after the other. */
+  /** Serialises writes to the store. */
   #lastWrite: Promise<void> = Promise.resolve();
 
   constructor(options: PauseOptions) {
     this.#options = options;
   }
 
-  /** What is known of the pause that is on; undefined where none is. */
+  /** The active pause; undefined if not paused. */
   get record(): PauseRecord | undefined {
     return this.#record;
   }
 
-  /** Takes up the pause that was kept, if one was. */
+  /** Restores the stored pause, if there is one. */
   async restore(): Promise<void> {
     this.#record = await this.#options.store.load();
     if (this.#record !== undefined) this.#options.paused();
   }
 
   /**
-   * Pauses at once, and resolves when that is kept. Pausing twice is the same as once.
+   * Pauses immediately and resolves once the pause is persisted. Idempotent.
    *
    * @throws PauseNotKeptError
    */
@@ -55,7 +54,7 @@ export class OperatorPause {
   }
 
   /**
-   * Ends the pause at once, and resolves when that is kept. Resuming what is not paused changes nothing.
+   * Resumes immediately and resolves once the change is persisted. Idempotent.
    *
    * @throws PauseNotKeptError
    */
@@ -68,7 +67,7 @@ export class OperatorPause {
     return this.#persist();
   }
 
-  /** Has the store say what is so by then. */
+  /** Writes the latest state after earlier writes have finished. */
   #persist(): Promise<void> {
     const write = this.#lastWrite.then(() => {
       const { store } = this.#options;
@@ -77,9 +76,12 @@ export class OperatorPause {
     this.#lastWrite = write.catch(() => {});
     return write.catch((error: unknown) => {
       const why = error instanceof Error ? error.message : String(error);
-      throw new PauseNotKeptError(`it took effect, but a restart will not know of it: ${why}`, {
-        cause: error,
-      });
+      throw new PauseNotKeptError(
+        `the change took effect but could not be saved, so a restart will undo it: ${why}`,
+        {
+          cause: error,
+        },
+      );
     });
   }
 }

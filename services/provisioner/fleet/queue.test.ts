@@ -15,7 +15,7 @@ describe('the queue', () => {
     expect(takeAll(queue)).toEqual(['a1', 'a2', 'b1', 'a3']);
   });
 
-  it('goes round the sources over half full', () => {
+  it('is round-robin by source above half full', () => {
     const queue = new Queue<string>(8);
     for (const value of ['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'b2', 'c1'])
       queue.pushTail(value, value.charAt(0));
@@ -23,14 +23,14 @@ describe('the queue', () => {
     expect(takeAll(queue)).toEqual(['a1', 'b1', 'c1', 'a2', 'a3', 'a4', 'a5', 'b2']);
   });
 
-  it('takes what must fit beyond its limit', () => {
+  it('accepts values beyond its limit', () => {
     const queue = new Queue<string>(1);
     queue.pushTail('a', 's');
     queue.pushTail('b', 's');
     expect(queue.size).toBe(2);
   });
 
-  it('lets anyone leave from the middle', () => {
+  it('removes a value from the middle', () => {
     const queue = new Queue<string>(100);
     for (const value of ['a', 'b', 'c']) queue.pushTail(value, 's');
     queue.remove('b');
@@ -38,7 +38,7 @@ describe('the queue', () => {
     expect(takeAll(queue)).toEqual(['a', 'c']);
   });
 
-  it('tells in which order it will give them', () => {
+  it('iterates in dequeue order', () => {
     const pushes = fc.array(fc.integer({ min: 0, max: 9 }), { maxLength: 60 });
     fc.assert(
       fc.property(pushes, fc.integer({ min: 1, max: 60 }), fc.nat({ max: 10 }), (entries, limit, takes) => {
@@ -47,13 +47,13 @@ describe('the queue', () => {
           queue.pushTail(`${source}/${index}`, String(source));
         }
         for (let take = 0; take < takes; take++) queue.take();
-        const told = [...queue.inOrder()];
-        expect(told).toEqual(takeAll(queue));
+        const predicted = [...queue.inOrder()];
+        expect(predicted).toEqual(takeAll(queue));
       }),
     );
   });
 
-  it('gives each value once, and no source two turns before the others had one', () => {
+  it('returns each value once, and serves every waiting source before repeating one', () => {
     const values = fc.uniqueArray(fc.tuple(fc.integer({ min: 0, max: 5 }), fc.nat({ max: 99 })), {
       selector: ([source, number]) => `${source}/${number}`,
       maxLength: 60,
@@ -65,16 +65,15 @@ describe('the queue', () => {
         const taken = takeAll(queue);
         expect([...taken].sort()).toEqual(entries.map(([source, number]) => `${source}/${number}`).sort());
         expect(queue.size).toBe(0);
-        assertTurns(taken);
+        assertFair(taken);
       }),
     );
   });
 });
 
-/** Between two turns of a source, each source that still waits has had one. */
-function assertTurns(taken: readonly string[]): void {
+/** Asserts that every source that is still waiting is served between two turns of any other source. */
+function assertFair(taken: readonly string[]): void {
   const sourceAt = taken.map((value) => value.split('/')[0]);
-  // The last one is taken in order of the line: a queue of one is not over half full of a limit of two.
   for (let at = 0; at < taken.length; at++) {
     const next = sourceAt.indexOf(sourceAt[at], at + 1);
     if (next < 0) continue;

@@ -1,12 +1,12 @@
-// Who is next. First in, first out, and over half full in turns of the source addresses, so that one
-// source cannot starve the rest (design, section 5). Every operation takes constant time.
+// A fair queue: FIFO up to half full, and round-robin by source above that, so that one source cannot starve the
+// others. Push, take and remove run in constant time.
 
 import { LinkedList, type ListNode } from './linked-list.js';
 
 interface Source<T> {
   readonly name: string;
   readonly entries: LinkedList<Entry<T>>;
-  /** Its place in the ring of turns. */
+  /** The source's node in the round-robin rotation. */
   rotationNode: ListNode<string>;
 }
 
@@ -21,16 +21,16 @@ interface EntryNodes<T> {
   readonly inSource: ListNode<Entry<T>>;
 }
 
-/** A queue in which each value stands at most once. */
+/** Holds each value at most once. */
 export class Queue<T> {
   readonly #limit: number;
   readonly #fifo = new LinkedList<Entry<T>>();
-  /** Names of the sources that have entries; whose turn is next stands first. */
+  /** Names of the non-empty sources, in round-robin order. */
   readonly #rotation = new LinkedList<string>();
   readonly #sources = new Map<string, Source<T>>();
   readonly #nodes = new Map<T, EntryNodes<T>>();
 
-  /** @param limit how many values it is meant for: over half of that it is over half full */
+  /** @param limit the nominal capacity; round-robin applies above half of it */
   constructor(limit: number) {
     this.#limit = limit;
   }
@@ -39,12 +39,11 @@ export class Queue<T> {
     return this.#fifo.size;
   }
 
-  /** The value that stands first in line. */
   get oldest(): T | undefined {
     return this.#fifo.first?.value;
   }
 
-  /** Adds at the tail, also beyond the limit: who calls knows what has to fit. */
+  /** Appends a value. The caller enforces the limit. */
   pushTail(value: T, sourceName: string): void {
     if (this.#nodes.has(value)) return;
     const source = this.#source(sourceName);
@@ -56,20 +55,19 @@ export class Queue<T> {
     });
   }
 
-  /** Takes the next value out; undefined where none waits. */
+  /** Removes and returns the next value; undefined if the queue is empty. */
   take(): T | undefined {
     const next = this.#next();
     if (next === undefined) return undefined;
     const { source, value } = next;
-    // Every value taken costs its source its turn, also under half full: turns then are fair from the
-    // first one that counts.
+    // Rotate the source in FIFO mode too, so that round-robin is fair as soon as it applies.
     this.#rotation.remove(source.rotationNode);
     source.rotationNode = this.#rotation.push(source.name);
     this.remove(value);
     return value;
   }
 
-  /** The values in the order in which they would be taken if none came or went. Not to be used across changes. */
+  /** Iterates in the order in which `take` would return the values. Invalid once the queue changes. */
   *inOrder(): IterableIterator<T> {
     const yielded = new Set<Entry<T>>();
     for (const entry of this.#roundRobinEntries()) {
@@ -79,7 +77,7 @@ export class Queue<T> {
     for (const entry of this.#fifo) if (!yielded.has(entry)) yield entry.value;
   }
 
-  /** Takes a value out wherever it stands. A value that is not there changes nothing. */
+  /** Removes a value from any position. Does nothing if the value is not queued. */
   remove(value: T): void {
     const nodes = this.#nodes.get(value);
     if (nodes === undefined) return;
@@ -98,7 +96,7 @@ export class Queue<T> {
     return rotationNode === undefined ? undefined : this.#sources.get(rotationNode)?.entries.first;
   }
 
-  /** What goes before the line, while it is over half full. */
+  /** Yields the entries that round-robin would take before the queue falls to half full. */
   *#roundRobinEntries(): IterableIterator<Entry<T>> {
     let left = this.#fifo.size;
     const others: IterableIterator<Entry<T>>[] = [];

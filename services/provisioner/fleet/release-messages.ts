@@ -1,14 +1,13 @@
-// Why a host is no longer known, in sentences for people. When to release one is decided elsewhere.
+// Human-readable messages for HOST_RELEASED events.
 
 import type { ReleaseCause } from '../model/event.js';
 
 export const releaseMessages: Readonly<Record<ReleaseCause, string>> = {
-  HOLD_OVER: 'its hold is over; its next sighting admits it',
-  RUN_FINISHED: 'its run has ended, and after such an end a host is not held; its next sighting admits it',
-  GONE: 'the node has stopped, or was not heard of for as long as its lease',
-  CONFIGURED: 'the node has come up configured',
-  NOT_SIGHTED: 'it was to be queued again and was not sighted of late; its next sighting admits it',
-  QUEUE_FULL:
-    'it was to be queued again and the queue is full; a later sighting admits it when there is room',
-  OPERATOR: 'an operator released it; its next sighting admits it',
+  HOLD_OVER: 'the hold expired; the next sighting admits the node again',
+  RUN_FINISHED: 'the run ended without a hold or backoff; the next sighting admits the node again',
+  GONE: 'the node shut down, or its lease expired',
+  CONFIGURED: 'the node started with a configuration',
+  NOT_SIGHTED: 'the node was not sighted recently enough for a retry; the next sighting admits it again',
+  QUEUE_FULL: 'the queue was full; a later sighting admits the node when there is room',
+  OPERATOR: 'an operator released the host; the next sighting admits the node again',
 };

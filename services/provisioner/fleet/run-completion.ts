@@ -1,5 +1,4 @@
-// What happens when a run has ended: it is counted, told, and its host goes where the table of outcomes
-// sends it (design, section 5).
+// Handles the end of a run: updates the node's counters, emits RUN_FINISHED and moves the host to its next state.
 
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId } from '../../../shared/model/identity.js';
@@ -27,7 +26,7 @@ export interface RunCompletionOptions {
   readonly random: Random;
   readonly sink: EventSink;
   readonly policy: () => DispositionPolicy;
-  /** Asked before a node is admitted again. */
+  /** Checked before a node is admitted again. */
   readonly mayAdmit: () => boolean;
 }
 
@@ -38,7 +37,7 @@ export class RunCompletionHandler {
     this.#options = options;
   }
 
-  /** @param incompleteRun the run before it that left the node without its restart */
+  /** @param incompleteRun an earlier run that left the node configured but not restarted */
   ended(host: Host, result: RunResult, incompleteRun?: IncompleteRun): void {
     const { outcome, fetched } = result;
     const ranBoot = learnBootOfRun(host);
@@ -61,11 +60,11 @@ export class RunCompletionHandler {
     if (bootedSince && host.left === undefined && !isReleased) this.#handleNewBoot(host, next, outcome);
   }
 
-  /** A boot that was sighted too late to supersede the run does now what it does to any other host. */
+  /** Applies a new boot that was sighted too late to supersede the run. */
   #handleNewBoot(host: Host, next: NextState, outcome: Outcome): void {
     const { enqueuer, mayAdmit } = this.#options;
     if (next.state === 'HELD') enqueuer.endHold(host);
-    // Its new release has come up: it is not to wait an interval for the next sighting.
+    // The upgraded agent is already running, so do not wait an interval for its next sighting.
     if (outcome.kind === 'UPGRADED' && mayAdmit()) enqueuer.admit(host.node, host.lastSightedAt);
   }
 
@@ -75,7 +74,7 @@ export class RunCompletionHandler {
     { runId, outcome }: RunResult,
   ): Pick<FailureHistory, 'failuresInRow' | 'loopCount'> {
     const { counters, upgradedBoots } = this.#options;
-    // The node can report a rollback before its run ends. Its next boot is then not a comeback.
+    // The node can report a rollback before its run ends. Its next boot then does not count towards a loop.
     if (outcome.kind === 'PROVISIONED' && !counters.wasRolledBack(identity, runId)) {
       counters.provisioned(identity, boot);
     }
@@ -162,7 +161,7 @@ export class RunCompletionHandler {
   }
 }
 
-/** A node that refuses to restart into its configuration because that enables provisioning is looping. */
+/** A node refuses to restart with a configuration that enables provisioning. That counts towards a loop. */
 function isPreventedLoop(outcome: Outcome): boolean {
   return outcome.kind === 'FAILED' && outcome.reason === 'PROVISIONING_ENABLED';
 }
@@ -182,12 +181,12 @@ function messageOf(outcome: Outcome, incompleteRun: IncompleteRun | undefined): 
 
 function upgradedMessage({ from, to, unsettled }: Extract<Outcome, { kind: 'UPGRADED' }>): string {
   const changed = `from ${from} to ${to}`;
-  return unsettled ? `${changed}; the upgrade is not settled: only the next run will tell` : changed;
+  return unsettled ? `${changed}; the upgrade is not settled: the next run checks the version` : changed;
 }
 
 function provisionedMessage(unsettled: boolean, incompleteRun: IncompleteRun | undefined): string {
   const messages: string[] = [];
-  if (unsettled) messages.push('the restart is not settled: only its confirmation will tell');
+  if (unsettled) messages.push('the restart is not settled: check that the node confirms the run');
   if (incompleteRun !== undefined) {
     const configured = incompleteRun.certain ? 'configured' : 'perhaps configured';
     messages.push(`run ${incompleteRun.runId} had ${configured} it and could not restart it`);

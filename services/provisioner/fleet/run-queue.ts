@@ -1,5 +1,4 @@
-// Who waits for a run, and who is next: first the hosts whose runs gave them back, in the order in which they were taken,
-// then the queue.
+// The queue of hosts that wait for a run. Hosts from interrupted runs go first, in their original order.
 
 import { type Host, sourceOf } from './host.js';
 import { Queue } from './queue.js';
@@ -7,11 +6,10 @@ import { Queue } from './queue.js';
 export class RunQueue {
   readonly #limit: number;
   readonly #queue: Queue<Host>;
-  /** By their turn. Never more than there are workers: none is taken from the queue while one stands here. */
+  /** Sorted by `dequeueOrder`. Bounded by the number of workers, because it is drained before the main queue. */
   readonly #requeued: Host[] = [];
   #dequeueCount = 0;
 
-  /** @param limit how many hosts fit */
   constructor(limit: number) {
     this.#limit = limit;
     this.#queue = new Queue(limit);
@@ -25,7 +23,7 @@ export class RunQueue {
     return this.size < this.#limit;
   }
 
-  /** The host that has waited for longest. Another may be next: the queue gives turns to sources. */
+  /** The host that has waited longest. With round-robin, it is not necessarily the next one. */
   get oldest(): Host | undefined {
     let oldest = this.#queue.oldest;
     for (const host of this.#requeued.toReversed()) {
@@ -34,18 +32,18 @@ export class RunQueue {
     return oldest;
   }
 
-  /** Adds at the tail, also beyond the limit: whoever calls asks {@link hasCapacity} where that matters. */
+  /** Appends a host, even beyond the limit. The caller checks {@link hasCapacity} if the limit applies. */
   pushTail(host: Host): void {
     this.#queue.pushTail(host, sourceOf(host.node));
   }
 
-  /** Puts a host that was taken back to the head, before and behind the others there as they were taken. */
+  /** Returns a dequeued host to the head of the queue, preserving the original dequeue order. */
   pushHead(host: Host): void {
     const behind = this.#requeued.findIndex(({ dequeueOrder }) => dequeueOrder > host.dequeueOrder);
     this.#requeued.splice(behind < 0 ? this.#requeued.length : behind, 0, host);
   }
 
-  /** Takes the next host out; undefined where none waits. */
+  /** Removes and returns the next host; undefined if the queue is empty. */
   take(): Host | undefined {
     const first = this.#requeued.shift();
     if (first !== undefined) return first;
@@ -54,13 +52,13 @@ export class RunQueue {
     return next;
   }
 
-  /** The hosts in the order in which they would be taken if none came or went. Not to be used across changes. */
+  /** Iterates in the order in which `take` would return the hosts. Invalid once the queue changes. */
   *inOrder(): IterableIterator<Host> {
     yield* this.#requeued;
     yield* this.#queue.inOrder();
   }
 
-  /** Takes a host out wherever it stands. One that is not there changes nothing. */
+  /** Removes a host from any position. Does nothing if the host is not queued. */
   remove(host: Host): void {
     const at = this.#requeued.indexOf(host);
     if (at >= 0) this.#requeued.splice(at, 1);

@@ -4,55 +4,55 @@ import { StalenessPolicy } from './staleness.js';
 
 const interval = 60_000;
 
-describe('staleness', () => {
+describe('begins after two intervals without a sighting', () => {
   it('is twice the interval without a sighting', async () => {
     const clock = new FakeClock();
-    const freshness = new StalenessPolicy(clock, interval);
-    freshness.synced('d', 1_000);
+    const staleness = new StalenessPolicy(clock, interval);
+    staleness.synced('d', 1_000);
     await clock.advance(2 * interval);
-    expect(freshness.isStale(0)).toBe(false);
+    expect(staleness.isStale(0)).toBe(false);
     await clock.advance(1);
-    expect(freshness.isStale(0)).toBe(true);
-    expect(freshness.isStale(10)).toBe(false);
+    expect(staleness.isStale(0)).toBe(true);
+    expect(staleness.isStale(10)).toBe(false);
   });
 
-  it('goes by the greatest interval, the own or one that a discovery service said', () => {
-    const freshness = new StalenessPolicy(new FakeClock(), interval);
-    expect(freshness.intervalMs).toBe(interval);
-    freshness.synced('d1', 1_000);
-    expect(freshness.intervalMs).toBe(interval);
-    freshness.synced('d2', 300_000);
-    expect(freshness.intervalMs).toBe(300_000);
+  it('uses the longest of the configured and reported intervals', () => {
+    const staleness = new StalenessPolicy(new FakeClock(), interval);
+    expect(staleness.intervalMs).toBe(interval);
+    staleness.synced('d1', 1_000);
+    expect(staleness.intervalMs).toBe(interval);
+    staleness.synced('d2', 300_000);
+    expect(staleness.intervalMs).toBe(300_000);
   });
 
-  it('is not judged while no watch is connected', async () => {
+  it('does not apply while no watch is connected', async () => {
     const clock = new FakeClock();
-    const freshness = new StalenessPolicy(clock, interval);
+    const staleness = new StalenessPolicy(clock, interval);
     await clock.advance(10 * interval);
-    expect(freshness.isStale(0)).toBe(false);
-    freshness.synced('d', interval);
+    expect(staleness.isStale(0)).toBe(false);
+    staleness.synced('d', interval);
     await clock.advance(10 * interval);
-    expect(freshness.isStale(0)).toBe(true);
-    freshness.lost('d');
-    expect(freshness.isStale(0)).toBe(false);
+    expect(staleness.isStale(0)).toBe(true);
+    staleness.lost('d');
+    expect(staleness.isStale(0)).toBe(false);
   });
 
-  it('is not judged for one interval after a watch has caught up', async () => {
+  it('does not apply for one interval after a watch syncs', async () => {
     const clock = new FakeClock();
-    const freshness = new StalenessPolicy(clock, interval);
+    const staleness = new StalenessPolicy(clock, interval);
     await clock.advance(10 * interval);
-    freshness.synced('d', interval);
+    staleness.synced('d', interval);
     await clock.advance(interval - 1);
-    expect(freshness.isStale(0)).toBe(false);
+    expect(staleness.isStale(0)).toBe(false);
     await clock.advance(1);
-    expect(freshness.isStale(0)).toBe(true);
+    expect(staleness.isStale(0)).toBe(true);
   });
 
-  it('does not care for the wall clock', () => {
+  it('ignores wall-clock jumps', () => {
     const clock = new FakeClock();
-    const freshness = new StalenessPolicy(clock, 10);
-    freshness.synced('d', 10);
+    const staleness = new StalenessPolicy(clock, 10);
+    staleness.synced('d', 10);
     clock.jumpWall(1e9);
-    expect(freshness.isStale(0)).toBe(false);
+    expect(staleness.isStale(0)).toBe(false);
   });
 });

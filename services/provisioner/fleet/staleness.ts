@@ -1,5 +1,4 @@
-// When a sighting is too old to act on (design, section 5): judged by the provisioner's own monotonic
-// clock, and not at all while discovery could not have told.
+// Decides whether a sighting is too old to act on, using the provisioner's monotonic clock.
 
 import type { Clock } from '../../../shared/async/clock.js';
 
@@ -18,26 +17,28 @@ export class StalenessPolicy {
     this.#ownIntervalMs = ownIntervalMs;
   }
 
-  /** The greatest of the own interval and those that discovery services said, milliseconds. */
+  /** The longest of the configured interval and those that discovery services reported, in milliseconds. */
   get intervalMs(): number {
     return Math.max(this.#ownIntervalMs, ...this.#intervals.values());
   }
 
-  /** A watch has all that was there: it now follows. */
+  /** Records that a discovery watch has received its snapshot. */
   synced(discovery: string, intervalMs: number): void {
     this.#intervals.set(discovery, intervalMs);
     this.#watching.add(discovery);
     this.#lastSyncedAt = this.#clock.monotonic();
   }
 
-  /** A watch has ended. */
+  /** Records that a discovery watch has ended. */
   lost(discovery: string): void {
     this.#watching.delete(discovery);
   }
 
   /**
+   * Returns true if the sighting is more than {@link staleAfterIntervals} intervals old. Always returns false while
+   * no watch is connected, and for one interval after a watch syncs, because sightings may have been missed.
+   *
    * @param sightedAt monotonic milliseconds
-   * @returns whether a node was last sighted longer ago than {@link staleAfterIntervals}, where that can be judged
    */
   isStale(sightedAt: number): boolean {
     if (this.#watching.size === 0) return false;

@@ -6,8 +6,8 @@ import { UpgradedBoots } from './upgraded-boots.js';
 const a = identity('a');
 const b = identity('b');
 
-describe('boots that were upgraded', () => {
-  it('are known for a minute, each of its own node', async () => {
+describe('upgraded boots', () => {
+  it('are remembered per node for a minute', async () => {
     const clock = new FakeClock();
     const boots = new UpgradedBoots(clock);
     boots.add(a, boot(1));
@@ -23,7 +23,7 @@ describe('boots that were upgraded', () => {
     expect(boots.size).toBe(1);
   });
 
-  it('are known from the last time on', async () => {
+  it('get a new TTL when added again', async () => {
     const clock = new FakeClock();
     const boots = new UpgradedBoots(clock);
     boots.add(a, boot(1));
@@ -33,7 +33,7 @@ describe('boots that were upgraded', () => {
     expect(boots.has(a, boot(1))).toBe(true);
   });
 
-  it('are forgotten, the oldest first, where there are too many', () => {
+  it('are evicted oldest first when the cache is full', () => {
     const boots = new UpgradedBoots(new FakeClock(), { maxEntries: 2, ttlMs: 60_000 });
     for (const number of [1, 2, 3]) boots.add(a, boot(number));
     expect([1, 2, 3].map((number) => boots.has(a, boot(number)))).toEqual([false, true, true]);

@@ -1,5 +1,5 @@
-// The boots that nodes have left, or are about to leave, for another release. Their records are gone, so that late
-// sightings of them would be taken for nodes that wait (design, section 5). Bounded in number and in time.
+// A size-bounded TTL cache of boots that were just upgraded. Their hosts are released, so without it a late sighting
+// of the old boot would start another run.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
@@ -23,12 +23,11 @@ export class UpgradedBoots {
     return this.#boots.size;
   }
 
-  /** Remembers for a minute a boot that a run has upgraded. */
   add(identity: Identity, boot: BootId): void {
     this.#boots.set(keyOf(identity, boot), true);
   }
 
-  /** Whether a sighting of this boot says nothing: it was upgraded within the last minute. */
+  /** Returns true if the boot was upgraded within the TTL, in which case its events must be ignored. */
   has(identity: Identity, boot: BootId): boolean {
     return this.#boots.get(keyOf(identity, boot)) !== undefined;
   }
@@ -38,7 +37,7 @@ export class UpgradedBoots {
   }
 }
 
-/** No identity has a space in it. */
+/** The key is unambiguous because identities cannot contain spaces. */
 function keyOf(identity: Identity, boot: BootId): string {
   return `${identity} ${boot}`;
 }

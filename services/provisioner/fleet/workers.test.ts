@@ -13,7 +13,7 @@ import { Workers } from './workers.js';
 
 const intervalMs = 60_000;
 
-/** A worker that finds one host, as it is made, in the queue. */
+/** Queues one host, modifies it with `change`, waits until it would be stale, and lets a worker dequeue it. */
 async function workerThatTakes(change: (host: Host) => void) {
   const clock = new FakeClock();
   const sink = new RecordingSink();
@@ -40,8 +40,8 @@ async function workerThatTakes(change: (host: Host) => void) {
   return { sink, runs, outcomes: results.map(({ outcome }) => outcome.kind) };
 }
 
-describe('a worker that takes a host', () => {
-  it('lets one go that has left, whatever else is true of it', async () => {
+describe('a worker', () => {
+  it('releases a host whose node has left, even if it is provisioned or stale', async () => {
     const { sink, runs, outcomes } = await workerThatTakes((host) => {
       host.left = 'GONE';
       host.provisioned = true;
@@ -50,7 +50,7 @@ describe('a worker that takes a host', () => {
     expect([runs.all, outcomes]).toEqual([[], []]);
   });
 
-  it('ends the run of one that is provisioned already, without a call, though it is stale', async () => {
+  it('finishes an already provisioned host without an RPC, even if it is stale', async () => {
     const { sink, runs, outcomes } = await workerThatTakes((host) => {
       host.provisioned = true;
     });
@@ -58,12 +58,12 @@ describe('a worker that takes a host', () => {
     expect([runs.all, outcomes]).toEqual([[], ['PROVISIONED']]);
   });
 
-  it('skips one that is stale', async () => {
+  it('skips a stale host', async () => {
     const { runs, outcomes } = await workerThatTakes(() => {});
     expect([runs.all, outcomes]).toEqual([[], ['SKIPPED_STALE']]);
   });
 
-  it('runs any other', async () => {
+  it('runs any other host', async () => {
     const { runs } = await workerThatTakes((host) => {
       host.lastSightedAt = 1;
     });

@@ -1,5 +1,4 @@
-// The workers: so many runs go on at once. Takes hosts from the queue, asks of each whether it is still to
-// be run, starts its run and hands back how it ended. What follows an end is the fleet's matter.
+// The worker pool: dequeues hosts, checks that each still needs a run, and limits the number of concurrent runs.
 
 import { newRunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
@@ -19,10 +18,10 @@ export interface WorkersOptions {
   readonly breaker: Pick<Breaker, 'mayStart' | 'started' | 'ended'>;
   readonly startRun: StartRun;
   readonly sink: EventSink;
-  /** Asked before each run. */
+  /** Checked before each run. */
   readonly mayStart: () => boolean;
-  /** Told how each run ended, and which run before it was cut off. */
-  readonly ended: (host: Host, result: RunResult, cutOffRun?: IncompleteRun) => void;
+  /** Called when a run ends. `incompleteRun` is an earlier run that configured the node without restarting it. */
+  readonly ended: (host: Host, result: RunResult, incompleteRun?: IncompleteRun) => void;
 }
 
 export class Workers {
@@ -37,7 +36,7 @@ export class Workers {
     return this.#running.size;
   }
 
-  /** Starts runs while there are workers, hosts and leave to do so. */
+  /** Starts runs until the workers are busy, the queue is empty or starting is blocked. */
   fill(): void {
     const { workers, hosts, mayStart, breaker } = this.#options;
     while (this.#running.size < workers && mayStart() && breaker.mayStart) {
@@ -47,12 +46,12 @@ export class Workers {
     }
   }
 
-  /** Asks every run before its point of no return to stop. */
+  /** Interrupts every run that is before its point of no return. */
   interrupt(cause: Interruption): void {
     for (const run of this.#running) run.interrupt(cause);
   }
 
-  /** Interrupts what can be interrupted, hurries the rest, and waits for the end of all. */
+  /** Interrupts the runs that can be interrupted, gives the others `graceMs`, and waits for all of them. */
   async stop(graceMs: number): Promise<void> {
     for (const run of this.#running) {
       run.interrupt('STOPPING');
@@ -75,7 +74,6 @@ export class Workers {
     }
   }
 
-  /** A run that makes no RPC. */
   #finishWithoutRpc(host: Host, outcome: Outcome): void {
     const runId = newRunId();
     this.#publishStart(host, { runId, fence: 0n });

@@ -1,49 +1,49 @@
-// Where the log's records lie, as the log needs it. It knows nothing of files: lmdb-store.ts does.
+// The storage interface of the event log.
 
 import type { Order } from '../model/log-reader.js';
 import type { LogRecord, StoredRecord } from './record.js';
 
-/** One change of the log: all of it is kept, or none. */
+/** An atomic change to the log. */
 export interface Change {
   readonly added: readonly LogRecord[];
-  /** From the oldest on, without a hole. */
+  /** Contiguous, starting with the oldest record. */
   readonly removed: readonly StoredRecord[];
 }
 
 export interface NumberSpan {
   readonly order: Order;
-  /** The first number that counts. */
+  /** The sequence number to start from, inclusive. */
   readonly from: number;
   readonly max: number;
 }
 
 export interface LogStore {
   readonly logId: string;
-  /** Number of the last event that was removed; 0 where none was. */
+  /** The sequence number of the last removed event; 0 if there is none. */
   readonly removed: number;
-  /** Number of the last event that is kept or was removed; 0 where there was none. */
+  /** The highest sequence number written, even if that event has been removed; 0 if there is none. */
   readonly last: number;
-  /** Records in order, from the one in which a number is, or the next. */
+  /** Returns records in order, starting with the one that contains `from`, or else the next one. */
   read(from: number, max: number): StoredRecord[];
-  /** The record that begins with a number; undefined where none does. */
+  /** Returns the record that starts at sequence number `first`, if there is one. */
   record(first: number): StoredRecord | undefined;
-  /** Numbers of the events of one node; with '' as its identity, those with which gaps begin. */
+  /** Returns the sequence numbers of a node's events. For the empty identity, returns the first number of each gap. */
   numbers(identity: string, span: NumberSpan): Iterable<number>;
   /**
-   * Does that part of a write which need not know the change, so that what happens meanwhile can still
-   * be part of it. The write must follow at once. Never rejects: what is wrong, the write says.
+   * Does the part of a write that does not depend on the change, so that events published in the meantime can join
+   * the batch. Call `write` immediately afterwards. Never rejects; `write` reports any error.
    */
   prepare(): Promise<void>;
   /**
-   * Resolves when the change is on the disk.
+   * Resolves when the change is durable.
    *
-   * @throws StoreError where nothing of it was kept
+   * @throws StoreError if the change was not stored
    */
   write(change: Change): Promise<void>;
   close(): Promise<void>;
 }
 
-/** The log could not be written. The message is a sentence for people. */
+/** The log could not be written. The message is human-readable. */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
   readonly reason = 'LOG_NOT_WRITTEN';

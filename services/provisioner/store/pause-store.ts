@@ -1,17 +1,15 @@
 // Defines the storage interface for the operator's pause.
 
-/** What is known of a pause. */
 export interface PauseRecord {
   /** Unix milliseconds. */
   readonly since: number;
-  /** Who asked for it, as far as is known. */
+  /** The caller who paused; empty if unknown. */
   readonly by: string;
   readonly message: string;
 }
 
-/** Where a pause is kept. */
 export interface PauseStore {
-  /** @returns undefined where none is kept */
+  /** Returns undefined if no pause is stored. */
   load(): Promise<PauseRecord | undefined>;
   save(record: PauseRecord): Promise<void>;
   clear(): Promise<void>;

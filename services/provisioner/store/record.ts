@@ -1,10 +1,10 @@
-// How events and gaps lie in the log: one record each, under the number of its first event. What an event says is bytes
-// here; what filters look at stands before them, so that reading decodes nothing.
+// The binary format of event and gap records, each keyed by its first sequence number. The fields that filters match
+// on precede the payload, so reading does not need to decode the event.
 
 import type { ProvisioningEvent } from '../model/event.js';
 import type { EventHeader, LogItem } from '../model/log-reader.js';
 
-/** An event as it is written. */
+/** An encoded event, ready to be written. */
 export interface EventRecord {
   readonly kind: 'EVENT';
   readonly sequence: number;
@@ -17,20 +17,20 @@ export interface GapRecord {
   readonly kind: 'GAP';
   readonly first: number;
   readonly last: number;
-  /** When the last of them was lost, Unix milliseconds: it is kept for as long as an event of that time. */
+  /** When the last event was lost, in Unix milliseconds. Retention treats the gap like an event from that time. */
   readonly at: number;
 }
 
 export type LogRecord = EventRecord | GapRecord;
 
-/** A record as it is read. */
+/** A decoded record. */
 export interface StoredRecord {
-  /** When it happened, Unix milliseconds. */
+  /** The record's time in Unix milliseconds. */
   readonly at: number;
   readonly item: LogItem;
 }
 
-/** A record that is none of this log's. */
+/** A stored record is missing or malformed. */
 export class RecordError extends Error {
   override readonly name = 'RecordError';
   readonly reason = 'RECORD_INVALID';
@@ -42,10 +42,10 @@ const gapLength = 17;
 const separator = '\0';
 
 /**
- * Puts an event into the form in which it is kept.
+ * Encodes an event for storage.
  *
  * @param at Unix milliseconds
- * @param bytes the event for its readers
+ * @param bytes the serialised event that subscribers receive
  */
 export function eventRecord(
   sequence: number,
@@ -65,7 +65,7 @@ export function eventRecord(
   return { kind: 'EVENT', sequence, identity, value };
 }
 
-/** What is kept of a gap. */
+/** Encodes a gap for storage. */
 export function gapValue({ at, last }: GapRecord): Buffer {
   const value = Buffer.alloc(gapLength);
   value.writeUInt8(kinds.gap, 0);
@@ -74,13 +74,13 @@ export function gapValue({ at, last }: GapRecord): Buffer {
   return value;
 }
 
-/** Bytes that are kept of a record. */
+/** Returns the stored size of a record in bytes. */
 export function valueLength(record: LogRecord): number {
   return record.kind === 'GAP' ? gapLength : record.value.length;
 }
 
 /**
- * Reads what is kept. The item is a copy.
+ * Decodes a stored record. The result does not share memory with `value`.
  *
  * @throws RecordError
  */
@@ -99,7 +99,7 @@ function readEvent(sequence: number, record: Buffer): StoredRecord {
   const end = record.length < offsets.header ? 0 : offsets.header + record.readUInt16BE(offsets.headerLength);
   const parts = record.toString('utf8', offsets.header, end).split(separator);
   const [type, identity, runId, outcome, configurationDigest] = parts;
-  if (parts.length !== 5 || end > record.length) throw new RecordError(`event ${sequence} is cut off`);
+  if (parts.length !== 5 || end > record.length) throw new RecordError(`event ${sequence} is truncated`);
   const header = {
     type: type as ProvisioningEvent['type'],
     identity,
@@ -118,12 +118,12 @@ function readGap(first: number, record: Buffer): StoredRecord {
   return { at: record.readDoubleBE(offsets.at), item: { kind: 'GAP', first, last, reason: 'WRITE_FAILED' } };
 }
 
-/** Number of the first event of a record. */
+/** Returns the first sequence number that a record covers. */
 export function firstOf(record: LogRecord | LogItem): number {
   return record.kind === 'GAP' ? record.first : record.sequence;
 }
 
-/** Number of the last event of a record. */
+/** Returns the last sequence number that a record covers. */
 export function lastOf(record: LogRecord | LogItem): number {
   return record.kind === 'GAP' ? record.last : record.sequence;
 }

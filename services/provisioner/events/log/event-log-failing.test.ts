@@ -10,7 +10,7 @@ import {
 import type { EventLogOptions } from './event-log.js';
 
 describe('an event log that cannot be written', () => {
-  it('keeps events through a short failure, says so, and writes them later', async () => {
+  it('reports a short outage, and writes the buffered events afterwards', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog();
     disk.isFull = true;
     publish(4);
@@ -25,7 +25,7 @@ describe('an event log that cannot be written', () => {
     expect(events.status).toMatchObject({ failing: false, error: '', lost: 0, uncommittedBytes: 0 });
   });
 
-  it('loses what has waited for 5 s, and begins with one gap when it is written again', async () => {
+  it('drops events that have waited 5 s, and writes one gap for them on recovery', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog();
     publish(2);
     await committed(2);
@@ -37,7 +37,7 @@ describe('an event log that cannot be written', () => {
     const { lost } = events.status;
     expect(events.status).toMatchObject({ last: 2, failing: true });
     expect(events.read(2, 10)).toEqual([]);
-    // Of 20 seconds, those of less than 5 seconds ago wait.
+    // Only the events from the last four seconds are still buffered.
     expect(lost).toBe(3 * 16);
     disk.isFull = false;
     const done = committed(62);
@@ -48,7 +48,7 @@ describe('an event log that cannot be written', () => {
     expect(events.status).toMatchObject({ failing: false, lost, uncommittedBytes: 0 });
   });
 
-  it('loses nothing that was written after all, however long that took', async () => {
+  it('loses nothing if a slow write succeeds', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog();
     const write = disk.hold();
     publish(3);
@@ -61,7 +61,7 @@ describe('an event log that cannot be written', () => {
     expect(events.status.lost).toBe(0);
   });
 
-  it('counts its patience from the first failure, and not from a try that took long', async () => {
+  it('starts the retry timeout at the first failure, not at the start of a slow write', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog();
     const write = disk.hold();
     publish(3);
@@ -76,7 +76,7 @@ describe('an event log that cannot be written', () => {
     expect(events.status.lost).toBe(0);
   });
 
-  it('goes on where it could not be read either, also with events that are to be removed', async () => {
+  it('recovers and applies retention after the store was unreadable too', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog({
       retention: { maxCount: 1_000, maxAgeMs: 120_000 },
     });
@@ -96,7 +96,7 @@ describe('an event log that cannot be written', () => {
     expect(events.status).toMatchObject({ failing: false });
   });
 
-  it('is not said to fail any more once it can be written, though nothing waits', async () => {
+  it('clears the failing status on recovery even if no events are buffered', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog({
       retention: { maxCount: 1_000, maxAgeMs: 120_000 },
     });
@@ -113,7 +113,7 @@ describe('an event log that cannot be written', () => {
     expect(events.status).toMatchObject({ first: 1, last: 3, failing: false });
   });
 
-  it('loses the oldest where there are too many to keep, at once', async () => {
+  it('drops the oldest events immediately if the buffer overflows', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog({ maxPendingBytes: 1_000 });
     disk.isFull = true;
     publish(10);
@@ -131,7 +131,7 @@ describe('an event log that cannot be written', () => {
     expect(numbers(events.read(1, 1))).toEqual([`WRITE_FAILED 1-${lost}`]);
   });
 
-  it('writes, and removes, less at a time where there is no room for more', async () => {
+  it('uses smaller batches if the disk is nearly full', async () => {
     const { events, disk, publish, committed } = await startEventLog({
       retention: { maxCount: 100, maxAgeMs: 86_400_000 },
     });
@@ -144,7 +144,7 @@ describe('an event log that cannot be written', () => {
     expect(events.status).toMatchObject({ last: 3_500, failing: false, lost: 0 });
   });
 
-  it('keeps a gap for as long as the last of its events would have been kept', async () => {
+  it('retains a gap as long as its last event would have been retained', async () => {
     const day = 86_400_000;
     const { events, clock, disk, publish, committed } = await startEventLog({
       retention: { maxCount: 1_000, maxAgeMs: day },
@@ -162,19 +162,23 @@ describe('an event log that cannot be written', () => {
     expect(numbers(events.read(0, 10))).toEqual(['WRITE_FAILED 1-2']);
   });
 
-  it('ends although it cannot be written, and says how many events are not', async () => {
+  it('closes and logs the number of unwritten events', async () => {
     const errors: object[] = [];
     const log = { ...silentLogger(), error: (fields: object) => void errors.push(fields) };
     const { events, disk, publish } = await startEventLog({ log } as Partial<EventLogOptions>);
     publish(2);
     disk.isFull = true;
     await events.close();
-    expect(errors).toContainEqual({ unwritten: 2, why: 'no space is left' });
+    expect(errors).toContainEqual({
+      event: 'event_log_close_incomplete',
+      unwritten: 2,
+      why: 'no space is left',
+    });
   });
 });
 
 describe('an event log', () => {
-  it('has every number once, as an event or in a gap, whatever fails and ends', async () => {
+  it('covers every sequence number once with an event or a gap, across failures and restarts', async () => {
     const step = fc.oneof(
       fc.record({ kind: fc.constant('publish' as const), count: fc.integer({ min: 1, max: 40 }) }),
       fc.constantFrom(
@@ -189,14 +193,14 @@ describe('an event log', () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { maxLength: 12 }), async (steps) => {
         const dataDir = dataFolder();
-        const settings = { pendingBytes: 5_000, retention: { maxCount: 30, maxAgeMs: 3_600_000 } };
-        let life = await startEventLog(settings, dataDir);
-        let told = 0;
+        const settings = { maxPendingBytes: 5_000, retention: { maxCount: 30, maxAgeMs: 3_600_000 } };
+        let instance = await startEventLog(settings, dataDir);
+        let lastSeen = 0;
         let release = () => {};
-        const look = () => {
-          const { events } = life;
-          expect(events.last).toBeGreaterThanOrEqual(told);
-          told = events.last;
+        const checkInvariants = () => {
+          const { events } = instance;
+          expect(events.last).toBeGreaterThanOrEqual(lastSeen);
+          lastSeen = events.last;
           let at = 0;
           for (const item of events.read(0, 10_000)) {
             expect(item.kind === 'GAP' ? item.first : item.sequence).toBe(at + 1);
@@ -205,21 +209,21 @@ describe('an event log', () => {
           expect(at).toBe(events.last);
         };
         for (const one of steps) {
-          if (one.kind === 'publish') life.publish(one.count);
-          else if (one.kind === 'full') life.disk.isFull = true;
-          else if (one.kind === 'room') life.disk.isFull = false;
-          else if (one.kind === 'wait') await life.clock.advance(one.ms);
-          else if (one.kind === 'hold') release = life.disk.hold();
+          if (one.kind === 'publish') instance.publish(one.count);
+          else if (one.kind === 'full') instance.disk.isFull = true;
+          else if (one.kind === 'room') instance.disk.isFull = false;
+          else if (one.kind === 'wait') await instance.clock.advance(one.ms);
+          else if (one.kind === 'hold') release = instance.disk.hold();
           else {
             release();
-            await life.events.close();
-            life = await startEventLog(settings, dataDir);
+            await instance.events.close();
+            instance = await startEventLog(settings, dataDir);
           }
-          look();
+          checkInvariants();
           if (one.kind === 'wait') release();
         }
         release();
-        await life.events.close();
+        await instance.events.close();
       }),
       { numRuns: 30 },
     );

@@ -7,7 +7,7 @@ import {
 } from '../../../../test/support/harnesses/event-log-harness.js';
 
 describe('the event log', () => {
-  it('gives events to readers once they are committed, in order and as they were encoded', async () => {
+  it('exposes encoded events in order once they are committed', async () => {
     const { events, publish, committed } = await startEventLog();
     publish(3);
     expect(events.last).toBe(0);
@@ -24,7 +24,7 @@ describe('the event log', () => {
     expect(events.status).toMatchObject({ first: 1, last: 3, failing: false, lost: 0, uncommittedBytes: 0 });
   });
 
-  it('goes on with its numbers and its id after a restart', async () => {
+  it('keeps its ID and continues its sequence after a restart', async () => {
     const one = await startEventLog();
     one.publish(5);
     await one.events.close();
@@ -35,7 +35,7 @@ describe('the event log', () => {
     expect(numbers(other.events.read(4, 10))).toEqual(['5', '6']);
   });
 
-  it('writes what waits when it is closed', async () => {
+  it('flushes buffered events when it is closed', async () => {
     const one = await startEventLog();
     one.publish(2_500);
     await one.events.close();
@@ -43,7 +43,7 @@ describe('the event log', () => {
     expect(other.events.last).toBe(2_500);
   });
 
-  it('writes once what comes when a write has just ended and it is about to be closed', async () => {
+  it('writes an event only once if it is published between a commit and close', async () => {
     const { events, disk, publish } = await startEventLog();
     const write = vi.spyOn(disk, 'write');
     const closed = new Promise<void>((resolve) => {
@@ -61,7 +61,7 @@ describe('the event log', () => {
     expect(write).toHaveBeenCalledTimes(2);
   });
 
-  it('writes at once after a quiet time, and what comes within 20 ms of that together', async () => {
+  it('writes immediately when idle, and batches events within the linger period', async () => {
     const { events, clock, disk, publish, committed } = await startEventLog({ lingerMs: 20 });
     const written: number[] = [];
     disk.writing = ({ added }) => written.push(added.length);
@@ -81,7 +81,7 @@ describe('the event log', () => {
     expect(written).toEqual([1, 4, 2]);
   });
 
-  it('tells an event that cannot be encoded as a gap', async () => {
+  it('records a gap for an event that cannot be encoded', async () => {
     const encode = () => {
       throw new Error('no');
     };
@@ -92,7 +92,7 @@ describe('the event log', () => {
     expect(events.status.lost).toBe(2);
   });
 
-  it('removes what is more than max_count, oldest first, and tells it as a gap', async () => {
+  it('removes the oldest events beyond max_count and reports a gap', async () => {
     const { events, publish, committed } = await startEventLog({
       retention: { maxCount: 10, maxAgeMs: 60_000 },
     });
@@ -103,26 +103,26 @@ describe('the event log', () => {
     expect([...events.newest('a.example.net', 100)]).toHaveLength(10);
   });
 
-  it('tells a reader of one node of what is removed as soon as it is not found any more', async () => {
+  it('reports a gap in a timeline as soon as the store has removed the events', async () => {
     const retention = { maxCount: 10, maxAgeMs: 60_000 };
     const { events, disk, publish, committed } = await startEventLog({ retention });
     publish(14);
     const write = disk.write.bind(disk);
-    let goOn = () => {};
-    const mayGoOn = new Promise<void>((resolve) => (goOn = resolve));
+    let resume = () => {};
+    const resumed = new Promise<void>((resolve) => (resume = resolve));
     disk.write = async (change) => {
       await write(change);
-      if (change.removed.length > 0) await mayGoOn;
+      if (change.removed.length > 0) await resumed;
     };
     await committed(14);
     while (disk.record(1) !== undefined) await nextTurn();
     expect(events.first).toBe(1);
     const items = events.readOf('a.example.net', { order: 'OLDEST_FIRST', at: 0, max: 3 });
     expect(numbers(items)).toEqual(['RETENTION 1-4', '5', '6']);
-    goOn();
+    resume();
   });
 
-  it('removes what is older than max_age while nothing happens, and remembers its last number', async () => {
+  it('removes events older than max_age while idle, and keeps its last sequence number', async () => {
     const one = await startEventLog({ retention: { maxCount: 1_000, maxAgeMs: 120_000 } });
     one.publish(3);
     await one.committed(3);
@@ -147,7 +147,7 @@ describe('the event log', () => {
   });
 });
 
-it('what happens while a write is prepared is part of it, and does not wait for the next', async () => {
+it('includes events published during prepare in the same write', async () => {
   const { events, disk, publish, committed } = await startEventLog();
   disk.preparing = () => publish(2);
   publish(1);

@@ -1,5 +1,5 @@
-// The log of events (design, section 10): takes events as they happen and gives them to readers once they are on the
-// disk. Nobody who publishes waits for it, whatever becomes of the disk.
+// The durable event log. It buffers published events, writes them in batches, and exposes them to readers once they
+// are committed. Publishing never blocks, even if the disk fails.
 
 import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
@@ -16,7 +16,7 @@ import type { EventLogStatus } from './status.js';
 import { readTimeline } from './timeline.js';
 import { WritePacer } from './write-pacer.js';
 
-/** What an event is told with. */
+/** The metadata that the log assigns to an event. */
 export interface Envelope {
   readonly sequence: number;
   /** UUID. */
@@ -25,7 +25,7 @@ export interface Envelope {
   readonly at: number;
 }
 
-/** Serialises an event for its readers. */
+/** Serialises an event for subscribers. */
 export type EncodeEvent = (event: ProvisioningEvent, envelope: Envelope) => Uint8Array;
 
 export interface EventLogOptions {
@@ -34,22 +34,21 @@ export interface EventLogOptions {
   readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
   readonly encode: EncodeEvent;
   readonly retention: RetentionLimits;
-  /** What may wait to be written. */
+  /** The size limit of the write buffer. */
   readonly maxPendingBytes?: number;
-  /** From one write to the next, at least: what comes meanwhile is written together. The first comes at once. */
+  /** The minimum time between writes, which batches events. The first event after an idle period is not delayed. */
   readonly lingerMs?: number;
 }
 
-/** Bytes that wait to be written, at most. */
 const defaultMaxPendingBytes = 64 * 1024 * 1024;
-/** Events that are written at once, and as many may be removed: fewer where there is no room for more. */
+/** The number of records added, and the number removed, per write. It shrinks when a write fails. */
 const batch = { max: 1_000, min: 16 } as const;
-/** A write costs about as much with one event as with fifty, and may wake readers: milliseconds between two. */
+/** A write of fifty events costs about as much as a write of one, and each write may wake subscribers. */
 const defaultLingerMs = 50;
 const retryMs = 1_000;
-/** How long an event waits for a log that cannot be written: a short failure loses nothing. */
+/** How long events stay buffered while writes fail. A shorter outage loses nothing. */
 const writeRetryTimeoutMs = 5_000;
-/** How often age is looked at while nothing happens. */
+/** How often retention is applied while no events are published. */
 const idleRetentionCheckMs = 60_000;
 
 export class EventLog implements EventSink, EventLogReader {
@@ -63,13 +62,12 @@ export class EventLog implements EventSink, EventLogReader {
   #first: number;
   #last: number;
   #lost = 0;
-  /** Why the last try failed; undefined where it did not. */
+  /** The error of the last write; undefined if it succeeded. */
   #error: string | undefined;
-  /** Events that are written at once, for the time being. */
   #batchSize: number = batch.max;
-  /** When tries began to fail, monotonic milliseconds. */
+  /** When writes began to fail, in monotonic milliseconds. */
   #failingSince = 0;
-  /** Whether something was lost since the last write. */
+  /** True if a loss has been logged since the last successful write. */
   #lossLogged = false;
   #flushing: Promise<void> | undefined;
   #timer: Timer | undefined;
@@ -136,17 +134,17 @@ export class EventLog implements EventSink, EventLogReader {
     return readItems(this.#store, { after, max, first: this.#first, last: this.#last });
   }
 
-  readOf(identity: string, stretch: ReadRange): LogItem[] {
-    return readTimeline(this.#store, identity, stretch, { first: this.#oldest, last: this.#last });
+  readOf(identity: string, range: ReadRange): LogItem[] {
+    return readTimeline(this.#store, identity, range, { first: this.#oldest, last: this.#last });
   }
 
-  /** What a commit removes is not found any more some time before the log is told of it, and is a gap by then. */
+  /** The oldest readable sequence number. The store hides removed records before the commit updates `#first`. */
   get #oldest(): number {
     const [oldest] = this.#store.read(this.#first, 1);
     return Math.max(this.#first, oldest === undefined ? 0 : firstOf(oldest.item));
   }
 
-  /** What the newest events of a node are about, newest first. */
+  /** Yields the headers of a node's latest events, newest first. */
   *newest(identity: string, max: number): Iterable<{ readonly at: number; readonly header: EventHeader }> {
     const span = { order: 'NEWEST_FIRST', from: Number.MAX_SAFE_INTEGER, max } as const;
     for (const number of this.#store.numbers(identity, span)) {
@@ -160,7 +158,7 @@ export class EventLog implements EventSink, EventLogReader {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Writes what waits, and ends. What cannot be written now never will be. */
+  /** Flushes the buffer and closes the store. Events that cannot be written now are lost. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -171,7 +169,10 @@ export class EventLog implements EventSink, EventLogReader {
     this.#timer?.cancel();
     if (this.#pending.size > 0) {
       const unwritten = this.#lastAssigned - this.#last;
-      this.#options.log.error({ unwritten, why: this.#error }, 'the event log ends with events unwritten');
+      this.#options.log.error(
+        { event: 'event_log_close_incomplete', unwritten, why: this.#error },
+        'the event log was closed with unwritten events, which are lost',
+      );
     }
     await this.#store.close();
   }
@@ -187,8 +188,8 @@ export class EventLog implements EventSink, EventLogReader {
       return eventRecord(sequence, at, headerOf(event), bytes);
     } catch (err) {
       this.#options.log.error(
-        { err, event: event.type },
-        'an event could not be put into the form of the log',
+        { event: 'event_encoding_failed', err, event_type: event.type },
+        'cannot encode an event; the event log records a gap instead',
       );
       return undefined;
     }
@@ -201,14 +202,14 @@ export class EventLog implements EventSink, EventLogReader {
         void this.#flush().then((hasWritten) => {
           this.#flushing = undefined;
           resolve();
-          // What was published meanwhile, and what is too much since.
+          // Events may have been published or may have expired during the write.
           if ((hasWritten || this.#pending.size > 0) && this.#error === undefined) this.#wake();
         });
       });
     });
   }
 
-  /** Writes until what waits is less than is written at once, or writing fails. @returns whether it wrote something */
+  /** Writes batches until one is not full or writing fails. Returns true if it wrote something and did not fail. */
   async #flush(): Promise<boolean> {
     let hasWritten = false;
     for (;;) {
@@ -218,7 +219,7 @@ export class EventLog implements EventSink, EventLogReader {
       let removed: readonly StoredRecord[];
       try {
         removed = this.#expired(max);
-        // While it fails an empty write is a try as well.
+        // After a failure, write even an empty batch to detect recovery.
         if (added.length === 0 && removed.length === 0 && this.#error === undefined) return hasWritten;
         await this.#store.write({ added, removed });
       } catch (error) {
@@ -241,7 +242,7 @@ export class EventLog implements EventSink, EventLogReader {
     }
   }
 
-  /** What cannot be read is not removed now: a store that is shut is opened by the write that follows. */
+  /** Returns the expired records, or none if the store is closed after a failure. The next write reopens it. */
   #expired(max: number): readonly StoredRecord[] {
     try {
       return this.#retention.expired(this.#options.clock.now(), max);
@@ -255,7 +256,10 @@ export class EventLog implements EventSink, EventLogReader {
     const now = this.#now;
     const why = error instanceof Error ? error.message : String(error);
     if (this.#error !== why) {
-      this.#options.log.error({ why }, 'the event log is not written: provisioning goes on, and events wait');
+      this.#options.log.error(
+        { event: 'event_log_write_failed', why },
+        'the event log is not written: provisioning goes on, and events wait',
+      );
     }
     if (this.#error === undefined) this.#failingSince = now.monotonic;
     this.#error = why;
@@ -268,7 +272,10 @@ export class EventLog implements EventSink, EventLogReader {
     this.#lossLogged = false;
     if (this.#error === undefined) return;
     this.#error = undefined;
-    this.#options.log.info({ lost: this.#lost }, 'the event log is written again');
+    this.#options.log.info(
+      { event: 'event_log_recovered', lost: this.#lost },
+      'the event log is writable again',
+    );
     this.#scheduleWake(idleRetentionCheckMs);
   }
 
@@ -276,9 +283,10 @@ export class EventLog implements EventSink, EventLogReader {
     this.#lost += lost;
     if (lost === 0 || this.#lossLogged) return;
     this.#lossLogged = true;
-    const { log } = this.#options;
-    const what = { lost: this.#lost };
-    log.error(what, 'events are lost that could not be written; subscribers will be told which');
+    this.#options.log.error(
+      { event: 'events_lost', lost: this.#lost },
+      'dropped events that could not be written to the event log; subscribers will receive a gap',
+    );
   }
 
   #scheduleWake(ms: number): void {

@@ -1,4 +1,4 @@
-// What filters look at, of an event.
+// Extracts the fields of an event that filters match on.
 
 import type { ProvisioningEvent } from '../../model/event.js';
 import type { EventHeader } from '../../model/log-reader.js';

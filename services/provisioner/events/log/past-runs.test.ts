@@ -15,8 +15,8 @@ function found(...types: ('RUN_STARTED' | 'RUN_FINISHED' | 'NODE_CONFIRMED' | 'H
   return new PastRuns({ newest: () => headers }).find(identity, runId);
 }
 
-describe('a run of an earlier life', () => {
-  it('is known by its end', () => {
+describe('a run of a previous process', () => {
+  it('is found by its RUN_FINISHED event', () => {
     expect(found('RUN_STARTED', 'RUN_FINISHED', 'HOST_QUEUED')).toEqual({
       confirmed: false,
       endedAt: 1,
@@ -24,17 +24,17 @@ describe('a run of an earlier life', () => {
     });
   });
 
-  it('is known to be confirmed, also where that was before its end', () => {
+  it('is confirmed whether the confirmation precedes or follows RUN_FINISHED', () => {
     expect(found('RUN_STARTED', 'RUN_FINISHED', 'NODE_CONFIRMED')).toEqual({ confirmed: true });
     expect(found('RUN_STARTED', 'NODE_CONFIRMED', 'RUN_FINISHED')).toEqual({ confirmed: true });
   });
 
-  it('is not known without its end', () => {
+  it('is not found if it has no result', () => {
     expect(found()).toBeUndefined();
     expect(found('RUN_STARTED')).toBeUndefined();
   });
 
-  it('is not known where the log cannot be read', () => {
+  it('is not found if the log cannot be read', () => {
     const failing = {
       newest: () => {
         throw new StoreError('it is not open');
@@ -56,7 +56,7 @@ describe('isUnsettled', () => {
     ['a confirmed run', [started, finished, others.NODE_CONFIRMED], false],
     ['a rollback after the run', [started, finished, others.ACTIVATION_FAILED], false],
     ['a rollback during the run', [started, others.ACTIVATION_FAILED, finished], false],
-  ])('judges %s', (_title, events, expected) => {
+  ])('classifies %s', (_title, events, expected) => {
     const headers = events.map((one, at) => ({ at, header: headerOf(one) })).reverse();
     expect(new PastRuns({ newest: () => headers }).isUnsettled(identity, runId)).toBe(expected);
   });

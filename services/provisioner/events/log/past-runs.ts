@@ -1,4 +1,4 @@
-// Runs that the log knows and this process does not: those of its earlier lives.
+// Looks up runs of previous provisioner processes in the event log.
 
 import type { Identity, RunId } from '../../../../shared/model/identity.js';
 import type { PastRun } from '../../model/past-run.js';
@@ -6,7 +6,7 @@ import { StoreError } from '../../store/log-store.js';
 import { RecordError } from '../../store/record.js';
 import type { EventLog } from './event-log.js';
 
-/** Events of a node that are looked at, from the newest on. */
+/** How many of a node's latest events a lookup scans. */
 const maxScanned = 200;
 
 export class PastRuns {
@@ -16,7 +16,7 @@ export class PastRuns {
     this.#log = log;
   }
 
-  /** @returns undefined where the log does not know how it ended, or cannot be read */
+  /** Returns undefined if the log has no result for the run, or cannot be read. */
   find(identity: Identity, runId: RunId): PastRun | undefined {
     return unlessUnreadable(() => this.#find(identity, runId));
   }

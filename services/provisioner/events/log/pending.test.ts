@@ -4,7 +4,7 @@ import { type EventRecord, firstOf, type LogRecord, lastOf } from '../../store/r
 import { PendingEvents } from './pending.js';
 
 const later = { at: 2_000, monotonic: 1_000 };
-/** With what else an event costs, a quarter of the room. */
+/** With its overhead, an event of this size fills a quarter of the buffer. */
 const quarter = 50;
 
 function record(sequence: number, bytes = quarter): EventRecord {
@@ -15,34 +15,34 @@ function at(monotonic: number) {
   return { at: 1_000 + monotonic, monotonic };
 }
 
-/** With so many events, of which each came a millisecond after the one before. */
+/** Returns a buffer with the given number of events, added one millisecond apart. */
 function waiting(events: number, limit = 1_000): PendingEvents {
   const pending = new PendingEvents(limit);
   for (let n = 1; n <= events; n += 1) expect(pending.add(record(n), at(n))).toBe(0);
   return pending;
 }
 
-function told(records: readonly LogRecord[]): string[] {
+function summarise(records: readonly LogRecord[]): string[] {
   return records.map((one) =>
     one.kind === 'GAP' ? `${firstOf(one)}-${lastOf(one)} at ${one.at}` : `${one.sequence}`,
   );
 }
 
-const all = (pending: PendingEvents) => told(pending.take(1_000));
+const all = (pending: PendingEvents) => summarise(pending.take(1_000));
 
-describe('events that wait to be written', () => {
-  it('wait in order and are there until they are written', () => {
+describe('pending events', () => {
+  it('stay buffered in order until they are written', () => {
     const pending = waiting(4);
-    expect(told(pending.take(2))).toEqual(['1', '2']);
+    expect(summarise(pending.take(2))).toEqual(['1', '2']);
     pending.writeFailed(later);
-    expect(told(pending.take(3))).toEqual(['1', '2', '3']);
+    expect(summarise(pending.take(3))).toEqual(['1', '2', '3']);
     pending.written();
     expect(all(pending)).toEqual(['4']);
     pending.written();
     expect(pending).toMatchObject({ size: 0, bytes: 0 });
   });
 
-  it('are lost, the oldest first, where there is no room for more', () => {
+  it('are dropped oldest first if the buffer is full', () => {
     const pending = waiting(4);
     expect(pending.add(record(5), at(5))).toBe(1);
     expect(pending.add(record(6, 2 * quarter), at(6))).toBe(2);
@@ -50,13 +50,13 @@ describe('events that wait to be written', () => {
     expect(pending.bytes).toBeLessThanOrEqual(1_000);
   });
 
-  it('are lost at once where they are more than all of the room, and nothing else is', () => {
+  it('are dropped without evicting others if they exceed the whole buffer', () => {
     const pending = waiting(2);
     expect(pending.add(record(3, 2_000), at(3))).toBe(1);
     expect(all(pending)).toEqual(['1', '2', '3-3 at 1003']);
   });
 
-  it('are given up from the oldest to the last that has waited so long, as one gap', () => {
+  it('are merged into one gap when they time out', () => {
     const pending = waiting(4);
     expect(pending.loseOlder(0, at(10))).toBe(0);
     expect(pending.loseOlder(2, at(10))).toBe(2);
@@ -69,7 +69,7 @@ describe('events that wait to be written', () => {
     expect(pending.bytes).toBe(0);
   });
 
-  it('join a gap among them that was none for want of room, which is not counted again', () => {
+  it('merge with an existing gap without counting it twice', () => {
     const pending = waiting(1);
     pending.lose(2, at(2));
     pending.lose(3, at(3));
@@ -80,7 +80,7 @@ describe('events that wait to be written', () => {
     expect(all(pending)).toEqual(['1-4 at 1009']);
   });
 
-  it('are not touched while they are being written, and join the gap behind them if they are not', () => {
+  it('are not dropped in flight, but join the following gap if the write fails', () => {
     const written = waiting(4);
     written.take(2);
     expect(written.add(record(5), at(5))).toBe(1);
@@ -95,12 +95,16 @@ describe('events that wait to be written', () => {
     expect(all(failed)).toEqual(['1-3 at 1007', '4', '5']);
   });
 
-  it('have every number once, and count as lost what is in gaps, whatever happens', () => {
+  it('always cover every sequence number once, and count exactly the gaps as lost', () => {
     const step = fc.oneof(
       fc.record({ kind: fc.constant('add' as const), bytes: fc.integer({ min: 0, max: 900 }) }),
-      fc.record({ kind: fc.constant('take' as const), most: fc.integer({ min: 1, max: 6 }) }),
+      fc.record({ kind: fc.constant('take' as const), max: fc.integer({ min: 1, max: 6 }) }),
       fc.record({ kind: fc.constant('age' as const), ms: fc.integer({ min: 0, max: 10 }) }),
-      fc.constantFrom({ kind: 'lose' as const }, { kind: 'written' as const }, { kind: 'giveBack' as const }),
+      fc.constantFrom(
+        { kind: 'lose' as const },
+        { kind: 'written' as const },
+        { kind: 'writeFailed' as const },
+      ),
     );
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
@@ -108,15 +112,15 @@ describe('events that wait to be written', () => {
         const pending = new PendingEvents(limit);
         const log: LogRecord[] = [];
         let taken: readonly LogRecord[] = [];
-        let [given, lost, now] = [0, 0, 0];
+        let [lastSequence, lost, now] = [0, 0, 0];
         for (const one of steps) {
           now += 1;
-          if (one.kind === 'add') lost += pending.add(record(++given, one.bytes), at(now));
+          if (one.kind === 'add') lost += pending.add(record(++lastSequence, one.bytes), at(now));
           else if (one.kind === 'lose') {
-            pending.lose(++given, at(now));
+            pending.lose(++lastSequence, at(now));
             lost += 1;
           } else if (one.kind === 'take') {
-            if (taken.length === 0) taken = pending.take(one.most);
+            if (taken.length === 0) taken = pending.take(one.max);
           } else if (one.kind === 'written') {
             pending.written();
             log.push(...taken);
@@ -135,8 +139,8 @@ describe('events that wait to be written', () => {
           expect(firstOf(one)).toBe(last + 1);
           last = lastOf(one);
         }
-        expect(last).toBe(given);
-        expect(lost).toBe(given - log.filter(({ kind }) => kind === 'EVENT').length);
+        expect(last).toBe(lastSequence);
+        expect(lost).toBe(lastSequence - log.filter(({ kind }) => kind === 'EVENT').length);
       }),
       { numRuns: 500 },
     );

@@ -1,29 +1,29 @@
-// Events that are not in the log yet, in order. How much they may be is bounded, and so is how long they wait for a log
-// that cannot be written. The oldest are lost first: they keep their numbers, as a gap before what still waits.
+// The event log's write buffer, bounded in size. The oldest events are dropped first, and a gap record takes the
+// place of their sequence numbers.
 
 import { type EventRecord, firstOf, type GapRecord, type LogRecord, lastOf } from '../../store/record.js';
 
 interface PendingRecord {
   readonly record: LogRecord;
-  /** When it began to wait, by a clock that never goes back: milliseconds. */
+  /** When the record was buffered, in monotonic milliseconds. */
   readonly since: number;
 }
 
-/** When something is: Unix milliseconds, and by a clock that never goes back. */
+/** A point in time, in Unix milliseconds (`at`) and in monotonic milliseconds. */
 export interface Moment {
   readonly at: number;
   readonly monotonic: number;
 }
 
-/** What an event costs besides its bytes, about. */
+/** The approximate memory overhead per event. */
 const overheadBytes = 200;
 
 export class PendingEvents {
   readonly #maxBytes: number;
   #waiting: PendingRecord[] = [];
-  /** So many of the first are being written: nothing happens to them until it is known what became of that. */
+  /** The number of leading records that are being written. They must not change until the write ends. */
   #inFlight = 0;
-  /** What waits behind those that are being written begins with a gap to which they belong, if they are not written. */
+  /** True if an overflow gap follows the in-flight records. They are merged into it if their write fails. */
   #gapAfterInFlight = false;
   #bytes = 0;
 
@@ -40,9 +40,9 @@ export class PendingEvents {
   }
 
   /**
-   * Where there is no room for it the oldest make some, and where that will not do it is lost itself.
+   * Buffers an event, dropping the oldest events to make room. If that is not enough, drops only the new event.
    *
-   * @returns how many events were lost
+   * @returns the number of events lost
    */
   add(record: EventRecord, now: Moment): number {
     const bytes = costOf(record);
@@ -63,7 +63,7 @@ export class PendingEvents {
     return lost;
   }
 
-  /** An event will never be written, whatever becomes of those before it. */
+  /** Records a gap for an event that will never be written. */
   lose(sequence: number, { at, monotonic }: Moment): void {
     const newest = this.#waiting.length > this.#inFlight ? this.#waiting.at(-1) : undefined;
     const first = newest?.record.kind === 'GAP' ? newest.record.first : sequence;
@@ -72,23 +72,23 @@ export class PendingEvents {
   }
 
   /**
-   * Gives up what has waited since some moment or longer.
+   * Drops the events that were buffered at or before the monotonic time `since`.
    *
-   * @returns how many events were lost
+   * @returns the number of events lost
    */
   loseOlder(since: number, { at }: Moment): number {
     const index = this.#waiting.findIndex((entry) => entry.since > since);
     return this.#loseUntil(index < 0 ? this.#waiting.length : index, at);
   }
 
-  /** The first ones, to be written: they stay until {@link written}. */
+  /** Returns the oldest records and marks them as in flight. They stay buffered until {@link written}. */
   take(max: number): readonly LogRecord[] {
     const records = this.#waiting.slice(0, max).map(({ record }) => record);
     this.#inFlight = records.length;
     return records;
   }
 
-  /** What was taken is in the log. */
+  /** Removes the in-flight records after a successful write. */
   written(): void {
     for (const { record } of this.#waiting.splice(0, this.#inFlight)) this.#bytes -= costOf(record);
     this.#inFlight = 0;
@@ -96,9 +96,9 @@ export class PendingEvents {
   }
 
   /**
-   * What was taken is not in the log.
+   * Clears the in-flight mark after a failed write.
    *
-   * @returns how many events were lost
+   * @returns the number of events lost
    */
   writeFailed({ at }: Moment): number {
     const end = this.#gapAfterInFlight ? this.#inFlight + 1 : 0;
@@ -107,7 +107,7 @@ export class PendingEvents {
     return this.#loseUntil(end, at);
   }
 
-  /** Makes one gap of what waits from those that are being written up to an index. @returns how many events that are */
+  /** Replaces the records between the in-flight ones and `end` with one gap. Returns the number of events lost. */
   #loseUntil(end: number, at: number): number {
     const start = this.#inFlight;
     const lost = this.#waiting.slice(start, end);

@@ -1,21 +1,21 @@
-// Events and gaps that follow a place in the log. What was removed is a gap as well.
+// Reads the events and gaps after a sequence number. Events that retention has removed are returned as a gap.
 
 import type { LogItem } from '../../model/log-reader.js';
 import type { LogStore } from '../../store/log-store.js';
 import { firstOf } from '../../store/record.js';
 
-export interface ReadRange {
-  /** Number of the event that they come after. */
+export interface ItemRange {
+  /** Reading starts after this sequence number. */
   readonly after: number;
   readonly max: number;
-  /** The oldest that is not removed. */
+  /** The oldest retained sequence number. */
   readonly first: number;
-  /** The last that readers may see. */
+  /** The last committed sequence number. */
   readonly last: number;
 }
 
-/** @throws RecordError where the log is damaged */
-export function readItems(store: Pick<LogStore, 'read'>, { after, max, first, last }: ReadRange): LogItem[] {
+/** @throws RecordError if the log is damaged */
+export function readItems(store: Pick<LogStore, 'read'>, { after, max, first, last }: ItemRange): LogItem[] {
   if (after >= last || max < 1) return [];
   const items = store
     .read(Math.max(after + 1, first), max)

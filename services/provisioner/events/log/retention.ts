@@ -1,22 +1,20 @@
-// What is too old, or too much, to be kept.
+// Finds the records that exceed the event log's count or age limit.
 
 import type { LogStore } from '../../store/log-store.js';
 import { lastOf, type StoredRecord } from '../../store/record.js';
 
 export interface RetentionLimits {
-  /** Events that are kept at most. */
   readonly maxCount: number;
-  /** How long events are kept, milliseconds. */
   readonly maxAgeMs: number;
 }
 
-/** A log that is full loses as many as it gains, few at a time: not many more are read for that. */
+/** A full log usually expires only a few records per write, so start with a small read. */
 const initialReadSize = 16;
 
 export class Retention {
   readonly #limits: RetentionLimits;
   readonly #store: LogStore;
-  /** The oldest that is kept, as far as it was looked at. */
+  /** The oldest retained record, cached to avoid a read on every write. */
   #oldest: StoredRecord | undefined;
 
   constructor(store: LogStore, limits: RetentionLimits) {
@@ -25,10 +23,10 @@ export class Retention {
   }
 
   /**
-   * What is to be removed now, oldest first: a part where it is a lot, so that removing it delays nobody.
+   * Returns the expired records, oldest first.
    *
    * @param now Unix milliseconds
-   * @param max records that are removed at once
+   * @param max the most records to return, so that a large removal does not delay other writes
    */
   expired(now: number, max: number): readonly StoredRecord[] {
     const { removed, last } = this.#store;

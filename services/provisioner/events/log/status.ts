@@ -1,14 +1,14 @@
-// How the log does, as operators are told it.
+// The event log's status, as reported to operators.
 
 export interface EventLogStatus {
   readonly logId: string;
-  /** 0 where it is empty. */
+  /** The oldest retained sequence number; 0 if the log is empty. */
   readonly first: number;
   readonly last: number;
   readonly uncommittedBytes: number;
   readonly failing: boolean;
-  /** A sentence for people; empty where it is not failing. */
+  /** A human-readable error; empty unless `failing` is true. */
   readonly error: string;
-  /** Events that could not be written, since the start. */
+  /** The number of events that this process could not write. */
   readonly lost: number;
 }

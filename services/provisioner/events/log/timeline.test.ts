@@ -5,7 +5,7 @@ import type { LogStore, NumberSpan } from '../../store/log-store.js';
 import { firstOf, lastOf } from '../../store/record.js';
 import { readTimeline } from './timeline.js';
 
-/** Spans of a log: an event of that node, or so many that could not be written. */
+/** An event of node `a` or `b`, or a gap of the given length. */
 type Part = 'a' | 'b' | number;
 
 function itemsOf(parts: readonly Part[]): LogItem[] {
@@ -38,7 +38,7 @@ function storeOf(items: readonly LogItem[]): Pick<LogStore, 'numbers' | 'record'
   };
 }
 
-/** All of a node, so many at a time. */
+/** Reads the whole timeline of node `a` in pages of `max` items. */
 function readAll(order: Order, parts: readonly Part[], removed: number, max: number): LogItem[] {
   const items = itemsOf(parts);
   const kept = items.filter((item) => lastOf(item) > removed);
@@ -56,45 +56,45 @@ function readAll(order: Order, parts: readonly Part[], removed: number, max: num
   }
 }
 
-function words(items: readonly LogItem[]): string[] {
+function summarise(items: readonly LogItem[]): string[] {
   return items.map((item) => (item.kind === 'GAP' ? `${item.first}-${item.last}` : `${item.sequence}`));
 }
 
 describe('the timeline of a node', () => {
-  it('has its events, and what is missing, in either direction', () => {
+  it('has its events and all gaps, in either direction', () => {
     const parts: Part[] = ['a', 'b', 3, 'b', 'a'];
-    expect(words(readAll('OLDEST_FIRST', parts, 0, 10))).toEqual(['1', '3-5', '7']);
-    expect(words(readAll('NEWEST_FIRST', parts, 0, 10))).toEqual(['7', '3-5', '1']);
-    expect(words(readAll('OLDEST_FIRST', parts, 2, 10))).toEqual(['1-2', '3-5', '7']);
-    expect(words(readAll('NEWEST_FIRST', parts, 2, 10))).toEqual(['7', '3-5']);
+    expect(summarise(readAll('OLDEST_FIRST', parts, 0, 10))).toEqual(['1', '3-5', '7']);
+    expect(summarise(readAll('NEWEST_FIRST', parts, 0, 10))).toEqual(['7', '3-5', '1']);
+    expect(summarise(readAll('OLDEST_FIRST', parts, 2, 10))).toEqual(['1-2', '3-5', '7']);
+    expect(summarise(readAll('NEWEST_FIRST', parts, 2, 10))).toEqual(['7', '3-5']);
   });
 
-  it('begins within a gap where it is read on from there', () => {
+  it('trims a gap if reading starts inside it', () => {
     const store = storeOf(itemsOf(['a', 5, 'a']));
     const bounds = { first: 1, last: 7 };
-    expect(words(readTimeline(store, 'a', { order: 'OLDEST_FIRST', at: 3, max: 9 }, bounds))).toEqual([
+    expect(summarise(readTimeline(store, 'a', { order: 'OLDEST_FIRST', at: 3, max: 9 }, bounds))).toEqual([
       '4-6',
       '7',
     ]);
-    expect(words(readTimeline(store, 'a', { order: 'NEWEST_FIRST', at: 3, max: 9 }, bounds))).toEqual([
+    expect(summarise(readTimeline(store, 'a', { order: 'NEWEST_FIRST', at: 3, max: 9 }, bounds))).toEqual([
       '2-3',
       '1',
     ]);
   });
 
-  it('is the log without the events of others, however it is cut into pages', () => {
+  it('equals the log without the events of other nodes, for any page size', () => {
     const part = fc.oneof(fc.constantFrom<Part>('a', 'b'), fc.integer({ min: 1, max: 4 }));
     fc.assert(
       fc.property(fc.array(part), fc.nat({ max: 12 }), fc.integer({ min: 1, max: 5 }), (parts, cut, max) => {
         const items = itemsOf(parts);
         const removed = items.slice(0, cut).map(lastOf).at(-1) ?? 0;
-        const its = items.filter((item) => item.kind === 'GAP' || item.header.identity === 'a').slice();
-        const kept = words(its.filter((item) => lastOf(item) > removed));
+        const relevant = items.filter((item) => item.kind === 'GAP' || item.header.identity === 'a').slice();
+        const kept = summarise(relevant.filter((item) => lastOf(item) > removed));
         const gap = removed > 0 && removed < Math.max(0, ...items.map(lastOf)) ? [`1-${removed}`] : [];
-        const forward = words(readAll('OLDEST_FIRST', parts, removed, max));
+        const forward = summarise(readAll('OLDEST_FIRST', parts, removed, max));
         expect(forward.slice(forward[0] === `1-${removed}` ? 1 : 0)).toEqual(kept);
         if (gap.length > 0) expect(forward[0]).toBe(gap[0]);
-        expect(words(readAll('NEWEST_FIRST', parts, removed, max)).reverse()).toEqual(kept);
+        expect(summarise(readAll('NEWEST_FIRST', parts, removed, max)).reverse()).toEqual(kept);
       }),
     );
   });

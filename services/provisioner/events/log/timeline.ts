@@ -1,4 +1,4 @@
-// The events of one node, in either direction, with the gaps between them: what is missing may have been about it.
+// Reads one node's events in either direction. Gaps are included, because the missing events may concern that node.
 
 import type { LogItem, ReadRange } from '../../model/log-reader.js';
 import type { LogStore } from '../../store/log-store.js';
@@ -6,13 +6,13 @@ import { firstOf, lastOf } from '../../store/record.js';
 
 type TimelineStore = Pick<LogStore, 'numbers' | 'record'>;
 
-/** What readers may see: from the oldest that is not removed to the last that is committed. */
+/** The sequence numbers that readers may see: from the oldest retained to the last committed. */
 export interface VisibleRange {
   readonly first: number;
   readonly last: number;
 }
 
-/** @throws RecordError where the log is damaged */
+/** @throws RecordError if the log is damaged */
 export function readTimeline(
   store: TimelineStore,
   identity: string,
@@ -63,7 +63,7 @@ function backward(
     .slice(0, max);
 }
 
-/** Gaps are of no node. */
+/** The store indexes gaps under the empty identity. */
 const gapIdentity = '';
 
 function itemsAt(store: TimelineStore, numbers: readonly number[]): LogItem[] {

@@ -1,5 +1,4 @@
-// When the log writes: at once where it was quiet, and else some time after its last write began, so that what happens
-// meanwhile is written together. A write has a price of its own, however few events are in it.
+// Enforces a minimum interval between event log writes, so that events are batched. Each write has a fixed cost.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 
@@ -9,13 +8,13 @@ export class WritePacer {
   #lastStartedAt = Number.NEGATIVE_INFINITY;
   #startNow: (() => void) | undefined;
 
-  /** @param minIntervalMs from the begin of one write to that of the next, at least */
+  /** @param minIntervalMs measured from the start of one write to the start of the next */
   constructor(clock: Clock, minIntervalMs: number) {
     this.#clock = clock;
     this.#minIntervalMs = minIntervalMs;
   }
 
-  /** Calls back when the next write is due, in another turn of the event loop. Only one waits at a time. */
+  /** Calls `write` asynchronously when the next write is due. Only one call may be pending at a time. */
   next(write: () => void): void {
     const begin = () => {
       this.#startNow = undefined;
@@ -34,7 +33,7 @@ export class WritePacer {
     };
   }
 
-  /** What waits for its time has waited enough. */
+  /** Starts a delayed write immediately. */
   skipWait(): void {
     this.#startNow?.();
   }

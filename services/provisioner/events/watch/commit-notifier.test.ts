@@ -6,11 +6,11 @@ import { CommitNotifier, lingerMs } from './commit-notifier.js';
 function setUp() {
   const log = new FakeEventLog();
   const clock = new FakeClock();
-  const commits = new CommitNotifier(log, clock);
+  const notifier = new CommitNotifier(log, clock);
   const flushes: { readonly at: number; readonly last: number }[] = [];
   const subscribe = () =>
-    commits.onFlush(() => flushes.push({ at: clock.monotonic(), last: commits.flushed }));
-  return { log, clock, commits, flushes, subscribe };
+    notifier.onFlush(() => flushes.push({ at: clock.monotonic(), last: notifier.flushed }));
+  return { log, clock, notifier, flushes, subscribe };
 }
 
 test('flushes the first commit after an idle period to every listener immediately', () => {
@@ -51,24 +51,24 @@ test('flushes full batches immediately and the remainder after the linger period
 });
 
 test('does not linger once the last listener is removed', () => {
-  const { log, clock, commits, flushes, subscribe } = setUp();
+  const { log, clock, notifier, flushes, subscribe } = setUp();
   const unsubscribe = subscribe();
   unsubscribe();
   for (const last of [3, 4, 400]) {
     log.append(plain(last - log.last));
-    expect(commits.flushed).toBe(last);
+    expect(notifier.flushed).toBe(last);
   }
   expect(flushes).toEqual([]);
   expect(clock.pendingTimers).toBe(0);
 });
 
 test('releases its timer and its log listener when closed', () => {
-  const { log, clock, commits, subscribe } = setUp();
+  const { log, clock, notifier, subscribe } = setUp();
   subscribe();
   log.append(plain(1));
   log.append(plain(1));
   expect(clock.pendingTimers).toBe(1);
-  commits.close();
+  notifier.close();
   expect(log.listeners).toBe(0);
   expect(clock.pendingTimers).toBe(0);
 });

@@ -1,21 +1,20 @@
-// Which events a consumer wants to hear of: every part that is set must match.
+// Filters events for subscribers. An event must match every field that is set.
 
 import type { EventHeader } from '../../model/log-reader.js';
 
 export interface EventFilter {
-  /** Of which one must match; empty: all do. */
+  /** Empty matches any type. */
   readonly types: ReadonlySet<string>;
-  /** Of which one must match; empty: all do. Only RUN_FINISHED has an outcome. */
+  /** Empty matches any event. Only RUN_FINISHED has an outcome. */
   readonly outcomes: ReadonlySet<string>;
-  /** Folded; empty: all do. */
+  /** Lower case; empty matches any event. */
   readonly identityPrefix: string;
-  /** Folded; empty: all do. */
+  /** Lower case; empty matches any event. */
   readonly identity: string;
-  /** Folded; empty: all do. */
+  /** Lower case; empty matches any event. */
   readonly runId: string;
 }
 
-/** Lets every event through. */
 export const everyEvent: EventFilter = {
   types: new Set(),
   outcomes: new Set(),
@@ -24,13 +23,12 @@ export const everyEvent: EventFilter = {
   runId: '',
 };
 
-/** Whether nothing is set, so that every event matches. */
+/** Returns true if no field of the filter is set. */
 export function matchesAll(filter: EventFilter): boolean {
   const { types, outcomes, identityPrefix, identity, runId } = filter;
   return types.size === 0 && outcomes.size === 0 && `${identityPrefix}${identity}${runId}` === '';
 }
 
-/** Whether the filter lets the event through. */
 export function matches(filter: EventFilter, header: EventHeader): boolean {
   const { types, outcomes, identityPrefix, identity, runId } = filter;
   if (types.size > 0 && !types.has(header.type)) return false;

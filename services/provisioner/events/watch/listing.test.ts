@@ -10,32 +10,32 @@ import { type Cursor, firstCursor, list, maxScanned, type Page } from './listing
 
 const { signal } = new AbortController();
 
-/** What a listing asks for, page by page. */
+/** Reads a listing page by page. */
 class Lister {
   readonly log: FakeEventLog;
-  readonly #turns = new TimeSlicer(new FakeClock());
+  readonly #timeSlicer = new TimeSlicer(new FakeClock());
   readonly #filter: EventFilter;
   readonly #size: number;
-  place: Cursor | undefined;
+  cursor: Cursor | undefined;
 
   constructor(log: FakeEventLog, order: Order, options: { size?: number; filter?: EventFilter } = {}) {
     this.log = log;
     this.#size = options.size ?? 100;
     this.#filter = options.filter ?? everyEvent;
-    this.place = firstCursor(log, order);
+    this.cursor = firstCursor(log, order);
   }
 
   async page(): Promise<Page> {
-    if (this.place === undefined) throw new Error('there are no more pages');
+    if (this.cursor === undefined) throw new Error('there are no more pages');
     const page = await list({
       log: this.log,
-      turns: this.#turns,
+      timeSlicer: this.#timeSlicer,
       filter: this.#filter,
-      cursor: this.place,
+      cursor: this.cursor,
       size: this.#size,
       signal,
     });
-    this.place = page.next;
+    this.cursor = page.next;
     return page;
   }
 
@@ -44,7 +44,7 @@ class Lister {
     const events: number[] = [];
     const gaps: string[] = [];
     let pages = 0;
-    while (this.place !== undefined) {
+    while (this.cursor !== undefined) {
       const page = await this.page();
       events.push(...page.events.map(sequenceOf));
       gaps.push(...page.gaps.map(({ reason, first, last }) => `${reason} ${first}-${last}`));
@@ -65,7 +65,7 @@ function logOf(events: number): FakeEventLog {
 }
 
 describe('a listing', () => {
-  it('gives what there is, page by page, in either direction', async () => {
+  it('returns all events page by page, in either direction', async () => {
     const log = logOf(1000);
     log.removeUpTo(100);
     const oldest = await new Lister(log, 'OLDEST_FIRST', { size: 300 }).all();
@@ -74,14 +74,17 @@ describe('a listing', () => {
     expect(newest).toEqual({ events: range(101, 1000).reverse(), gaps: [], pages: 3 });
   });
 
-  it.each(['OLDEST_FIRST', 'NEWEST_FIRST'] as const)('of nothing is one empty page: %s', async (order) => {
-    expect(await new Lister(logOf(0), order).all()).toEqual({ events: [], gaps: [], pages: 1 });
-    const log = logOf(5);
-    log.removeUpTo(5);
-    expect(await new Lister(log, order).all()).toEqual({ events: [], gaps: [], pages: 1 });
-  });
+  it.each(['OLDEST_FIRST', 'NEWEST_FIRST'] as const)(
+    'returns one empty page for an empty log: %s',
+    async (order) => {
+      expect(await new Lister(logOf(0), order).all()).toEqual({ events: [], gaps: [], pages: 1 });
+      const log = logOf(5);
+      log.removeUpTo(5);
+      expect(await new Lister(log, order).all()).toEqual({ events: [], gaps: [], pages: 1 });
+    },
+  );
 
-  it('tells what could not be written, once and whole, where it stands in the order', async () => {
+  it('reports each range of unwritten events as one gap, in order', async () => {
     const log = logOf(3);
     log.lose(2000);
     log.append(plain(300));
@@ -101,7 +104,7 @@ describe('a listing', () => {
   it.each([
     ['OLDEST_FIRST', range(1, 10), ['RETENTION 11-40'], range(41, 100)],
     ['NEWEST_FIRST', range(91, 100).reverse(), ['RETENTION 1-40'], range(41, 90).reverse()],
-  ] as const)('tells what was removed under way: %s', async (order, before, gaps, after) => {
+  ] as const)('reports events that were removed between pages: %s', async (order, before, gaps, after) => {
     const log = logOf(100);
     const lister = new Lister(log, order, { size: 10 });
     expect((await lister.page()).events.map(sequenceOf)).toEqual(before);
@@ -109,7 +112,7 @@ describe('a listing', () => {
     expect(await lister.all()).toMatchObject({ events: after, gaps });
   });
 
-  it('looks at so many events for one page, whatever matches', async () => {
+  it('scans a bounded number of events per page', async () => {
     const log = new FakeEventLog();
     log.append([{ type: 'PAUSED' }]);
     log.append(plain(4 * maxScanned));
@@ -119,7 +122,7 @@ describe('a listing', () => {
     }
   });
 
-  it('of one node looks at its events alone, and at gaps', async () => {
+  it('scans only the events of one node and the gaps if filtered by identity', async () => {
     const log = new FakeEventLog();
     log.append([{ identity: 'a' }]);
     log.append(plain(4 * maxScanned));
@@ -134,7 +137,7 @@ describe('a listing', () => {
     expect(await new Lister(log, 'NEWEST_FIRST', { filter }).all()).toEqual(backward);
   });
 
-  it('gives no more bytes at once than a caller takes', async () => {
+  it('limits the size of a page in bytes', async () => {
     const log = new FakeEventLog();
     log.append(plain(10), 300_000);
     const { events, pages } = await new Lister(log, 'OLDEST_FIRST').all();
@@ -142,7 +145,7 @@ describe('a listing', () => {
     expect(pages).toBe(4);
   });
 
-  it('follows what happens meanwhile where it goes forward, and not where it goes back', async () => {
+  it('includes new events only when listing oldest first', async () => {
     const log = logOf(10);
     const [forward, backward] = [
       new Lister(log, 'OLDEST_FIRST', { size: 5 }),
@@ -156,7 +159,7 @@ describe('a listing', () => {
   });
 });
 
-it('whatever is in the log, both directions give the same, each event once', async () => {
+it('returns each event exactly once in both directions, for any log', async () => {
   const part = fc.oneof(
     fc.record({ append: fc.array(fc.constantFrom('a', 'b'), { maxLength: 600 }) }),
     fc.record({ lose: fc.integer({ min: 1, max: 600 }) }),
@@ -166,21 +169,21 @@ it('whatever is in the log, both directions give the same, each event once', asy
     removed: fc.integer({ min: 0, max: 500 }),
   });
   await fc.assert(
-    fc.asyncProperty(log, fc.integer({ min: 1, max: 700 }), fc.boolean(), async (made, size, picky) => {
+    fc.asyncProperty(log, fc.integer({ min: 1, max: 700 }), fc.boolean(), async (made, size, filtered) => {
       const filled = new FakeEventLog();
       for (const one of made.parts) {
         if ('lose' in one) filled.lose(one.lose);
         else filled.append(one.append.map((identity) => ({ identity })));
       }
       filled.removeUpTo(made.removed);
-      const options = { size, filter: picky ? { ...everyEvent, identity: 'a' } : everyEvent };
+      const options = { size, filter: filtered ? { ...everyEvent, identity: 'a' } : everyEvent };
       const forward = await new Lister(filled, 'OLDEST_FIRST', options).all();
       const backward = await new Lister(filled, 'NEWEST_FIRST', options).all();
       expect(backward.events).toEqual(forward.events.toReversed());
       const expected = filled
         .read(filled.first - 1, Number.POSITIVE_INFINITY)
         .flatMap((item) => (item.kind === 'EVENT' ? [item] : []))
-        .filter(({ header }) => !picky || header.identity === 'a');
+        .filter(({ header }) => !filtered || header.identity === 'a');
       expect(forward.events).toEqual(expected.map(({ sequence }) => sequence));
     }),
     { numRuns: 60 },

@@ -1,61 +1,61 @@
-// Pages of the log, in either direction. A page looks at a bounded number of events, whatever its filter lets
-// through, so that one that matches hardly anything has few events, or none, and yet is not the last.
+// Pages through the event log in either direction. Each page scans a bounded number of events, so with a selective
+// filter a page can be short or empty without being the last.
 
 import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
 import type { EventLogReader, LogItem, Order } from '../../model/log-reader.js';
 import { type EventFilter, matches } from './filter.js';
 import { type Gap, lastOf, maxBatchBytes, maxBatchEvents, readItems } from './log-slice.js';
 
-/** Where a page begins. */
+/** The start of a page. */
 export interface Cursor {
   readonly order: Order;
-  /** Oldest first: number of the event after which it goes on. Newest first: that of the next to look at. */
+  /** For OLDEST_FIRST, the sequence number to continue after. For NEWEST_FIRST, the next one to read. */
   readonly at: number;
-  /** Number of the oldest event when the listing began: what is removed under way is told to be missing. */
+  /** The oldest sequence number when the listing began. Events removed since then are reported as a gap. */
   readonly oldest: number;
 }
 
 export interface Page {
-  /** Serialised, in the order asked for. */
+  /** Serialised events, in the requested order. */
   readonly events: readonly Buffer[];
   readonly gaps: readonly Gap[];
-  /** Where the next page begins; undefined after the last. */
+  /** The cursor of the next page; undefined on the last page. */
   readonly next: Cursor | undefined;
 }
 
 export interface ListingOptions {
   readonly log: EventLogReader;
-  readonly turns: TimeSlicer;
+  readonly timeSlicer: TimeSlicer;
   readonly filter: EventFilter;
   readonly cursor: Cursor;
-  /** The most events on the page. */
+  /** The maximum number of events on the page. */
   readonly size: number;
   readonly signal: AbortSignal;
 }
 
-/** The most events that one page looks at. */
+/** The maximum number of events scanned for one page. */
 export const maxScanned = 10_000;
 
-/** Where a listing of all that the log has begins. */
+/** Returns the cursor of the first page of the whole log. */
 export function firstCursor({ first, last }: EventLogReader, order: Order): Cursor {
   const oldest = Math.max(first, 1);
   return { order, oldest, at: order === 'OLDEST_FIRST' ? oldest - 1 : last };
 }
 
-/** @throws the signal's reason; what reading the log throws */
+/** Reads one page. Rejects with the signal's reason if it is aborted, or with the error of a failed read. */
 export async function list(options: ListingOptions): Promise<Page> {
   const page = new PageBuilder(options);
   return options.cursor.order === 'OLDEST_FIRST' ? forward(options, page) : backward(options, page);
 }
 
 async function forward(
-  { log, turns, filter, cursor, signal }: ListingOptions,
+  { log, timeSlicer, filter, cursor, signal }: ListingOptions,
   page: PageBuilder,
 ): Promise<Page> {
   let { at } = cursor;
   while (at < log.last) {
     if (page.scanLimitReached) return page.build({ ...cursor, at });
-    const items = await turns.run(() => {
+    const items = await timeSlicer.run(() => {
       signal.throwIfAborted();
       return itemsAfter(log, filter, at);
     });
@@ -69,13 +69,13 @@ async function forward(
 }
 
 async function backward(
-  { log, turns, filter, cursor, signal }: ListingOptions,
+  { log, timeSlicer, filter, cursor, signal }: ListingOptions,
   page: PageBuilder,
 ): Promise<Page> {
   let { at } = cursor;
   while (at >= Math.max(log.first, 1)) {
     if (page.scanLimitReached) return page.build({ ...cursor, at });
-    const items = await turns.run(() => {
+    const items = await timeSlicer.run(() => {
       signal.throwIfAborted();
       return itemsBefore(log, filter, at);
     });
@@ -91,13 +91,13 @@ async function backward(
   return page.build(undefined);
 }
 
-/** Items, oldest first, that follow a place: where one node is asked about, its own and gaps. */
+/** Returns the items after `at`, oldest first. With an identity filter, only that node's events and the gaps. */
 function itemsAfter(log: EventLogReader, { identity }: EventFilter, at: number): LogItem[] {
   if (identity === '') return readItems(log, at, maxBatchEvents);
   return log.readOf(identity, { order: 'OLDEST_FIRST', at, max: maxBatchEvents });
 }
 
-/** Items, newest first, of which the first one ends at a place, or before it where one node is asked about. */
+/** Returns the items up to `at`, newest first. With an identity filter, only that node's events and the gaps. */
 function itemsBefore(log: EventLogReader, { identity }: EventFilter, at: number): LogItem[] {
   if (identity !== '') return log.readOf(identity, { order: 'NEWEST_FIRST', at, max: maxBatchEvents });
   const items: LogItem[] = [];
@@ -116,7 +116,6 @@ function firstOf(item: LogItem): number {
   return item.kind === 'GAP' ? item.first : item.sequence;
 }
 
-/** A page while it fills. */
 class PageBuilder {
   readonly #filter: EventFilter;
   readonly #size: number;
@@ -134,7 +133,7 @@ class PageBuilder {
     return this.#scanned >= maxScanned;
   }
 
-  /** @returns false where the page is full and does not take it */
+  /** Adds a gap or a matching event. Returns false if the page is full. */
   add(item: LogItem): boolean {
     this.#scanned += 1;
     if (item.kind === 'GAP') {
@@ -154,7 +153,7 @@ class PageBuilder {
     return { events: this.#events, gaps: this.#gaps, next };
   }
 
-  /** One that was read in pieces is put together again. */
+  /** Merges adjacent gaps, because one gap can span several reads. */
   #addGap(gap: Gap): void {
     const before = this.#gaps.at(-1);
     const joins = before?.reason === gap.reason && touches(before, gap);

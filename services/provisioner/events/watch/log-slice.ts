@@ -1,19 +1,18 @@
-// A part of the log as one reader is given it: everything between two places, events that go into one message put
-// together, and whatever is missing said.
+// Reads a contiguous slice of the event log and splits it into the batches and gaps that subscribers receive.
 
 import type { EventLogReader, GapCause, LogItem } from '../../model/log-reader.js';
 import { type EventFilter, matches, matchesAll } from './filter.js';
 
-/** Events for one message, in the order of their numbers. */
+/** The events of one message, in sequence order. */
 export interface Batch {
   readonly kind: 'EVENTS';
-  /** Number of the last of them. */
+  /** The sequence number of the last event. */
   readonly last: number;
-  /** At least one, serialised. */
+  /** At least one serialised event. */
   readonly events: readonly Buffer[];
 }
 
-/** Events that are missing, first and last included. */
+/** An inclusive range of missing events. */
 export interface Gap {
   readonly kind: 'GAP';
   readonly first: number;
@@ -23,27 +22,27 @@ export interface Gap {
 
 export type Part = Batch | Gap;
 
-/** Everything after one place and up to another. */
+/** A contiguous range of the log. */
 export interface LogSlice {
-  /** Number of the last event that it covers. */
+  /** The last sequence number that the slice covers. */
   readonly last: number;
-  /** In order, without holes. */
+  /** In sequence order, covering every number in the range. */
   readonly items: readonly LogItem[];
-  /** The same for whoever wants all events. */
+  /** The items as messages, shared by all subscribers without a filter. */
   readonly parts: readonly Part[];
 }
 
-/** The most events in one message (design, section 10). */
+/** The maximum number of events per message. */
 export const maxBatchEvents = 256;
 
-/** The most bytes of events in one message, unless a single event has more: gRPC clients take 4 MiB by default. */
+/** The size limit per message, unless a single event is larger. gRPC clients accept 4 MiB by default. */
 export const maxBatchBytes = 1 << 20;
 
 /**
- * Reads on from a place: up to the last event that may be told where one message takes them all, or as much as one takes
- * where they fill several; else up to a number that is round, so that readers who are behind come to the same places.
+ * Reads at most one batch of the range (`after`, `last`]. If the range needs several batches and is not a multiple of
+ * the batch size, the slice ends at such a multiple, so that lagging subscribers align and share cached slices.
  *
- * @returns undefined where nothing is to be told yet
+ * @returns undefined if there is nothing to read
  */
 export function readSlice(log: EventLogReader, after: number, last: number): LogSlice | undefined {
   if (after >= last) return undefined;
@@ -56,16 +55,13 @@ export function readSlice(log: EventLogReader, after: number, last: number): Log
   return { last: lastOf(end), items, parts: partsOf(items, () => true) };
 }
 
-/** What of a passage a filter lets through. A gap is always told, for nobody knows what is missing. */
+/** Returns the parts of a slice that match a filter. Gaps always match, because their events are unknown. */
 export function filterSlice(slice: LogSlice, filter: EventFilter): readonly Part[] {
   if (matchesAll(filter)) return slice.parts;
   return partsOf(slice.items, (item) => matches(filter, item.header));
 }
 
-/**
- * Items of the log, of which the first begins right after a place and each right after the one before. What was
- * removed while nobody looked is a gap like any other.
- */
+/** Reads contiguous items, starting directly after `after`. Events removed by retention become a gap. */
 export function readItems(log: EventLogReader, after: number, max: number): LogItem[] {
   const items: LogItem[] = [];
   let at = after;
@@ -80,7 +76,7 @@ export function readItems(log: EventLogReader, after: number, max: number): LogI
   return items;
 }
 
-/** Number of the last event that an item is, or says to be missing. */
+/** Returns the last sequence number that an item covers. */
 export function lastOf(item: LogItem): number {
   return item.kind === 'GAP' ? item.last : item.sequence;
 }

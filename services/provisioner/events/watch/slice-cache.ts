@@ -1,17 +1,15 @@
-// The passages that were read last. Watches that keep up stand at the same places: they share what is read there, and
-// by that how it is written.
+// Caches recently read log slices, so that watches at the same position share the read and the encoded messages.
 
 import { LRUCache } from 'lru-cache';
 import type { EventLogReader } from '../../model/log-reader.js';
 import { type LogSlice, readSlice } from './log-slice.js';
 
-/** What is kept: passages, and bytes of their events. */
 const limits = { slices: 32, bytes: 1 << 20 } as const;
 
-/** One for all watches of a log: bounded in passages and in bytes. */
+/** All watches of a log share one instance. It is bounded by slice count and by event bytes. */
 export class SliceCache {
   readonly #log: EventLogReader;
-  /** By the place that they follow, oldest first. What was committed does not change, so they stay true. */
+  /** Keyed by the sequence number before the slice. Committed events never change, so entries need no invalidation. */
   readonly #cache = new LRUCache<number, LogSlice>({
     max: limits.slices,
     maxSize: limits.bytes,
@@ -22,12 +20,12 @@ export class SliceCache {
     this.#log = log;
   }
 
-  /** @returns what follows a place, where it was read a moment ago: nothing else is to be read for it */
+  /** Returns the cached slice that follows `after`, if there is one. */
   peek(after: number): LogSlice | undefined {
     return this.#cache.peek(after);
   }
 
-  /** @returns what follows a place, as readPassage has it */
+  /** Returns the slice that follows `after`, calling {@link readSlice} on a cache miss. */
   read(after: number, last: number): LogSlice | undefined {
     const cached = this.peek(after);
     if (cached !== undefined) return cached;
@@ -37,7 +35,7 @@ export class SliceCache {
   }
 }
 
-/** Returns the size of the passage's events in bytes, but at least 1, as lru-cache requires. */
+/** Returns the size of the slice's events in bytes, but at least 1, as lru-cache requires. */
 function sizeOf({ items }: LogSlice): number {
   return Math.max(
     1,

@@ -1,8 +1,8 @@
-// Where a watch begins, and what it is told about that.
+// Resolves a watch's requested start to a position in the event log.
 
 import type { EventLogReader } from '../../model/log-reader.js';
 
-/** A place in a log: after the event of that number. */
+/** The position directly after event `sequence` in a log. */
 export interface Position {
   readonly logId: string;
   readonly sequence: number;
@@ -13,32 +13,32 @@ export type Start =
   | { readonly kind: 'NOW' }
   | { readonly kind: 'AFTER'; readonly position: Position };
 
-/** The log of a consumer's position is no more: what followed it there cannot be given. */
+/** A gap for a subscriber whose position is in a log that has been replaced. */
 export interface LogReplaced {
   readonly kind: 'GAP';
   readonly reason: 'LOG_REPLACED';
-  /** The log that is no more. */
+  /** The ID of the replaced log. */
   readonly logId: string;
   readonly first: number;
-  /** How far that log went is not known. */
+  /** The end of the replaced log is unknown. */
   readonly last: 0;
 }
 
 export interface ResolvedStart {
-  /** From which the watch can be begun again as it is now. */
+  /** The first bookmark. Resuming from it starts the same watch again. */
   readonly position: Position;
   readonly replaced: LogReplaced | undefined;
-  /** Number in this log after which the watch goes on. */
+  /** The sequence number in the current log after which the watch continues. */
   readonly after: number;
 }
 
-/** The log has not come to the event that a consumer says it has seen, or no log ever will. */
+/** The subscriber's position is beyond the end of the log, or beyond any possible sequence number. */
 export class NotReachedError extends Error {
   override readonly name = 'NotReachedError';
 
-  /** @param last undefined where the log is no more */
+  /** @param last undefined if the log has been replaced */
   constructor(sequence: number, logId: string, last?: number) {
-    const why = last === undefined ? 'no log goes that far' : `its last one is ${last}`;
+    const why = last === undefined ? 'the sequence number is too large' : `its last event is ${last}`;
     super(`the log ${logId} has no event ${sequence}: ${why}`);
   }
 }

@@ -1,4 +1,5 @@
-// Whatever happens to the log and to its consumer: each event is told once, in order, or is within a stated gap.
+// Property test: for any sequence of log changes and subscriber stalls, each event arrives once and in order, or is
+// covered by a gap.
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -15,36 +16,36 @@ type Move =
   | { readonly kind: 'REMOVE'; readonly share: number }
   | { readonly kind: 'STALL' | 'GO_ON' | 'RECONNECT' | 'PASS' };
 
-const mostMoves = 30;
-const mostAppended = 700;
+const maxMoves = 30;
+const maxAppended = 700;
 
 const move: fc.Arbitrary<Move> = fc.oneof(
   { weight: 4, arbitrary: appended(20) },
-  { weight: 1, arbitrary: appended(mostAppended) },
+  { weight: 1, arbitrary: appended(maxAppended) },
   fc.record({ kind: fc.constant('LOSE' as const), count: fc.integer({ min: 1, max: 400 }) }),
   fc.record({ kind: fc.constant('REMOVE' as const), share: fc.double({ min: 0, max: 1, noNaN: true }) }),
   { weight: 3, arbitrary: fc.record({ kind: fc.constantFrom('STALL', 'GO_ON', 'RECONNECT', 'PASS') }) },
 );
 
-function appended(most: number): fc.Arbitrary<Move> {
+function appended(max: number): fc.Arbitrary<Move> {
   return fc.record({
     kind: fc.constant('APPEND' as const),
-    identities: fc.array(fc.constantFrom('a', 'b'), { minLength: 1, maxLength: most }),
+    identities: fc.array(fc.constantFrom('a', 'b'), { minLength: 1, maxLength: max }),
   });
 }
 
-/** What comes last is read in two parts, and the filter leaves out the second: only a bookmark tells of it. */
-const behindWhenTimeMoves: Move[] = [
+/** The last append is read in two slices and the filter excludes the second, so only a bookmark covers it. */
+const filteredTail: Move[] = [
   { kind: 'APPEND', identities: Array(12).fill('a') },
   { kind: 'LOSE', count: 236 },
   { kind: 'PASS' },
   { kind: 'APPEND', identities: [...Array(8).fill('a'), 'b'] },
 ];
 
-/** Follows what a consumer is told, over all of its watches. */
+/** Records and checks the items that a subscriber receives across reconnects. */
 class Ledger {
   at = 0;
-  readonly told: number[] = [];
+  readonly received: number[] = [];
   readonly missing: (readonly [first: number, last: number])[] = [];
 
   take(item: WatchItem): void {
@@ -53,7 +54,7 @@ class Ledger {
         expect(item.events.length).toBeLessThanOrEqual(maxBatchEvents);
         for (const sequence of item.events.map(sequenceOf)) {
           expect(sequence).toBeGreaterThan(this.at);
-          this.told.push(sequence);
+          this.received.push(sequence);
           this.at = sequence;
         }
         expect(item.last).toBe(this.at);
@@ -71,29 +72,29 @@ class Ledger {
   }
 }
 
-/** Lets a reader come to the end of the log: it reads one part of it in each turn of the event loop. */
+/** Lets a reader reach the end of the log. It reads one slice per event-loop iteration. */
 async function settled(): Promise<void> {
-  const mostParts = mostMoves * Math.ceil(mostAppended / maxBatchEvents);
-  for (let turn = 0; turn < mostParts; turn++) await settle();
+  const maxSlices = maxMoves * Math.ceil(maxAppended / maxBatchEvents);
+  for (let turn = 0; turn < maxSlices; turn++) await settle();
 }
 
 test.each([
   ['all events', everyEvent],
-  ['those that match', { ...everyEvent, identity: 'a' }],
-])('a consumer of %s hears of each once, in order, or within a stated gap', async (_, filter) => {
+  ['filtered events', { ...everyEvent, identity: 'a' }],
+])('a subscriber to %s receives each once and in order, or a gap that covers it', async (_, filter) => {
   await fc.assert(
-    fc.asyncProperty(fc.array(move, { maxLength: mostMoves }), async (moves) => {
+    fc.asyncProperty(fc.array(move, { maxLength: maxMoves }), async (moves) => {
       const log = new FakeEventLog();
       const watching = new Watching(log);
       watching.clock.settled = settled;
       const ledger = new Ledger();
       const wanted: number[] = [];
       let reader = new EventReader(watching, { kind: 'EARLIEST' }, { filter });
-      const hear = () => {
+      const collect = () => {
         for (const item of reader.items.splice(0)) ledger.take(item);
       };
       const reconnect = () => {
-        hear();
+        collect();
         reader.stop();
         const { position } = reader;
         reader = new EventReader(
@@ -132,13 +133,13 @@ test.each([
       }
       reader.goOn();
       await watching.clock.advance(10_000);
-      hear();
+      collect();
       reader.stop();
       const missing = (sequence: number) =>
         ledger.missing.some(([first, last]) => first <= sequence && sequence <= last);
       expect(ledger.at).toBe(log.last);
-      expect(ledger.told).toEqual(wanted.filter((sequence) => !missing(sequence)));
+      expect(ledger.received).toEqual(wanted.filter((sequence) => !missing(sequence)));
     }),
-    { numRuns: 100, examples: [[behindWhenTimeMoves]] },
+    { numRuns: 100, examples: [[filteredTail]] },
   );
 });

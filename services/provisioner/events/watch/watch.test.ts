@@ -14,7 +14,7 @@ afterEach(() => {
   for (const reader of readers.splice(0)) reader.stop();
 });
 
-/** A log with so many events, and what its watches share. */
+/** Creates a log with the given number of events, and the state that its watches share. */
 function setUp(events = 0) {
   const log = new FakeEventLog();
   log.append(plain(events));
@@ -31,13 +31,13 @@ function setUp(events = 0) {
   return { log, watching, read, since, clock: watching.clock };
 }
 
-/** Turns and commits each take a turn of the event loop. */
+/** Time slicing and commit notifications each take an event-loop iteration. */
 async function settled(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await settle();
 }
 
-describe('a watch begins', () => {
-  it('with the oldest event there is', async () => {
+describe('the start of a watch', () => {
+  it('can be the oldest retained event', async () => {
     const { read, log } = setUp(5);
     log.removeUpTo(2);
     const reader = read(earliest);
@@ -45,7 +45,7 @@ describe('a watch begins', () => {
     expect(reader.heard()).toEqual(['=2', '3 4 5']);
   });
 
-  it('with what happens from now on', async () => {
+  it('can be the next new event', async () => {
     const { read, log } = setUp(5);
     const reader = read(now);
     await settled();
@@ -55,7 +55,7 @@ describe('a watch begins', () => {
     expect(reader.heard()).toEqual(['6 7']);
   });
 
-  it('in a log that has nothing yet', async () => {
+  it('can be in an empty log', async () => {
     const { read, log } = setUp();
     const [one, other] = [read(earliest), read(now)];
     await settled();
@@ -64,14 +64,14 @@ describe('a watch begins', () => {
     for (const reader of [one, other]) expect(reader.heard()).toEqual(['=0', '1']);
   });
 
-  it('after an event that the consumer has seen', async () => {
+  it('can be after a given event', async () => {
     const { read, since } = setUp(5);
     const reader = read(since(3));
     await settled();
     expect(reader.heard()).toEqual(['=3', '4 5']);
   });
 
-  it('with a gap where what followed was removed', async () => {
+  it('is a gap if the following events were removed', async () => {
     const { read, since, log } = setUp(9);
     log.removeUpTo(6);
     const reader = read(since(3));
@@ -80,7 +80,7 @@ describe('a watch begins', () => {
     expect(reader.position).toEqual({ logId: log.logId, sequence: 9 });
   });
 
-  it('with a gap where its log is another one, which is told again until it was read', async () => {
+  it('is a LOG_REPLACED gap for a position in another log, until the subscriber has read it', async () => {
     const { read, since, log } = setUp(9);
     log.removeUpTo(6);
     const reader = read(since(30, 'another'), { stalled: true });
@@ -91,7 +91,7 @@ describe('a watch begins', () => {
     expect(reader.heard()).toEqual(['=30', 'LOG_REPLACED 31-0', '=0', 'RETENTION 1-6', '7 8 9']);
   });
 
-  it('nowhere where its log has not come to', () => {
+  it('is rejected if it is beyond the end of the log', () => {
     const { log, since } = setUp(3);
     expect(() => resolveStart(log, since(4))).toThrow(NotReachedError);
     expect(resolveStart(log, since(3)).after).toBe(3);
@@ -99,7 +99,7 @@ describe('a watch begins', () => {
 });
 
 describe('a watch', () => {
-  it('is told in its order that events could not be written', async () => {
+  it('receives gaps for unwritten events in sequence order', async () => {
     const { read, log } = setUp(2);
     log.lose(10);
     log.append(plain(2));
@@ -108,7 +108,7 @@ describe('a watch', () => {
     expect(reader.heard()).toEqual(['=0', '1 2', 'WRITE_FAILED 3-12', '13 14']);
   });
 
-  it('that resumes within a gap is told what of it is left', async () => {
+  it('receives the rest of a gap if it resumes inside it', async () => {
     const { read, log, since } = setUp(2);
     log.lose(10);
     const reader = read(since(7));
@@ -116,7 +116,7 @@ describe('a watch', () => {
     expect(reader.heard()).toEqual(['=7', 'WRITE_FAILED 8-12']);
   });
 
-  it('is given up to 256 events at once, and no more bytes than its consumer takes', async () => {
+  it('receives batches of at most 256 events, limited in bytes', async () => {
     const { read, log } = setUp(600);
     log.append(plain(5), maxBatchBytes / 2 - 100);
     log.append(plain(2), 2 * maxBatchBytes);
@@ -126,7 +126,7 @@ describe('a watch', () => {
     expect(sizes).toEqual(['BOOKMARK', 256, 256, 89, 2, 2, 1, 1]);
   });
 
-  it('that is behind comes to the same places as others, and shares with them', async () => {
+  it('aligns with other lagging watches and shares their reads', async () => {
     const { read, log, since } = setUp(1000);
     const group = [read(earliest), read(since(7)), read(since(300))];
     await settled();
@@ -141,7 +141,7 @@ describe('a watch', () => {
     expect(log.reads).toBe(6);
   });
 
-  it('is given full messages alone where there is no more than fills them', async () => {
+  it('receives only full batches if the backlog is a multiple of the batch size', async () => {
     const { read, log } = setUp(257);
     const reader = read(now);
     log.append(plain(512));
@@ -151,7 +151,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('with a filter is given what matches, and every gap', async () => {
+  it('receives the events that match its filter, and every gap', async () => {
     const { read, log } = setUp();
     log.append([{ identity: 'a' }, { identity: 'b' }, { identity: 'a' }]);
     log.lose(1);
@@ -161,7 +161,7 @@ describe('a watch', () => {
     expect(reader.heard()).toEqual(['=0', '1 3', 'WRITE_FAILED 4-4', '6']);
   });
 
-  it('that stands still is overtaken by retention, is told so and goes on', async () => {
+  it('receives a gap and continues if retention overtakes it', async () => {
     const { read, log } = setUp(10);
     const reader = read(earliest, { stalled: true });
     await settled();
@@ -174,7 +174,7 @@ describe('a watch', () => {
     expect(reader.heard().slice(0, 2)).toEqual(['RETENTION 1-900', expect.stringMatching(/^901 .* 1010$/)]);
   });
 
-  it('reads nothing while its consumer does not', async () => {
+  it('does not read the log while its subscriber is stalled', async () => {
     const { read, log } = setUp(10);
     read(earliest, { stalled: true });
     await settled();
@@ -183,7 +183,7 @@ describe('a watch', () => {
     expect(log.reads).toBe(0);
   });
 
-  it('ends with the reason that it is stopped for, and listens no more', async () => {
+  it('rejects with the abort reason and releases its timer and listener', async () => {
     const { read, watching, log } = setUp(1);
     const reader = read(now);
     await settled();
@@ -194,7 +194,7 @@ describe('a watch', () => {
     expect(log.listeners).toBe(0);
   });
 
-  it('ends where the log cannot be read', async () => {
+  it('rejects if the log cannot be read', async () => {
     const { read, log } = setUp(1);
     log.read = () => {
       throw new Error('disk');
@@ -205,7 +205,7 @@ describe('a watch', () => {
 });
 
 describe('a bookmark', () => {
-  it('comes every 10 s at the latest, with the place that was come to', async () => {
+  it('is sent at least every 10 s with the current position', async () => {
     const { read, log, clock } = setUp(3);
     const reader = read(now);
     await settled();
@@ -221,7 +221,7 @@ describe('a bookmark', () => {
     expect(reader.heard()).toEqual(['4 5', '=5']);
   });
 
-  it('comes in time also after one that took longer than that to be read', async () => {
+  it('is sent on time after the subscriber stalled on the previous one', async () => {
     const { read, clock } = setUp(3);
     const reader = read(now);
     await settled();
@@ -236,7 +236,7 @@ describe('a bookmark', () => {
     expect(reader.heard()).toEqual(['=3']);
   });
 
-  it('is ahead of the last event where a filter left events out', async () => {
+  it('advances past events that the filter excluded', async () => {
     const { read, log, clock } = setUp();
     const reader = read(now, { filter: { ...everyEvent, identity: 'a' } });
     log.append([{ identity: 'a' }, { identity: 'b' }, { identity: 'b' }]);
@@ -247,7 +247,7 @@ describe('a bookmark', () => {
     expect(reader.heard()).toEqual(['=3']);
   });
 
-  it('comes in time also while nothing of what is read matches', async () => {
+  it('is sent on time while no event matches', async () => {
     const { read, log, clock } = setUp();
     const reader = read(now, { filter: { ...everyEvent, identity: 'a' } });
     for (let second = 0; second < 20; second++) {
@@ -261,16 +261,16 @@ describe('a bookmark', () => {
 });
 
 describe('watches that keep up', () => {
-  it('share what is read and how it is written', async () => {
+  it('share reads and batches', async () => {
     const { read, log } = setUp(3);
     const group = Array.from({ length: 50 }, () => read(now));
-    const picky = read(now, { filter: { ...everyEvent, identity: 'a' } });
+    const filtered = read(now, { filter: { ...everyEvent, identity: 'a' } });
     await settled();
     log.append([{ identity: 'a' }, {}]);
     await settled();
     const batches = new Set(group.map(({ items }) => items.at(-1)));
     expect(batches.size).toBe(1);
-    expect(picky.heard()).toEqual(['=3', '4']);
+    expect(filtered.heard()).toEqual(['=3', '4']);
     // One read found nothing yet, before the commit.
     expect(log.reads).toBeLessThan(60);
   });

@@ -1,6 +1,5 @@
-// What one consumer of events is told: where it stands, what happened since, what is missing, and on from there what
-// happens. It is a place in the log and what follows it at once: one that reads slowly costs no more memory than one
-// message and delays nobody (design, section 10).
+// Streams events, gaps and bookmarks to one subscriber. A watch is a cursor over the log, so a slow subscriber
+// buffers at most one slice and does not delay the others.
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
@@ -15,32 +14,32 @@ export type WatchItem =
   | Batch
   | Gap
   | LogReplaced
-  /** A place to resume from, at which everything before it was told. */
+  /** A position to resume from. Everything before it has been sent. */
   | { readonly kind: 'BOOKMARK'; readonly position: Position };
 
 export interface WatchOptions {
   readonly log: EventLogReader;
   readonly slices: SliceCache;
   readonly notifier: CommitNotifier;
-  readonly turns: TimeSlicer;
+  readonly timeSlicer: TimeSlicer;
   readonly clock: Clock;
   readonly start: ResolvedStart;
   readonly filter: EventFilter;
-  /** Resolves when the consumer can take more. */
+  /** Resolves when the subscriber can accept more. */
   readonly send: (item: WatchItem) => Promise<void>;
   readonly signal: AbortSignal;
 }
 
-/** Bookmarks are at most so far apart, where the consumer reads: milliseconds. 10 s are promised. */
+/** The interval between bookmarks while the subscriber is reading. The API guarantees at most 10 s. */
 const bookmarkMs = 9_000;
 
 /**
- * Goes on until the signal is aborted.
+ * Streams until the signal is aborted.
  *
- * @throws the signal's reason; what `send` throws, and what reading the log does
+ * @throws the signal's reason, or any error from `send` or from reading the log
  */
 export async function watch(options: WatchOptions): Promise<never> {
-  const { log, slices, notifier, turns, clock, start, filter, send, signal } = options;
+  const { log, slices, notifier, timeSlicer, clock, start, filter, send, signal } = options;
   let resume: (() => void) | undefined;
   const wake = () => resume?.();
   let { after } = start;
@@ -69,10 +68,11 @@ export async function watch(options: WatchOptions): Promise<never> {
     }
     for (;;) {
       if (due) await bookmark({ logId: log.logId, sequence: after });
-      const slice = after < notifier.flushed ? (slices.peek(after) ?? (await turns.run(read))) : undefined;
+      const slice =
+        after < notifier.flushed ? (slices.peek(after) ?? (await timeSlicer.run(read))) : undefined;
       if (slice === undefined) {
         signal.throwIfAborted();
-        // While a bookmark was sent the next may have fallen due.
+        // The next bookmark may have become due while the previous one was being sent.
         if (!due) await new Promise<void>((resolve) => (resume = resolve));
       } else {
         for (const part of filterSlice(slice, filter)) await send(part);

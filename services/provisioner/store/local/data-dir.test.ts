@@ -13,21 +13,21 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 describe('data_dir', () => {
-  it('is made with its parents, and taken as it is where it is there', async () => {
+  it('is created with its parents, and reused if it exists', async () => {
     const wanted = join(folder, 'a/b/c');
     await prepareDataDir(wanted);
     expect(existsSync(wanted)).toBe(true);
     await prepareDataDir(wanted);
   });
 
-  it('is refused below a file', async () => {
+  it('is rejected if a parent is a file', async () => {
     writeFileSync(join(folder, 'file'), '');
     await expect(prepareDataDir(join(folder, 'file/data'))).rejects.toThrow(
       /data_dir .* cannot be written to/,
     );
   });
 
-  it.skipIf(!existsSync('/proc'))('is refused at once where nobody can make folders', async () => {
+  it.skipIf(!existsSync('/proc'))('is rejected without hanging if folders cannot be created', async () => {
     await expect(prepareDataDir('/proc/x/y')).rejects.toThrow(/data_dir \/proc\/x\/y cannot be written to/);
   });
 });

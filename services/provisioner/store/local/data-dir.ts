@@ -1,25 +1,28 @@
-// The folder in which the provisioner keeps its state: made where it is missing, and refused at start where
-// nothing could be written, rather than when an operator pauses in a hurry.
+// Creates data_dir and checks that it is writable, so that a problem appears at startup and not during an urgent
+// pause.
 
 import { constants } from 'node:fs';
 import { access, mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { StartError } from '../../../../shared/process/start-error.js';
 
-/** @throws StartError where the folder cannot be made or written to */
+/** @throws StartError if the folder cannot be created or is not writable */
 export async function prepareDataDir(folder: string): Promise<void> {
   try {
     await makeFolder(folder);
     await access(folder, constants.W_OK | constants.X_OK);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new StartError(`data_dir ${folder} cannot be written to: ${why}; make it, or set another`, {
-      cause: error,
-    });
+    throw new StartError(
+      `data_dir ${folder} cannot be written to: ${why}; create it with write permission, or set another data_dir`,
+      {
+        cause: error,
+      },
+    );
   }
 }
 
-/** mkdir's own way of making parents runs for ever below a folder that refuses with ENOENT, as /proc does. */
+/** Avoids recursive mkdir, which loops forever under a folder that returns ENOENT, such as /proc. */
 async function makeFolder(folder: string): Promise<void> {
   try {
     await mkdir(folder);

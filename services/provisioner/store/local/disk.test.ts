@@ -12,19 +12,19 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true }));
 
-describe('a disk that does not take the log', () => {
+describe('disk write errors', () => {
   it.each([
     [{ code: 'ENOSPC', errno: -28 }, 'no space is left on the disk of /log'],
     [{ code: 28 }, 'no space is left on the disk of /log'],
     [{ code: 'Unknown system error -122', errno: -122 }, 'the quota on the disk of /log is used up'],
     [{ code: 30 }, 'the disk of /log is mounted read-only'],
-    [{ code: 'EIO', errno: -5 }, 'the disk of /log fails (input/output error)'],
+    [{ code: 'EIO', errno: -5 }, 'the disk of /log reports an I/O error'],
     [{ code: 'EMFILE', errno: -24 }, '/log cannot be written: no'],
-  ])('says why: %j', (error, why) => {
+  ])('are described: %j', (error, why) => {
     expect(describeWriteError('/log', Object.assign(new Error('no'), error))).toBe(why);
   });
 
-  it('is tried without a trace', async () => {
+  it('are detected by a probe that leaves no file behind', async () => {
     await tryToWrite(folder, 100_000);
     expect(readdirSync(folder)).toEqual([]);
     await expect(tryToWrite(join(folder, 'missing'), 1)).rejects.toThrow(/ENOENT/);
@@ -34,14 +34,14 @@ describe('a disk that does not take the log', () => {
 describe('the lock file', () => {
   const lock = () => join(folder, 'events/lock.mdb');
 
-  it('is made with all the room that it takes, and so is its folder', async () => {
+  it('is fully allocated, and its folder is created', async () => {
     await makeLockFile(join(folder, 'events'));
     const { size, blocks } = statSync(lock());
     expect(blocks * 512).toBeGreaterThanOrEqual(size);
     expect(size).toBeGreaterThan(8_272);
   });
 
-  it('is made longer where it was not finished, and left alone where it was', async () => {
+  it('is extended if it is too short, and otherwise left unchanged', async () => {
     await makeLockFile(join(folder, 'events'));
     const { size } = statSync(lock());
     truncateSync(lock(), 4_096);

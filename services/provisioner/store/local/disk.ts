@@ -1,4 +1,4 @@
-// What the log asks of the disk beside LMDB: whether something can be written at all, and what a failure says to people.
+// Disk utilities for the event log: a write probe, creation of LMDB's lock file, and human-readable write errors.
 
 import { appendFile, mkdir, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,10 +6,10 @@ import { errnoOf } from './errno.js';
 
 const probeFileName = 'trial';
 const lockName = 'lock.mdb';
-/** LMDB's lock file has 8,272 bytes for its usual number of readers. */
+/** LMDB's lock file needs 8,272 bytes for the default number of readers. */
 const lockBytes = 12 * 1024;
 
-/** Why nothing could be written, by the system's number for it. */
+/** Write failures by errno. */
 const failures = new Map<number | undefined, 'full' | 'quota' | 'read-only' | 'fails'>([
   [28, 'full'],
   [122, 'quota'],
@@ -18,10 +18,10 @@ const failures = new Map<number | undefined, 'full' | 'quota' | 'read-only' | 'f
 ]);
 
 /**
- * Writes so many bytes into a folder and removes them again: what is left of a quota, and whether the disk takes
- * anything, is not known in any other way.
+ * Writes and removes a temporary file of the given size. This is the only way to detect an exhausted quota or a
+ * failing disk in advance.
  *
- * @throws what the system throws
+ * @throws the file system's error
  */
 export async function tryToWrite(folder: string, bytes: number): Promise<void> {
   const path = join(folder, probeFileName);
@@ -39,10 +39,10 @@ export async function tryToWrite(folder: string, bytes: number): Promise<void> {
 }
 
 /**
- * Makes the folder where it is missing, and LMDB's lock file in it. LMDB would make that without the room for what will
- * be in it, and end the process with SIGBUS where there is none.
+ * Creates the folder and preallocates LMDB's lock file. LMDB would create a sparse file, and the process would crash
+ * with SIGBUS on a full disk.
  *
- * @throws what the system throws
+ * @throws the file system's error
  */
 export async function makeLockFile(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
@@ -52,17 +52,17 @@ export async function makeLockFile(folder: string): Promise<void> {
     (found) => found.size,
     () => 0,
   );
-  // Added at its end, whoever else makes it just now: a longer one has room for more readers.
+  // Appending is safe if another process creates the file concurrently: a longer file only allows more readers.
   if (size < lockBytes) await appendFile(path, Buffer.alloc(lockBytes - size), { flush: true });
 }
 
-/** @returns whether an error says that there is no room */
+/** Returns true if the error means that the disk is full or the quota is exhausted. */
 export function isFull(error: unknown): boolean {
   const why = failureOf(error);
   return why === 'full' || why === 'quota';
 }
 
-/** @returns a sentence for people */
+/** Returns a human-readable description of a failed write. */
 export function describeWriteError(folder: string, error: unknown): string {
   switch (failureOf(error)) {
     case 'full':
@@ -72,7 +72,7 @@ export function describeWriteError(folder: string, error: unknown): string {
     case 'read-only':
       return `the disk of ${folder} is mounted read-only`;
     case 'fails':
-      return `the disk of ${folder} fails (input/output error)`;
+      return `the disk of ${folder} reports an I/O error`;
     case undefined:
       return `${folder} cannot be written: ${error instanceof Error ? error.message : String(error)}`;
   }

@@ -1,6 +1,7 @@
-// The system's number in an error: LMDB has it as a code, Node, below 0, beside a word, of which it has none for some.
+// Extracts the errno from an error. LMDB puts it in `code`. Node.js puts it, negated, in `errno`, and has no symbolic
+// name for some values.
 
-/** @returns undefined where the error is not of the system */
+/** Returns undefined if the error is not a system error. */
 export function errnoOf(error: unknown): number | undefined {
   if (!(error instanceof Error)) return undefined;
   if ('errno' in error && typeof error.errno === 'number') return Math.abs(error.errno);

@@ -1,5 +1,4 @@
-// Looks at a log's file before LMDB does: LMDB trusts what it maps, and ends the process over a file that is none of
-// its own or was cut short.
+// Validates the event log's data file before LMDB maps it, because LMDB crashes on a foreign or truncated file.
 
 import { open, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,11 +7,11 @@ const fileName = 'data.mdb';
 
 export type FileCheck =
   | { readonly kind: 'NEW' }
-  /** As far as can be seen without reading all of it. */
+  /** The meta pages are valid. The other pages have not been checked. */
   | { readonly kind: 'USABLE' }
   | { readonly kind: 'DAMAGED'; readonly why: string };
 
-/** Places in a page that describes the file: LMDB's MDB_meta, version 2, with 64 bits. */
+/** Field offsets in an LMDB meta page (MDB_meta, version 2, 64-bit). */
 const metaOffsets = {
   magic: 24,
   version: 28,
@@ -24,7 +23,7 @@ const metaOffsets = {
 const magic = 0xbeefc0de;
 const version = 2;
 
-/** @throws what the system throws where the file cannot be read */
+/** @throws the file system's error if the file cannot be read */
 export async function checkFile(folder: string): Promise<FileCheck> {
   const path = join(folder, fileName);
   const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
@@ -41,14 +40,14 @@ export async function checkFile(folder: string): Promise<FileCheck> {
       return page;
     };
     const one = await pageAt(0);
-    if (!isMetaPage(one)) return damaged('it is not a file of LMDB, or of another version');
+    if (!isMetaPage(one)) return damaged('data.mdb is not an LMDB file of a supported version');
     const pageSize = one.readUInt32LE(metaOffsets.pageSize);
     const other = await pageAt(pageSize);
-    if (!isMetaPage(other)) return damaged('its second page is damaged');
+    if (!isMetaPage(other)) return damaged('the second meta page of data.mdb is damaged');
     const pages = 1n + lastPageOf(one, other);
     if (BigInt(size) >= pages * BigInt(pageSize)) return { kind: 'USABLE' };
-    // Pages at its end may be missing that are not in use, which is well.
-    // What is missing reads as zeros then, where it would end the process.
+    // Unused pages at the end may legitimately be missing. Extend the file, so that reading a missing page returns
+    // zeros instead of crashing the process.
     await truncate(path, Number(pages) * pageSize);
     return { kind: 'USABLE' };
   } finally {
@@ -60,7 +59,7 @@ function isMetaPage(page: Buffer): boolean {
   return page.readUInt32LE(metaOffsets.magic) === magic && page.readUInt32LE(metaOffsets.version) === version;
 }
 
-/** As of the newer one. */
+/** Returns the last page number from the newer of the two meta pages. */
 function lastPageOf(one: Buffer, other: Buffer): bigint {
   const newer =
     one.readBigUInt64LE(metaOffsets.transaction) > other.readBigUInt64LE(metaOffsets.transaction)

@@ -29,30 +29,30 @@ function write(store: LogStore, events = 200): Promise<void> {
   return store.write({ added, removed: [] });
 }
 
-/** Writes until that fails. */
-async function writeOn(store: LogStore): Promise<void> {
+/** Writes until the disk is full. */
+async function writeUntilFull(store: LogStore): Promise<void> {
   for (let n = 0; n < 100; n += 1) await write(store);
 }
 
-/** What LMDB says of a write that failed: it is not to be given any that might. */
-const said = vi.fn();
+/** LMDB logs failed writes with console.error. Preallocation must prevent all of them. */
+const consoleError = vi.fn();
 
-beforeEach(() => void vi.spyOn(console, 'error').mockImplementation(said));
+beforeEach(() => void vi.spyOn(console, 'error').mockImplementation(consoleError));
 
 afterEach(() => {
   vi.restoreAllMocks();
-  expect(said).not.toHaveBeenCalled();
+  expect(consoleError).not.toHaveBeenCalled();
 });
 
 const noSpace = /no space is left on the disk of .*events/;
 
 describe.skipIf(!mayMount)('the event log on a full disk', () => {
-  it('keeps nothing of what was not written whole, and takes events again when there is room', async () => {
+  it('stores nothing of a failed write, and recovers when space is freed', async () => {
     const disk = smallDisk();
     const store = await open(disk);
     disk.fill();
     disk.empty(600_000);
-    await expect(writeOn(store)).rejects.toThrow(noSpace);
+    await expect(writeUntilFull(store)).rejects.toThrow(noSpace);
     const { last } = store;
     expect(store.read(1, 100_000)).toHaveLength(last);
     await expect(write(store)).rejects.toThrow(noSpace);
@@ -62,7 +62,7 @@ describe.skipIf(!mayMount)('the event log on a full disk', () => {
     expect(readdirSync(join(disk.folder, 'events')).sort()).toEqual(['data.mdb', 'lock.mdb']);
   });
 
-  it('is opened with all that it has, and goes on when there is room', async () => {
+  it('opens with all its events, and accepts writes when space is freed', async () => {
     const disk = smallDisk();
     const before = await open(disk);
     await write(before);
@@ -77,7 +77,7 @@ describe.skipIf(!mayMount)('the event log on a full disk', () => {
     expect(store.last).toBe(400);
   });
 
-  it('is not begun: the start is refused, names the folder and says to make room', async () => {
+  it('fails to create a new log, with an error that names the folder and the remedy', async () => {
     const disk = smallDisk();
     disk.fill();
     for (let start = 0; start < 2; start += 1) {
@@ -90,7 +90,7 @@ describe.skipIf(!mayMount)('the event log on a full disk', () => {
     expect(readdirSync(disk.folder).sort()).toEqual(['ballast', 'events']);
   });
 
-  it('is not gone on with where it has fallen back, until its new id can be written', async () => {
+  it('does not open a restored backup until its new ID can be written', async () => {
     const disk = smallDisk();
     const before = await open(disk);
     await write(before);
@@ -104,7 +104,7 @@ describe.skipIf(!mayMount)('the event log on a full disk', () => {
     expect(store.logId).not.toBe(before.logId);
   });
 
-  it('is neither damaged nor set aside where its lock file is missing and cannot be made', async () => {
+  it('is not quarantined if its missing lock file cannot be created', async () => {
     const disk = smallDisk();
     const before = await open(disk);
     await write(before);

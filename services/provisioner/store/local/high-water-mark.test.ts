@@ -12,7 +12,7 @@ import { openStore } from './open.js';
 
 const retention = { maxCount: 1_000_000, maxAgeMs: 86_400_000 };
 
-/** A log as the provisioner has it, with its note; `crash` ends it without a last note. */
+/** Opens a log with its high-water mark. `crash` closes the log without writing the final mark. */
 async function start(dataDir: string) {
   const clock = new FakeClock();
   const warnings: object[] = [];
@@ -24,7 +24,7 @@ async function start(dataDir: string) {
   const store = await openStore({ dataDir, site: 'lab', clock, log, inspect: checkLog });
   const encode = () => Buffer.from('event');
   const events = new EventLog({ store, clock, log, encode, retention });
-  const note = new HighWaterMarkWriter(dataDir, events, clock);
+  const markWriter = new HighWaterMarkWriter(dataDir, events, clock);
   onTestFinished(() => events.close());
   const append = async (count: number) => {
     const last = events.last + count;
@@ -33,41 +33,41 @@ async function start(dataDir: string) {
   };
   const stop = async () => {
     await events.close();
-    await note.close();
+    await markWriter.close();
   };
   return { events, clock, warnings, append, stop, crash: () => events.close() };
 }
 
-/** Begins a log with 10 events, and copies it while it is stopped. */
-async function copied() {
+/** Creates a log with 10 events and backs it up while it is closed. */
+async function backedUp() {
   const dataDir = dataFolder();
   const copy = join(dataFolder(), 'copy');
   const one = await start(dataDir);
   await one.append(10);
   await one.stop();
   cpSync(join(dataDir, 'events'), copy, { recursive: true });
-  const putBack = () => {
+  const restore = () => {
     rmSync(join(dataDir, 'events'), { recursive: true });
     cpSync(copy, join(dataDir, 'events'), { recursive: true });
   };
-  return { dataDir, putBack, logId: one.events.logId };
+  return { dataDir, restore, logId: one.events.logId };
 }
 
-function noted(dataDir: string): { readonly log_id: string; readonly last: number } {
+function readMark(dataDir: string): { readonly log_id: string; readonly last: number } {
   return JSON.parse(readFileSync(join(dataDir, 'events.head'), 'utf8'));
 }
 
-async function untilNoted(dataDir: string, last: number): Promise<void> {
-  await vi.waitFor(() => expect(noted(dataDir).last).toBe(last), { timeout: 60_000 });
+async function untilMarked(dataDir: string, last: number): Promise<void> {
+  await vi.waitFor(() => expect(readMark(dataDir).last).toBe(last), { timeout: 60_000 });
 }
 
-test('a log that is put back from an older copy goes on under a new id: who was further on starts over', async () => {
-  const { dataDir, putBack, logId } = await copied();
+test('a restored backup gets a new log ID, so subscribers that were ahead start over', async () => {
+  const { dataDir, restore, logId } = await backedUp();
   const two = await start(dataDir);
   await two.append(5);
   const position = { logId, sequence: two.events.last };
   await two.stop();
-  putBack();
+  restore();
 
   const three = await start(dataDir);
   // The log passes the position before the subscriber comes back.
@@ -86,41 +86,41 @@ test('a log that is put back from an older copy goes on under a new id: who was 
   expect(four.warnings).toEqual([]);
 });
 
-test('so does one whose provisioner was killed before the copy was put back', async () => {
-  const { dataDir, putBack, logId } = await copied();
+test('a restored backup gets a new log ID after a crash too', async () => {
+  const { dataDir, restore, logId } = await backedUp();
   const two = await start(dataDir);
   await two.append(5);
   await two.clock.advance(2_000);
-  await untilNoted(dataDir, 15);
+  await untilMarked(dataDir, 15);
   await two.crash();
-  putBack();
+  restore();
   expect((await start(dataDir)).events.logId).not.toBe(logId);
 });
 
-test('a log that is further on than its note is the same', async () => {
-  const { dataDir, logId } = await copied();
+test('a log that is ahead of its mark keeps its ID', async () => {
+  const { dataDir, logId } = await backedUp();
   const two = await start(dataDir);
   await two.append(5);
   await two.crash();
-  expect(noted(dataDir)).toEqual({ log_id: logId, last: 10 });
+  expect(readMark(dataDir)).toEqual({ log_id: logId, last: 10 });
   const three = await start(dataDir);
   expect(three.events).toMatchObject({ logId, last: 15 });
   expect(three.warnings).toEqual([]);
 });
 
 test.each([
-  ['none', undefined],
-  ['one of another log', '{"log_id":"0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01","last":99}'],
-  ['one that is cut off', '{"log_id":"'],
-  ['one that says something else', '[1]'],
-])('a log is taken as it is where there is no note of it: %s', async (_, text) => {
-  const { dataDir, logId } = await copied();
+  ['missing', undefined],
+  ['from another log', '{"log_id":"0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01","last":99}'],
+  ['truncated', '{"log_id":"'],
+  ['of the wrong shape', '[1]'],
+])('a log keeps its ID if the mark is %s', async (_, text) => {
+  const { dataDir, logId } = await backedUp();
   if (text === undefined) rmSync(join(dataDir, 'events.head'));
   else writeFileSync(join(dataDir, 'events.head'), text);
   expect((await start(dataDir)).events).toMatchObject({ logId, last: 10 });
 });
 
-test('a log is noted 2 s after a commit, with all that was committed by then', async () => {
+test('the mark is written 2 s after a commit, with the latest sequence number', async () => {
   const dataDir = dataFolder();
   const { events, clock, append } = await start(dataDir);
   await append(1);
@@ -128,11 +128,11 @@ test('a log is noted 2 s after a commit, with all that was committed by then', a
   await append(4);
   expect(readdirSync(dataDir)).toEqual(['events']);
   await clock.advance(1);
-  await untilNoted(dataDir, 5);
-  expect(noted(dataDir)).toEqual({ log_id: events.logId, last: 5 });
+  await untilMarked(dataDir, 5);
+  expect(readMark(dataDir)).toEqual({ log_id: events.logId, last: 5 });
 });
 
-test('a note that cannot be written stops nothing', async () => {
+test('the log keeps working if the mark cannot be written', async () => {
   const dataDir = dataFolder();
   mkdirSync(join(dataDir, 'events.head.new'));
   const { events, clock, append, stop } = await start(dataDir);

@@ -1,5 +1,5 @@
-// A note, beside the log's folder, of how far the log has come. A copy of the folder that is put back does not come to
-// that: it would give numbers again, to other events, that subscribers count as seen.
+// Records the event log's last sequence number outside the log's folder, to detect a restored backup. A restored log
+// would otherwise reuse sequence numbers that subscribers have already seen.
 
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,20 +7,20 @@ import { z } from 'zod';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { EventLogReader } from '../../model/log-reader.js';
 
-/** Where a log was, at least. */
+/** A lower bound on how far a log has been written. */
 export interface HighWaterMark {
   readonly logId: string;
-  /** Number of an event that was committed. */
+  /** The sequence number of a committed event. */
   readonly last: number;
 }
 
 const fileName = 'events.head';
-/** From a commit until it is noted: so much of the log nobody misses after a crash. */
+/** The delay between a commit and the update of the mark. After a crash, the mark can be this far behind. */
 const delayMs = 2_000;
 
 const schema = z.object({ log_id: z.string(), last: z.int() });
 
-/** @returns undefined where there is no note, or none that makes sense: then nothing is known */
+/** Returns undefined if the file is missing or invalid. */
 export async function readHighWaterMark(dataDir: string): Promise<HighWaterMark | undefined> {
   try {
     const { log_id: logId, last } = schema.parse(JSON.parse(await readFile(join(dataDir, fileName), 'utf8')));
@@ -30,13 +30,13 @@ export async function readHighWaterMark(dataDir: string): Promise<HighWaterMark 
   }
 }
 
-/** Keeps the note of an open log. What goes wrong with it is passed over: it is only of use where a copy is put back. */
+/** Keeps the mark of an open log up to date. Write errors are ignored, because the mark only matters for restores. */
 export class HighWaterMarkWriter {
   readonly #path: string;
   readonly #log: Pick<EventLogReader, 'logId' | 'last'>;
   readonly #unsubscribe: () => void;
   #timer: Timer | undefined;
-  /** One is written after the other. */
+  /** Serialises the writes. */
   #writing: Promise<void> = Promise.resolve();
 
   constructor(dataDir: string, log: Pick<EventLogReader, 'logId' | 'last' | 'onCommitted'>, clock: Clock) {
@@ -47,7 +47,7 @@ export class HighWaterMarkWriter {
     });
   }
 
-  /** To be called when the log is closed: notes where it ended. */
+  /** Writes the final mark. Call this after the log is closed. */
   close(): Promise<void> {
     this.#unsubscribe();
     this.#timer?.cancel();
@@ -60,7 +60,7 @@ export class HighWaterMarkWriter {
     this.#writing = this.#writing.then(() => this.#write()).catch(() => {});
   }
 
-  /** As a whole, and only once it is on the disk: a crash leaves the note as it was or as it is. */
+  /** Replaces the file atomically, so that a crash leaves either the old mark or the new one. */
   async #write(): Promise<void> {
     const staged = `${this.#path}.new`;
     const { logId, last } = this.#log;

@@ -1,10 +1,10 @@
-// The file of a log as LMDB has it: opened, and marked as open. What is in it is lmdb-store.ts's matter.
+// Opens the event log's LMDB environment, detects other processes that use it, and stores the log's origin.
 
 import { type Database, open, type RootDatabase } from 'lmdb';
 import type { LogOrigin } from './origin.js';
 import type { Extent } from './preallocator.js';
 
-/** A node's identity, or nothing for gaps, and a number. */
+/** The identity is empty for gaps. */
 export type TimelineKey = [identity: string, number: number];
 
 export interface Tables {
@@ -13,23 +13,23 @@ export interface Tables {
   readonly timelines: Database<Buffer, TimelineKey>;
 }
 
-/** Address space, of which no memory is taken; it grows where that is too little. */
+/** The initial map size. It reserves address space, not memory, and grows if needed. */
 const mapBytes = 4 * 1024 ** 3;
 
-/** The file, before anything in it is believed. */
+/** An open LMDB environment whose contents have not been validated. */
 export class LmdbFile {
   readonly folder: string;
   readonly root: RootDatabase<Buffer, string>;
 
-  /** @throws what LMDB throws where it is none of its files */
+  /** @throws LMDB's error if the file is not an LMDB file */
   constructor(folder: string) {
     this.folder = folder;
-    // Committed means synced, and what is written together is one transaction.
+    // Sync before a commit resolves, and make each explicit batch one transaction.
     const safety = { overlappingSync: false, eventTurnBatching: false } as const;
     this.root = open({ path: folder, noSubdir: false, encoding: 'binary', mapSize: mapBytes, ...safety });
   }
 
-  /** Of records, by number and by node; made where they are missing. */
+  /** Opens the event table and its per-node index, creating them if needed. */
   tables(): Tables {
     const events = this.root.openDB<Buffer, number>({ name: 'events', encoding: 'binary' });
     const timelines = this.root.openDB<Buffer, TimelineKey>({ name: 'timelines', encoding: 'binary' });
@@ -44,22 +44,23 @@ export class LmdbFile {
     return { lastPage: lastPageNumber, pageBytes: pageSize };
   }
 
-  /** Whether nothing was ever written to it. */
+  /** True if nothing has been written to the file. */
   get isEmpty(): boolean {
     return this.root.getKeysCount() === 0;
   }
 
   /**
-   * Whether another process that lives has it open. Marks it as open first: of two that look, one at least sees the other.
+   * Returns true if another live process has the file open. Registers this process as a reader first, so that of two
+   * concurrent callers at least one detects the other.
    *
-   * LMDB keeps a table of readers, with a lock that the system takes from a process that dies.
+   * This uses LMDB's reader table, whose locks the operating system releases when a process dies.
    */
   isOpenElsewhere(): boolean {
     this.root.get('origin');
     return readersOf(this.root) > 1;
   }
 
-  /** @returns undefined where there is none, or none that makes sense */
+  /** Returns undefined if the origin is missing or is not valid JSON. */
   readOrigin(): LogOrigin | undefined {
     const value = this.root.get('origin');
     if (value === undefined) return undefined;
@@ -80,9 +81,9 @@ export class LmdbFile {
 }
 
 /**
- * Resolves when LMDB has written a batch.
+ * Resolves when LMDB has committed a batch.
  *
- * @throws what went wrong, which LMDB tells by a second promise
+ * @throws the underlying error, which LMDB delivers through the `commitError` promise
  */
 export async function committed(batch: Promise<boolean>): Promise<void> {
   try {
@@ -93,7 +94,7 @@ export async function committed(batch: Promise<boolean>): Promise<void> {
   }
 }
 
-/** Readers of the file, in this process or others that live. */
+/** Counts the file's readers in all live processes, including this one. */
 function readersOf(root: RootDatabase<Buffer, string>): number {
   root.readerCheck();
   return root

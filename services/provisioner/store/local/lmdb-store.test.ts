@@ -25,24 +25,24 @@ async function setUp() {
   return { folder, path, store, write };
 }
 
-it('takes room for a change that is larger than it was prepared for', async () => {
+it('preallocates for a change that is larger than the prepared space', async () => {
   const { path, store, write } = await setUp();
   await store.prepare();
   await write(2_000);
   expect(statSync(path).size - usedBytes(path)).toBeGreaterThanOrEqual(128 * 1024);
 });
 
-it('leaves it to the write to say what went wrong when it was prepared', async () => {
+it('reports a failure during prepare from the following write', async () => {
   const { path, store, write } = await setUp();
   renameSync(path, `${path}.away`);
   await store.prepare();
   await expect(write(1)).rejects.toThrow('cannot be written');
 });
 
-it('takes room in the file that it opens again, which may be another one', async () => {
+it('preallocates in the reopened file, which may be a different file', async () => {
   const { path, write } = await setUp();
   await write(1);
-  // As a disk that is mounted anew would have it: the path leads to another file.
+  // Simulate a remounted disk: the path now refers to a different file.
   copyFileSync(path, `${path}.copy`);
   renameSync(`${path}.copy`, path);
   const longerThanAnyKey = 'a'.repeat(5_000);
@@ -60,14 +60,14 @@ it('does not write after a failed commit until no other process has the file ope
   await write(10);
   await expect(write(1, oversizedIdentity)).rejects.toThrow('cannot be written');
   onTestFinished(() => void vi.restoreAllMocks());
-  const isTaken = vi.spyOn(LmdbFile.prototype, 'isOpenElsewhere').mockReturnValue(true);
-  const take = vi.spyOn(Preallocator.prototype, 'reserve');
+  const isOpenElsewhere = vi.spyOn(LmdbFile.prototype, 'isOpenElsewhere').mockReturnValue(true);
+  const reserve = vi.spyOn(Preallocator.prototype, 'reserve');
 
   await store.prepare();
   await expect(write(1)).rejects.toThrow('is open in another process');
-  expect(take).not.toHaveBeenCalled();
+  expect(reserve).not.toHaveBeenCalled();
 
-  isTaken.mockRestore();
+  isOpenElsewhere.mockRestore();
   await write(1);
   expect(store.read(1, 100)).toHaveLength(11);
 });

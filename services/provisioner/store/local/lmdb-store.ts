@@ -1,4 +1,4 @@
-// The log's records in LMDB. What is there when it is opened, and whether it may be, is the matter of open.ts.
+// The LMDB implementation of LogStore.
 
 import type { LogItem } from '../../model/log-reader.js';
 import { type Change, type LogStore, type NumberSpan, StoreError } from '../log-store.js';
@@ -20,19 +20,21 @@ const present = Buffer.from([1]);
 export class LmdbStore implements LogStore {
   readonly logId: string;
   readonly #folder: string;
-  /** Undefined where the file is to be opened again. */
+  /** Undefined if the file is closed or must be reopened. */
   #opened: { readonly file: LmdbFile; readonly tables: Tables } | undefined;
   #removed: number;
   #last: number;
   readonly #preallocator: Preallocator;
-  /** Whether LMDB was given something and has not said that it was written. */
+  /** True from the submission of a batch until LMDB confirms its commit. */
   #mayBeBroken = false;
-  /** The last number that may be in the file: LMDB may have written what it was given, and not have said so. */
+  /**
+   * The highest sequence number that may be in the file. A commit that reported failure may still have been written.
+   */
   #lastSubmitted: number;
-  /** Whether the disk was tried for the next write, and took it. */
+  /** True if `prepare` found the disk writable for the next write. */
   #isPrepared = false;
 
-  /** @throws RecordError where its ends are no records */
+  /** @throws RecordError if the first or last record is invalid */
   constructor(file: LmdbFile, logId: string) {
     const tables = file.tables();
     this.logId = logId;
@@ -104,9 +106,9 @@ export class LmdbStore implements LogStore {
   }
 
   /**
-   * Reads all there is.
+   * Reads every record and checks it against the per-node index.
    *
-   * @throws RecordError where something of it is missing or is no record
+   * @throws RecordError if a record is missing or invalid
    */
   verify(): void {
     const { events, timelines } = this.#tables;
@@ -121,10 +123,10 @@ export class LmdbStore implements LogStore {
     for (const { key } of timelines.getRange()) {
       const sequence = Array.isArray(key) ? key[1] : 0;
       if (sequence <= this.#removed || sequence > at)
-        throw new RecordError('a timeline has an event too much');
+        throw new RecordError('the per-node index refers to an event that is not in the log');
       inTimelines -= 1;
     }
-    if (inTimelines !== 0) throw new RecordError('events and timelines do not fit together');
+    if (inTimelines !== 0) throw new RecordError('the per-node index does not match the events');
   }
 
   async close(): Promise<void> {
@@ -147,7 +149,7 @@ export class LmdbStore implements LogStore {
     return this.#usable.tables;
   }
 
-  /** False without a try where the file is not ours to write to just now. */
+  /** Returns false without probing after a failed commit, because another process may own the file by now. */
   async #isDiskWritable(): Promise<boolean> {
     if (this.#mayBeBroken) return false;
     try {
@@ -159,8 +161,8 @@ export class LmdbStore implements LogStore {
   }
 
   /**
-   * Where LMDB could not write one of the pages that describe the file it takes nothing more, and does not even say so
-   * of what it is given after that. Where the disk was mounted anew meanwhile it is another file.
+   * Reopens the file after a failed commit. Once a meta page write has failed, LMDB silently ignores further writes.
+   * A remounted disk also needs a new file handle.
    */
   async #reopen(): Promise<void> {
     await this.#closeFile();
@@ -176,11 +178,11 @@ export class LmdbStore implements LogStore {
     }
   }
 
-  /** @throws StoreError where another process has written to it, or it is another: numbers would be given twice */
+  /** @throws StoreError if the file was modified or replaced externally, which would duplicate sequence numbers */
   #assertUnchanged(tables: Tables): void {
     const last = this.#lastIn(tables);
     if (last >= this.#last && last <= this.#lastSubmitted) return;
-    throw new StoreError(`${this.#folder} was changed by others; start the provisioner again`);
+    throw new StoreError(`${this.#folder} was changed by others; restart the provisioner`);
   }
 
   #lastIn(tables: Tables): number {
@@ -212,7 +214,7 @@ function put({ root, events, timelines }: Tables, added: Change['added'], remove
   if (end !== undefined) ignore(root.put('removed', Buffer.from(String(end))));
 }
 
-/** @returns undefined for events of no one node */
+/** Returns the record's index key, or undefined if the event is not about a single node. */
 function timelineOf(record: LogRecord | LogItem): TimelineKey | undefined {
   if (record.kind === 'GAP') return ['', record.first];
   const { identity } = 'header' in record ? record.header : record;
@@ -228,7 +230,7 @@ function endOf(records: readonly StoredRecord[]): number | undefined {
   return newest && lastOf(newest.item);
 }
 
-/** Writes of a batch promise nothing of their own: the batch does. */
+/** The batch's promise reports the result of all its writes. */
 function ignore(_written: Promise<boolean>): void {}
 
 function storeError(folder: string, error: unknown): StoreError {

@@ -45,7 +45,7 @@ async function close(store: LogStore): Promise<void> {
   await store.close();
 }
 
-/** A log with events, closed again. */
+/** Creates and closes a log with events, and returns its ID. */
 async function written(count = 500): Promise<string> {
   const store = await open();
   const header = { type: 'HOST_QUEUED', identity: 'a', runId: '', outcome: '' } as const;
@@ -66,58 +66,58 @@ async function expectNewLog(why: RegExp, site = 'lab'): Promise<void> {
 }
 
 describe('the file of the event log', () => {
-  it('is used again where it is whole', async () => {
+  it('is reused if it is intact', async () => {
     const logId = await written();
     const store = await open();
     expect(store).toMatchObject({ logId, last: 500 });
     expect(warnings).toEqual([]);
   });
 
-  it('is set aside where it is not one of LMDB', async () => {
+  it('is quarantined if it is not an LMDB file', async () => {
     mkdirSync(join(dataDir, 'events'));
     writeFileSync(file(), 'abc'.repeat(10_000));
-    await expectNewLog(/not a file of LMDB/);
+    await expectNewLog(/not an LMDB file/);
     const [aside = ''] = readdirSync(dataDir).filter((name) => name !== 'events');
     expect(readFileSync(join(dataDir, aside, 'data.mdb'), 'utf8')).toBe('abc'.repeat(10_000));
   });
 
-  it('is set aside where it is of another site', async () => {
+  it('is quarantined if it belongs to another site', async () => {
     await written();
-    await expectNewLog(/of the site lab, not of another/, 'another');
+    await expectNewLog(/belongs to site lab, not another/, 'another');
   });
 
-  it('is set aside where it is of another program', async () => {
+  it('is quarantined if it belongs to another program', async () => {
     const root = openLmdb({ path: join(dataDir, 'events'), noSubdir: false, overlappingSync: false });
     await root.put('anything', 1);
     await root.close();
     await expectNewLog(/not an event log/);
   });
 
-  it('is set aside where it is in a format to come', async () => {
+  it('is quarantined if it has a newer format', async () => {
     const root = openLmdb({ path: join(dataDir, 'events'), encoding: 'binary', overlappingSync: false });
     await root.put('origin', Buffer.from('{"format":2,"logId":"x","site":"lab"}'));
     await root.close();
     await expectNewLog(/in format 2/);
   });
 
-  it.each([0.9, 0.5, 0.1])('is set aside where it was cut to %d of its length', async (part) => {
+  it.each([0.9, 0.5, 0.1])('is quarantined if it was truncated to %d of its length', async (part) => {
     await written();
     truncateSync(file(), Math.floor((usedBytes(file()) * part) / 4096) * 4096);
     await expectNewLog(/./);
   });
 
-  it('is set aside where it is no folder', async () => {
+  it('is quarantined if a file is in place of its folder', async () => {
     writeFileSync(join(dataDir, 'events'), 'a file');
     await expectNewLog(/ENOTDIR/);
   });
 
-  it('is refused while it is open', async () => {
+  it('cannot be opened twice', async () => {
     await open();
     await expect(open()).rejects.toThrow(/open in another process; stop that one/);
     expect(warnings).toEqual([]);
   });
 
-  it('is refused while another process has it open, and not once that one was killed', async () => {
+  it('cannot be opened until another process that has it open is killed', async () => {
     const logId = await written();
     const script =
       "import { open } from 'lmdb'; const root = open({ path: process.argv[1], noSubdir: false," +

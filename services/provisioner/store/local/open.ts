@@ -1,5 +1,5 @@
-// Opens the log in data_dir: a new one where there is none, and where what is there cannot be used, which is set aside
-// and never written to. Only one process has it open.
+// Opens the event log in data_dir for exclusive use, creating it if needed. An unusable log is renamed and kept, and
+// a new log replaces it.
 
 import { randomUUID } from 'node:crypto';
 import { rename } from 'node:fs/promises';
@@ -22,15 +22,15 @@ export interface OpenOptions {
   readonly site: string;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'warn' | 'info'>;
-  /** Reads all of what is there. Default: a process of its own, which a damaged file may end. */
+  /** Verifies an existing log. Defaults to a child process, because a damaged file can crash its reader. */
   readonly inspect?: (folder: string, site: string) => Promise<InspectionResult>;
 }
 
 const folderName = 'events';
-/** What a new log takes, and some of what it takes soon. */
+/** Enough space for a new log and its first events. */
 const newLogBytes = 256 * 1024;
 
-/** @throws StartError where another process has it open, it cannot be looked at, or nothing can be kept there */
+/** @throws StartError if another process has the log open, or it cannot be read or created */
 export async function openStore(options: OpenOptions): Promise<LogStore> {
   const { dataDir, log } = options;
   const folder = join(dataDir, folderName);
@@ -41,7 +41,7 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
     if (!isDamage(error)) throw openError(folder, error);
     const aside = await quarantine(folder, options, error);
     log.warn(
-      { folder, aside, why: messageOf(error) },
+      { event: 'event_log_quarantined', folder, aside, why: messageOf(error) },
       'the event log cannot be used and was set aside; a new one begins, and its numbers start at 1',
     );
   }
@@ -57,7 +57,7 @@ async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
   const check = await checkFile(folder);
   if (check.kind === 'DAMAGED') throw new UnusableError(check.why);
   await makeLockFile(folder);
-  // A file that is begun and not finished would be taken for a damaged one.
+  // Probe the disk first, because a partly created file would later look damaged.
   if (check.kind === 'NEW') await tryToWrite(folder, newLogBytes);
   if (check.kind === 'USABLE') assertUsable(await inspect(folder, site), folder);
   const file = new LmdbFile(folder);
@@ -66,7 +66,7 @@ async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
     if (!file.isEmpty) return await resumeLog(file, options);
     const logId = randomUUID();
     await file.writeOrigin({ format, logId, site });
-    log.info({ folder, log_id: logId }, 'a new event log begins');
+    log.info({ event: 'event_log_created', folder, log_id: logId }, 'created a new event log');
     return new LmdbStore(file, logId);
   } catch (error) {
     await file.close();
@@ -75,10 +75,10 @@ async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
 }
 
 /**
- * A log that was further on once is an older copy. It goes on as another log, with the events that it has: numbers that it
- * gives again are told from those that were given before.
+ * Opens an existing log. A log that is behind its high-water mark is a restored backup. It keeps its events but gets
+ * a new ID, so that subscribers can distinguish reused sequence numbers from the original ones.
  *
- * @throws UnusableError; what the system throws where the new id cannot be written
+ * @throws UnusableError, or the system error if the new ID cannot be written
  */
 async function resumeLog(file: LmdbFile, { dataDir, site, log }: OpenOptions): Promise<LogStore> {
   const store = new LmdbStore(file, validateOrigin(file.readOrigin(), site));
@@ -89,7 +89,7 @@ async function resumeLog(file: LmdbFile, { dataDir, site, log }: OpenOptions): P
   const logId = randomUUID();
   await file.writeOrigin({ format, logId, site });
   log.warn(
-    { folder, last: store.last, was_at: mark.last, log_id: logId },
+    { event: 'event_log_restored', folder, last: store.last, was_at: mark.last, log_id: logId },
     'the event log has fallen back, as an older copy that was put back does; it goes on under a new id, and subscribers start over',
   );
   return new LmdbStore(file, logId);
@@ -110,7 +110,7 @@ function assertUsable(result: InspectionResult, folder: string): void {
 function openError(folder: string, error: unknown): StartError {
   const full = isFull(error);
   const why = full ? describeWriteError(folder, error) : messageOf(error);
-  const remedy = full ? 'make room' : 'mend that';
+  const remedy = full ? 'make room' : 'fix the error';
   return new StartError(
     `the event log in ${folder} cannot be opened: ${why}; ${remedy}, or set another data_dir`,
     { cause: error },
@@ -123,7 +123,7 @@ function inUseError(folder: string): StartError {
   );
 }
 
-/** @returns where it is now */
+/** Renames an unusable log's folder and returns the new path. */
 async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown): Promise<string> {
   const time = new Date(clock.now()).toISOString().replaceAll(/[:.]/g, '-');
   const aside = `${folder}.damaged-${time}`;
@@ -131,7 +131,7 @@ async function quarantine(folder: string, { clock }: OpenOptions, cause: unknown
     await rename(folder, aside);
   } catch (error) {
     const why = `the event log in ${folder} cannot be used: ${messageOf(cause)}`;
-    throw new StartError(`${why}; nor can it be set aside: ${messageOf(error)}`, { cause: error });
+    throw new StartError(`${why}; renaming it also failed: ${messageOf(error)}`, { cause: error });
   }
   return aside;
 }

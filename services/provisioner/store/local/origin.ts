@@ -1,41 +1,43 @@
-// What a log says of itself, and whether that is believed.
+// Validates an event log's origin (format, ID and site), and distinguishes a damaged log from an access error.
 
 import { errnoOf } from './errno.js';
 
-/** What of a log's origin it must agree with. */
 export interface LogOrigin {
   readonly format: number;
   readonly logId: string;
   readonly site: string;
 }
 
-/** Of what is kept, and how. */
+/** The version of the storage format. */
 export const format = 1;
 
-/** What is there cannot be used. */
+/** The existing log is damaged, or belongs to another site or format. */
 export class UnusableError extends Error {
   override readonly name = 'UnusableError';
 }
 
 /**
- * @returns the log's id
+ * Checks the format and the site, and returns the log's ID.
+ *
  * @throws UnusableError
  */
 export function validateOrigin(origin: LogOrigin | undefined, site: string): string {
   if (typeof origin?.logId !== 'string') throw new UnusableError('it is not an event log');
   if (origin.format !== format) {
-    throw new UnusableError(`it is in format ${origin.format}, and this version knows format ${format}`);
+    throw new UnusableError(
+      `it is in format ${origin.format}, but this version supports only format ${format}`,
+    );
   }
-  if (origin.site !== site) throw new UnusableError(`it is of the site ${origin.site}, not of ${site}`);
+  if (origin.site !== site) throw new UnusableError(`it belongs to site ${origin.site}, not ${site}`);
   return origin.logId;
 }
 
-/** LMDB's own errors that are no news of the file: its bounds are met with. */
+/** LMDB errors that report a resource limit, not damage. */
 const lmdbLimitCodes: readonly unknown[] = [-30792, -30791, -30790, -30789];
-/** The system's word, or number, for a folder that is none. */
+/** ENOTDIR as Node.js and LMDB report it. */
 const notAFolder: readonly unknown[] = ['ENOTDIR', 20];
 
-/** Whether an error says that the file cannot be used, and not only that it could not be looked at. */
+/** Returns true if the error means that the log is unusable, and false if it only could not be accessed. */
 export function isDamage(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   if (notAFolder.includes(code)) return true;

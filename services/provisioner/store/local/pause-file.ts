@@ -1,5 +1,5 @@
-// Keeps the operator's pause as a file in data_dir: while it is there, the provisioner is paused. It is
-// replaced as a whole and synced, so that a crash leaves the old state or the new one.
+// Stores the operator's pause as a file in data_dir; the provisioner is paused while the file exists. The file is
+// replaced atomically and synced, so a crash leaves either the old state or the new one.
 
 import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -16,9 +16,9 @@ export class PauseFile implements PauseStore {
   }
 
   /**
-   * A file that cannot be understood is a pause of which nothing more is known.
+   * Loads the pause. A file that cannot be parsed counts as a pause without details.
    *
-   * @throws StartError where it cannot be read: whether an operator paused is then not known
+   * @throws StartError if the file cannot be read, because the pause state is then unknown
    */
   async load(): Promise<PauseRecord | undefined> {
     let text: string;
@@ -27,7 +27,7 @@ export class PauseFile implements PauseStore {
     } catch (error) {
       if (isMissing(error)) return undefined;
       const why = error instanceof Error ? error.message : String(error);
-      throw new StartError(`${this.#path}, the note of a pause, cannot be read: ${why}; mend or remove it`, {
+      throw new StartError(`cannot read the pause file ${this.#path}: ${why}; fix or remove it`, {
         cause: error,
       });
     }

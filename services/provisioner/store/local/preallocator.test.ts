@@ -10,7 +10,7 @@ import { LmdbFile } from './lmdb-file.js';
 import { LmdbStore } from './lmdb-store.js';
 import { Preallocator, pagesFor } from './preallocator.js';
 
-it('takes at least the room that LMDB takes for a change', async () => {
+it('reserves at least as many pages as LMDB uses for a change', async () => {
   const change = fc.record({
     added: fc.integer({ min: 1, max: 400 }),
     removed: fc.integer({ min: 0, max: 400 }),
@@ -41,7 +41,7 @@ it('takes at least the room that LMDB takes for a change', async () => {
     }),
     {
       numRuns: 10,
-      // Of values so large that two fill a page, a page that was split may have one.
+      // If two values fill a page, a split can leave a page with only one.
       examples: [
         [
           [
@@ -54,33 +54,33 @@ it('takes at least the room that LMDB takes for a change', async () => {
   );
 });
 
-it('leaves alone what LMDB has written beyond the room that was taken for it', async () => {
+it('does not overwrite data that LMDB wrote beyond the preallocated space', async () => {
   const folder = dataFolder();
   const path = join(folder, 'data.mdb');
   const pageBytes = 4_096;
   const nothing: Change = { added: [], removed: [] };
   writeFileSync(path, Buffer.alloc(pageBytes, 1));
-  const reserve = new Preallocator(folder);
-  onTestFinished(() => reserve.close());
-  await reserve.reserve({ lastPage: 0, pageBytes }, nothing);
+  const preallocator = new Preallocator(folder);
+  onTestFinished(() => preallocator.close());
+  await preallocator.reserve({ lastPage: 0, pageBytes }, nothing);
 
   const more = Buffer.alloc(1_000 * pageBytes, 2);
   writeFileSync(path, more);
-  await reserve.reserve({ lastPage: 999, pageBytes }, nothing);
+  await preallocator.reserve({ lastPage: 999, pageBytes }, nothing);
   expect(readFileSync(path).subarray(0, more.length).equals(more)).toBe(true);
 });
 
-it('takes room for thousands of events in one turn of a busy event loop', async () => {
+it('preallocates for thousands of events with a single file system request', async () => {
   const folder = dataFolder();
   writeFileSync(join(folder, 'data.mdb'), '');
-  const reserve = new Preallocator(folder);
-  onTestFinished(() => reserve.close());
-  await reserve.reserve({ lastPage: 0, pageBytes: 4_096 }, { added: [], removed: [] });
-  // Whoever waits for the disk loses a turn each time, however fast that is.
+  const preallocator = new Preallocator(folder);
+  onTestFinished(() => preallocator.close());
+  await preallocator.reserve({ lastPage: 0, pageBytes: 4_096 }, { added: [], removed: [] });
+  // Each request costs an event-loop iteration, however fast the disk is.
   let waits = 0;
   const hook = createHook({ init: (_id, type) => void (type === 'FSREQPROMISE' && waits++) }).enable();
   onTestFinished(() => void hook.disable());
-  await reserve.reserve({ lastPage: 2_000, pageBytes: 4_096 }, { added: [], removed: [] });
+  await preallocator.reserve({ lastPage: 2_000, pageBytes: 4_096 }, { added: [], removed: [] });
   expect(statSync(join(folder, 'data.mdb')).size).toBeGreaterThan(2_000 * 4_096);
   expect(waits).toBe(1);
 });

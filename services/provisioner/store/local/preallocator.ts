@@ -1,26 +1,26 @@
-// Room for what LMDB is about to write, taken in its file before it does. A write for which there is no room must not
-// reach LMDB: it would say so in a text for which it has too little memory, which may end the process.
+// Preallocates space in LMDB's data file before each write. A write must never reach LMDB on a full disk, because
+// LMDB formats that error into too small a buffer and can crash the process.
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Change } from '../log-store.js';
 import { type LogRecord, valueLength } from '../record.js';
 
-/** How far LMDB's file is in use. */
+/** The used part of LMDB's data file. */
 export interface Extent {
-  /** Pages are counted from 0. */
+  /** Zero-based. */
   readonly lastPage: number;
   readonly pageBytes: number;
 }
 
-/** The file grows by a share more than it must, so that it seldom has to: subscribers wait for that. */
+/** Extra space added when the file grows. It makes growth rare, which matters because growth delays subscribers. */
 const headroom = { share: 0.25, minBytes: 128 * 1024, maxBytes: 4 * 1024 * 1024 } as const;
 const zeros = Buffer.alloc(64 * 1024);
 
 export class Preallocator {
   readonly #path: string;
   #file: FileHandle | undefined;
-  /** Bytes, at least: LMDB makes it longer and never shorter. */
+  /** A lower bound on the file size in bytes. LMDB may extend the file but never shrinks it. */
   #size = 0;
 
   constructor(folder: string) {
@@ -28,22 +28,22 @@ export class Preallocator {
   }
 
   /**
-   * Sees to it that a change fits into the file, and that the disk takes anything at all.
+   * Ensures that the change fits in the file and that the disk is writable.
    *
-   * @throws what the system throws where not
+   * @throws the file system's error otherwise
    */
   async reserve(extent: Extent, change: Change): Promise<void> {
     const file = await this.#opened();
     const used = (extent.lastPage + 1) * extent.pageBytes;
-    // LMDB may have written more than there was room for: zeros must go behind that.
+    // LMDB may have written beyond the preallocated space. Never overwrite that data with zeros.
     this.#size = Math.max(this.#size, used);
-    // Growing tries the disk as well.
+    // Growing the file also probes the disk.
     if (!this.fits(extent, change)) return await this.#grow(file, requiredBytes(change, extent));
-    // Of a page that is not in use. A disk that was mounted read-only, or has failed, says so here.
+    // Write one byte to an unused page to detect a read-only or failed disk.
     await file.write(zeros, 0, 1, used);
   }
 
-  /** Whether the room for a change is taken already. */
+  /** Returns true if the preallocated space is enough for the change. */
   fits(extent: Extent, change: Change): boolean {
     return requiredBytes(change, extent) <= this.#size;
   }
@@ -72,7 +72,7 @@ export class Preallocator {
         size += bytesWritten;
       }
     } catch (error) {
-      // What is left on the disk is not kept from others who may do with it.
+      // Give back the space that this change cannot use or does not need.
       size = size < needed ? before : Math.max(before, needed);
       await file.truncate(size).catch(() => {});
       if (size < needed) throw error;
@@ -81,32 +81,34 @@ export class Preallocator {
   }
 }
 
-/** How long the file may have to be for a change. */
+/** Returns the file size in bytes that the change may need. */
 function requiredBytes(change: Change, extent: Extent): number {
   return (extent.lastPage + 1 + pagesFor(change, extent)) * extent.pageBytes;
 }
 
-/** For one write: each costs a turn of the event loop, which is long where a fleet comes, and subscribers wait for it. */
+/**
+ * Returns buffers for a single writev. Each extra write would cost an event-loop iteration, which is slow under load.
+ */
 function zerosOf(bytes: number): Buffer[] {
   const length = Math.ceil(bytes / zeros.length);
   return Array.from({ length }, (_, index) => zeros.subarray(0, bytes - index * zeros.length));
 }
 
-/** Pages of which something is always written anew: roots, branches, lists of free pages. */
+/** Pages that every commit rewrites: roots, branches and free lists. */
 const fixedPages = 16;
-/** What the fewest events take that are written at once, and a single one as well: a log does not fail and go on in turns. */
+/** Enough for the smallest batch. Single events need as much, so a nearly full disk does not flap between states. */
 const minPages = 64;
 
-/** The most pages that a change can add to the file, about: those that it touches are written to other places. */
+/** Estimates the most pages that a change can add to the file. LMDB copies every page that it modifies. */
 export function pagesFor({ added, removed }: Change, { lastPage, pageBytes }: Extent): number {
   const records = added.length + removed.length;
-  // Of a record one in the events and one in a timeline, but never more than there are.
+  // Each record touches one event page and one index page, up to the number of pages that exist.
   const touched = Math.min(2 * records, lastPage);
   const values = added.reduce((sum, record) => sum + pagesOf(record, pageBytes), 0);
   return Math.max(minPages, fixedPages + touched + Math.ceil(values + records / 16));
 }
 
-/** What a value takes, where pages that were split are as empty as that leaves them; large ones have pages of their own. */
+/** Estimates the pages for one value, assuming half-full pages after splits. Large values use overflow pages. */
 function pagesOf(record: LogRecord, pageBytes: number): number {
   const bytes = valueLength(record) + 32;
   if (bytes > pageBytes / 2) return 1 + Math.ceil(bytes / pageBytes);

@@ -1,4 +1,5 @@
-// Reads a whole log and says on stdout whether it can be used: `main FOLDER SITE`. Started by inspect.ts.
+// Entry point of the child process that inspect.ts starts: `main FOLDER SITE`. Checks a whole event log and prints
+// the result to stdout as JSON.
 
 import { checkLog } from '../../../store/local/inspection/check-log.js';
 

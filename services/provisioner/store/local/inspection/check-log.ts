@@ -1,12 +1,12 @@
-// Whether the file of a log can be used: reads all of it. LMDB trusts what it maps, so that a damaged page may end the
-// process that does: whoever must not end asks inspect.ts.
+// Verifies an event log by reading all of it. A damaged page can crash the process, so the provisioner runs this in a
+// child process through inspect.ts.
 
 import { LmdbFile } from '../lmdb-file.js';
 import { LmdbStore } from '../lmdb-store.js';
 import { isDamage, validateOrigin } from '../origin.js';
 import type { InspectionResult } from './result.js';
 
-/** @throws what the system throws where the file cannot be looked at */
+/** @throws the system error if the file cannot be accessed */
 export async function checkLog(folder: string, site: string): Promise<InspectionResult> {
   try {
     const file = new LmdbFile(folder);

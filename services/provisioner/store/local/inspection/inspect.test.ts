@@ -34,7 +34,7 @@ function overwritePage(page: number): void {
   writeSync(openSync(file(), 'r+'), Buffer.alloc(pageBytes), 0, pageBytes, page * pageBytes);
 }
 
-/** Pages in which events lie. */
+/** Returns the numbers of the pages that contain events. */
 function pagesWithEvents(): number[] {
   const bytes = readFileSync(file());
   const pages = Array.from({ length: bytes.length / pageBytes }, (_, page) => page);
@@ -44,16 +44,16 @@ function pagesWithEvents(): number[] {
 }
 
 describe('the inspection of a log', () => {
-  it('finds a whole one sound', async () => {
+  it('reports an intact log as sound', async () => {
     expect(await inspect(folder, 'lab')).toEqual({ kind: 'SOUND' });
   });
 
-  it('finds a page that was overwritten, whoever reads it', async () => {
+  it('detects an overwritten page', async () => {
     overwritePage(pagesWithEvents().at(-2) ?? 0);
     expect(await inspect(folder, 'lab')).toMatchObject({ kind: 'UNUSABLE' });
   });
 
-  it('finds that events are missing where the file is cut off and filled up', async () => {
+  it('detects a file that was truncated and padded with zeros', async () => {
     const half = usedBytes(file()) / 2;
     const { length } = readFileSync(file());
     truncateSync(file(), half - (half % pageBytes));
@@ -61,32 +61,32 @@ describe('the inspection of a log', () => {
     expect(await inspect(folder, 'lab')).toMatchObject({ kind: 'UNUSABLE' });
   });
 
-  it('says whose log it is where that is another', async () => {
+  it('rejects the log of another site and names both sites', async () => {
     expect(await inspect(folder, 'another')).toEqual({
       kind: 'UNUSABLE',
-      why: 'it is of the site lab, not of another',
+      why: 'it belongs to site lab, not another',
     });
   });
 
-  it('is none where the file cannot be looked at', async () => {
+  it('throws if the file cannot be accessed', async () => {
     const elsewhere = join(dataDir, 'elsewhere');
     mkdirSync(join(elsewhere, 'data.mdb'), { recursive: true });
     await expect(inspect(elsewhere, 'lab')).rejects.toThrow(/directory/);
   });
 });
 
-describe('an error on the way to a log', () => {
+describe('isDamage', () => {
   const withCode = (code: string | number) => Object.assign(new Error('no'), { code });
 
-  it.each([-30796, -30797, -30793, 'ENOTDIR'])('is damage: %s', (code) => {
+  it.each([-30796, -30797, -30793, 'ENOTDIR'])('is true for %s', (code) => {
     expect(isDamage(withCode(code))).toBe(true);
   });
 
-  it.each(['EACCES', 'ENOSPC', 'EMFILE', 13, 5, -30792])('is none: %s', (code) => {
+  it.each(['EACCES', 'ENOSPC', 'EMFILE', 13, 5, -30792])('is false for %s', (code) => {
     expect(isDamage(withCode(code))).toBe(false);
   });
 
-  it('is none where the quota is used up, for which Node has no word', () => {
+  it('is false for an exhausted quota, which Node.js has no error name for', () => {
     const error = Object.assign(withCode('Unknown system error -122'), { errno: -122 });
     expect(isDamage(error)).toBe(false);
   });

@@ -1,10 +1,10 @@
-// Has the file of a log looked at by a process of its own, which a damaged file may end.
+// Verifies an event log in a child process, because a damaged file can crash its reader.
 
 import { spawn } from 'node:child_process';
 import { nodeArgsFor } from '../../../../../shared/process/node-args.js';
 import type { InspectionResult } from './result.js';
 
-/** With these a process ends that meets with what cannot be: no memory where the file is cut off, or nonsense in it. */
+/** The signals that a truncated or corrupt file can cause. */
 const fatalSignals: readonly (NodeJS.Signals | null)[] = [
   'SIGSEGV',
   'SIGBUS',
@@ -14,13 +14,13 @@ const fatalSignals: readonly (NodeJS.Signals | null)[] = [
   'SIGTRAP',
 ];
 
-/** The file could not be looked at: what it is like is not known. */
+/** The inspection itself failed, so the state of the log is unknown. */
 class InspectionError extends Error {
   override readonly name = 'InspectionError';
 }
 
 /**
- * Reads all of a log: some seconds for a million events.
+ * Verifies the whole log, which takes a few seconds per million events.
  *
  * @throws InspectionError
  */
@@ -47,5 +47,5 @@ export function inspect(folder: string, site: string): Promise<InspectionResult>
 
 function describeCrash(signal: NodeJS.Signals | null, stderr: string): string {
   const output = stderr.trim();
-  return `it is damaged: whoever reads it is ended by ${signal}${output === '' ? '' : ` (${output})`}`;
+  return `the file is damaged: reading it crashed with ${signal}${output === '' ? '' : ` (${output})`}`;
 }

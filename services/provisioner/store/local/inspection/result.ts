@@ -1,4 +1,4 @@
-// What comes of looking at the file of a log.
+// The result of verifying an event log.
 
 export type InspectionResult =
   | { readonly kind: 'SOUND' }
