@@ -240,8 +240,8 @@ export function createProvisioner(
   });
   const control = new OperatorControl({
     ...timeouts,
-    wishes: fleet.requests,
-    roster: fleet.hostReader,
+    operatorRequests: fleet.requests,
+    hostReader: fleet.hostReader,
     getHost: (identity) => overview.hosts.of(identity)?.host,
     dial,
     firstContact: createFirstContact(dialing),

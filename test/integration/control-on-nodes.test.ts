@@ -93,7 +93,7 @@ describe('a configured node, over TLS,', () => {
     const { sighted, isBack } = await configuredNode();
     await expect(put(sighted.identity, { kind: 'KNOWN', node: sighted })).rejects.toMatchObject({
       kind: 'UNREACHABLE',
-      message: expect.stringContaining('shows another certificate'),
+      message: expect.stringContaining('presented a different certificate'),
     });
     const known = { ...sighted, certificateSha256: await certificateAt(sighted.address) };
     await put(sighted.identity, { kind: 'KNOWN', node: known });

@@ -45,7 +45,7 @@ describe('a helper that does not end', () => {
     const startedAt = performance.now();
     expect(await ask(helper)).toEqual({
       reason: 'HELPER_TIMEOUT',
-      message: 'the helper, or a process that it started, was not done after 500ms: thinking',
+      message: 'the helper, or a process that it started, did not finish within 500ms: thinking',
     });
     expect(performance.now() - startedAt).toBeLessThan(3_000);
     expect(helper.busy).toBe(0);
@@ -229,7 +229,7 @@ describe('a helper that fails', () => {
     const cases: Array<readonly [string, RegExp]> = [
       ['/no/such/helper', /^helper \/no\/such\/helper does not exist$/],
       ['no-such-helper', /^helper no-such-helper was not found in PATH/],
-      [bench.folder, /is no file$/],
+      [bench.folder, /is not a regular file$/],
       [await bench.script('exit 0', 0o644), /is not executable for this user$/],
       [
         await bench.script('#!/no/such/ruby\n'),

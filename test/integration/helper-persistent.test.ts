@@ -193,7 +193,7 @@ describe('a helper that answers, and not usably', () => {
       expect(await ask(helper)).toEqual({
         reason: 'HELPER_INVALID',
         message: expect.stringMatching(
-          /^line 1, column \d+: .*; with helper_mode: persistent an answer is one line$/,
+          /^line 1, column \d+: .*; with helper_mode: persistent, an answer must be one line$/,
         ),
       });
     }
@@ -216,7 +216,7 @@ describe('a helper that answers, and not usably', () => {
       expect(await ask(helper)).toEqual({
         reason: 'HELPER_INVALID',
         message:
-          'the helper answered with more than one line; with helper_mode: persistent an answer is one line',
+          'the helper answered with more than one line; with helper_mode: persistent, an answer must be one line',
       });
     }
     await nothingIsLeft();
@@ -250,7 +250,7 @@ describe('a helper that answers, and not usably', () => {
     const helper = await persistent(`echo '{"msg":"at your service"}'; sleep 600`);
     expect(await ask(helper, inputOf(1_000_000))).toEqual({
       reason: 'HELPER_INVALID',
-      message: `the helper answered before it had read what it was asked; ${hint}`,
+      message: `the helper answered before it had read its whole input; ${hint}`,
     });
     await nothingIsLeft();
   });
@@ -326,7 +326,7 @@ describe('a helper that says for which node its answer is', () => {
     expect(first).toMatchObject({ configuration: new Map([['identity', 'n1']]) });
     expect(await ask(helper, named('n2'))).toEqual({
       reason: 'HELPER_INVALID',
-      message: 'identity: the answer is for n1, and n2 was asked about',
+      message: 'identity: the answer is for n1, but the input was for n2',
     });
     const third = await ask(helper, named('n2'));
     expect(third).toMatchObject({ configuration: new Map([['identity', 'n2']]) });
@@ -470,7 +470,7 @@ describe('a helper that ends', () => {
     expect((await bench.file('starts')).trim().split('\n')).toHaveLength(3);
     expect((await counted(helper)).n).toBe(1);
     expect(logged('warn').map(({ msg }) => msg)).toEqual([
-      'a helper process exited with code 4 after 1 answer; another is asked the same',
+      'a helper process exited with code 4 after 1 answer; the request is retried on a new process',
     ]);
   });
 
@@ -481,7 +481,7 @@ describe('a helper that ends', () => {
     });
     expect(await ask(await persistent(`printf '{"msg":"no line end"}'`))).toEqual({
       reason: 'HELPER_EXIT',
-      message: `the helper exited with code 0 within its answer; ${hint}`,
+      message: `the helper exited with code 0 in the middle of its answer; ${hint}`,
     });
   });
 
@@ -492,7 +492,7 @@ describe('a helper that ends', () => {
     await ask(helper);
     expect(await ask(helper)).toEqual({
       reason: 'HELPER_EXIT',
-      message: 'the helper was killed by SIGSEGV within its answer',
+      message: 'the helper was killed by SIGSEGV in the middle of its answer',
     });
     expect(await bench.file('starts')).toBe('start\n');
   });
@@ -541,7 +541,7 @@ describe('a helper that closes', () => {
     const [first, second] = [await counted(helper), await counted(helper)];
     expect(first.pid).not.toBe(second.pid);
     expect(await messages('warn', 1)).toEqual([
-      'a helper process closed its standard input after 1 answer; another is asked the same',
+      'a helper process closed its standard input after 1 answer; the request is retried on a new process',
     ]);
   });
 

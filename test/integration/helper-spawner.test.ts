@@ -62,14 +62,14 @@ test('a pipe that somebody still holds is not used again', async () => {
     return output;
   };
   if (first === undefined) throw new Error('no pipes');
-  const held = await Promise.all(first.theirs.map(inode));
-  const holder = spawn('/bin/sleep', ['600'], { stdio: [...first.theirs] });
-  first.closeTheirs();
+  const held = await Promise.all(first.childFds.map(inode));
+  const holder = spawn('/bin/sleep', ['600'], { stdio: [...first.childFds] });
+  first.closeChildFds();
   first.release('used');
   const taken: string[] = [];
   for (let i = 0; i < 5; i += 1) {
     const next = await pool.take();
-    taken.push(...(await Promise.all((next?.theirs ?? []).map(inode))));
+    taken.push(...(await Promise.all((next?.childFds ?? []).map(inode))));
   }
   holder.kill('SIGKILL');
   expect(taken).toHaveLength(15);

@@ -194,7 +194,7 @@ echo '{"Configuration": {"a": "b"}, "key": "s3cret key", "ca": "CA", "extra": 1,
       exit_code: 0,
       stderr: 'looking up\n',
       reply: { configuration: { a: 'b' }, action_policies: { 'x.policy': 'p' }, has_key: true, ca: 'CA' },
-      warnings: ['Configuration: is read as configuration', 'extra: is not known and counts for nothing'],
+      warnings: ['Configuration: is read as configuration', 'extra: is unknown and is ignored'],
     });
     expect(JSON.stringify(told)).not.toContain('s3cret');
     expect(JSON.stringify(site.lines)).not.toContain('s3cret');

@@ -18,7 +18,7 @@ import { CsrError } from './request/csr-error.js';
 const identity = 'n1.example.net';
 const denyList = parseDenyList(defaultDenyPatterns);
 
-/** Whether it is accepted. Whatever is thrown must be a refusal. */
+/** Returns true if the request is accepted. Asserts that the check throws only CsrError. */
 function accepts(csr: string): boolean {
   try {
     checkCsr(csr, identity, denyList);
@@ -39,7 +39,7 @@ function contentOf(pem: string): Buffer {
   return Buffer.from(pem.replace(/.*-----BEGIN [A-Z ]*-----|-----END.*/gs, ''), 'base64');
 }
 
-test('a request of which any byte was changed is refused', () => {
+test('rejects a request with any byte changed', () => {
   const change = fc.record({ at: fc.nat(), by: fc.integer({ min: 1, max: 255 }) });
   fc.assert(
     fc.property(fc.constantFrom(...requests), change, (request, { at, by }) => {
@@ -52,7 +52,7 @@ test('a request of which any byte was changed is refused', () => {
   );
 });
 
-test('a request of RSA-PSS of which any byte was changed is refused, also where no signature covers it', () => {
+test('rejects an RSA-PSS request with any byte changed, including unsigned bytes', () => {
   const request = contentOf(readFileSync(new URL('openssl-rsa-pss.pem', folder), 'utf8'));
   for (let place = 0; place < request.length; place += 1) {
     for (const by of [0x01, 0x06, 0x08, 0x40, 0xff]) {
@@ -63,7 +63,7 @@ test('a request of RSA-PSS of which any byte was changed is refused, also where 
   }
 });
 
-test('a request that was cut, spliced or repeated is refused', () => {
+test('rejects a truncated or spliced request', () => {
   const splice = fc.record({
     at: fc.nat(),
     length: fc.nat({ max: 40 }),
@@ -87,7 +87,7 @@ test('a request that was cut, spliced or repeated is refused', () => {
   );
 });
 
-test('whatever text is given, it is refused', () => {
+test('rejects arbitrary text', () => {
   const marks = fc.constantFrom(
     '-----BEGIN CERTIFICATE REQUEST-----\n',
     '-----END CERTIFICATE REQUEST-----',
@@ -102,21 +102,21 @@ test('whatever text is given, it is refused', () => {
   );
 });
 
-test('values that nest without end are refused', () => {
+test('rejects deeply nested values', () => {
   let nested = der(0x30);
   while (nested.length < 40_000) nested = der(0x30, nested);
   expect(accepts(toPem(nested))).toBe(false);
   expect(accepts(makeCsr({ subject: nested }))).toBe(false);
 });
 
-test('tens of thousands of values are refused or accepted in no time', () => {
+test('checks requests with thousands of values quickly', () => {
   const names = Array.from({ length: 6_000 }, () => dnsName('a.b'));
   const many = extensionRequest([alternativeNames(...names)]);
   expect(accepts(makeCsr({ attributes: [many] }))).toBe(true);
   expect(accepts(makeCsr({ subject: sequence(...Array.from({ length: 15_000 }, () => set())) }))).toBe(false);
 });
 
-test('OpenSSL reads the same names in what is accepted', () => {
+test('returns the same DNS names as OpenSSL', () => {
   const label = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,8}[a-z0-9])?$/);
   const names = fc.array(
     fc.array(label, { minLength: 1, maxLength: 4 }).map((labels) => `${labels.join('.')}.test`),

@@ -8,8 +8,8 @@ import { parseDenyList } from './deny-list.js';
 const identity = 'n1.example.net';
 const nothingDenied = parseDenyList([]);
 
-function faultOf(wishes: CsrWishes, name = identity): string {
-  return faultIn(() => checkCsr(makeCsr(wishes), name, nothingDenied));
+function faultOf(options: CsrWishes, name = identity): string {
+  return faultIn(() => checkCsr(makeCsr(options), name, nothingDenied));
 }
 
 describe('the key', () => {
@@ -27,7 +27,7 @@ describe('the key', () => {
   test.each([
     [2047, 'KEY'],
     [2048, 'accepted'],
-  ])('of RSA with %i bits is %s', (bits, fault) => {
+  ])('of type RSA with %i bits gives %s', (bits, fault) => {
     expect(faultOf({ keys: rsa(bits), signatureAlgorithm: sha256Rsa })).toBe(fault);
   });
 
@@ -39,7 +39,7 @@ describe('the key', () => {
     ['an even exponent', Buffer.alloc(256, 0x7f), Buffer.of(2)],
     ['an exponent of 33 bits', Buffer.alloc(256, 0x7f), Buffer.of(1, 0, 0, 0, 1)],
     ['an exponent of 8192 bits', Buffer.alloc(256, 0x7f), Buffer.alloc(1024, 0x7f)],
-  ])('of RSA with %s is refused', (_what, modulus, exponent) => {
+  ])('is rejected if it is RSA with %s', (_name, modulus, exponent) => {
     const numbers = sequence(der(0x02, modulus), der(0x02, exponent));
     const publicKey = sequence(sequence(oid('1.2.840.113549.1.1.1'), der(0x05)), bitString(numbers));
     expect(faultOf({ publicKey, signatureAlgorithm: sha256Rsa })).toBe('KEY');
@@ -51,17 +51,17 @@ describe('the key', () => {
     ['explicit parameters', generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding: 'explicit' })],
     ['ed448', { ...generateKeyPairSync('ed448'), digest: null }],
     ['RSA-PSS', generateKeyPairSync('rsa-pss', { modulusLength: 2048 })],
-  ])('of %s is refused', (_what, keys) => {
+  ])('is rejected if it uses %s', (_name, keys) => {
     expect(faultOf({ keys, digest: 'digest' in keys ? null : 'sha256' })).toBe('KEY');
   });
 
-  test('that is no point of its curve is refused', () => {
+  test('is rejected if its point is not on the curve', () => {
     const point = Buffer.concat([Buffer.of(4), Buffer.alloc(64, 1)]);
     const type = sequence(oid('1.2.840.10045.2.1'), oid('1.2.840.10045.3.1.7'));
     expect(faultOf({ publicKey: sequence(type, bitString(point)) })).toBe('KEY');
   });
 
-  test('with a compressed point is refused: nothing of Choria reads it', () => {
+  test('is rejected if its point is compressed, which Choria cannot parse', () => {
     const point = Buffer.concat([Buffer.of(2), Buffer.alloc(32, 1)]);
     const type = sequence(oid('1.2.840.10045.2.1'), oid('1.2.840.10045.3.1.7'));
     expect(faultOf({ publicKey: sequence(type, bitString(point)) })).toBe('KEY');
@@ -69,12 +69,12 @@ describe('the key', () => {
 });
 
 describe('the signature', () => {
-  test('by another key is refused', () => {
+  test('is rejected if another key made it', () => {
     const other = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     expect(faultOf({ publicKey: other.publicKey.export({ format: 'der', type: 'spki' }) })).toBe('SIGNATURE');
   });
 
-  test('over something else is refused', () => {
+  test('is rejected if the signed data has changed', () => {
     const swapped = (request: Buffer) =>
       Buffer.from(request.toString('latin1').replace('n1.', 'n2.'), 'latin1');
     expect(faultOf({ tamper: swapped }, 'n2.example.net')).toBe('SIGNATURE');
@@ -83,14 +83,14 @@ describe('the signature', () => {
   test.each([
     ['1.2.840.10045.4.1', 'sha1'],
     ['1.2.3.4', 'sha256'],
-    // RSA, and the key is none.
+    // An RSA algorithm with an EC key.
     ['1.2.840.113549.1.1.11', 'sha256'],
     ['1.3.101.112', 'sha256'],
-  ])('of the algorithm %s is refused', (type, digest) => {
+  ])('is rejected if its algorithm is %s', (type, digest) => {
     expect(faultOf({ digest, signatureAlgorithm: sequence(oid(type)) })).toBe('SIGNATURE_ALGORITHM');
   });
 
-  test('with SHA-1 is refused, also in RSA-PSS, where it is what is left out', () => {
+  test('is rejected if it uses SHA-1, including as the RSA-PSS default', () => {
     const keys = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const sha1Rsa = sequence(oid('1.2.840.113549.1.1.5'), der(0x05));
     const pss = sequence(oid('1.2.840.113549.1.1.10'), sequence());

@@ -16,8 +16,8 @@ import { parseDenyList } from './deny-list.js';
 const identity = 'n1.example.net';
 const nothingDenied = parseDenyList([]);
 
-function faultOf(wishes: CsrWishes, name = identity): string {
-  return faultIn(() => checkCsr(makeCsr(wishes), name, nothingDenied));
+function faultOf(options: CsrWishes, name = identity): string {
+  return faultIn(() => checkCsr(makeCsr(options), name, nothingDenied));
 }
 
 describe('the common name', () => {
@@ -36,19 +36,19 @@ describe('the common name', () => {
     ['a number', { subject: sequence(set(commonName(Buffer.of(1), 0x02))) }, 'COMMON_NAME'],
     ['bytes', { subject: sequence(set(commonName(identity, 0x04))) }, 'COMMON_NAME'],
     [
-      'characters that only end like the right ones',
+      'code points that match only in their low bytes',
       { subject: sequence(set(commonName(utf32(identity, 0x10000), 0x1c))) },
       'COMMON_NAME',
     ],
-  ])('%s is refused', (_what, wishes, fault) => {
-    expect(faultOf(wishes)).toBe(fault);
+  ])('rejects %s', (_name, options, fault) => {
+    expect(faultOf(options)).toBe(fault);
   });
 
   test.each([
     ['PrintableString', 0x13],
     ['IA5String', 0x16],
     ['TeletexString', 0x14],
-  ])('may be a %s', (_what, tag) => {
+  ])('may be a %s', (_name, tag) => {
     expect(faultOf({ subject: sequence(set(commonName(identity, tag))) })).toBe('accepted');
   });
 });
@@ -90,7 +90,11 @@ describe('requested extensions', () => {
       [extensionRequest([extension('2.5.29.37', sequence(oid('1.3.6.1.5.5.7.3.9')))])],
       'EXTENSION',
     ],
-    ['names that are none', [extensionRequest([extension('2.5.29.17', Buffer.of(5, 0))])], 'MALFORMED'],
+    [
+      'names that are not a sequence',
+      [extensionRequest([extension('2.5.29.17', Buffer.of(5, 0))])],
+      'MALFORMED',
+    ],
     ['names in BER', [extensionRequest([extension('2.5.29.17', Buffer.of(0x30, 0x80, 0, 0))])], 'MALFORMED'],
     ['no names', [extensionRequest([alternativeNames()])], 'MALFORMED'],
     [
@@ -98,11 +102,11 @@ describe('requested extensions', () => {
       [extensionRequest([extension('2.5.29.19', Buffer.of(0x30, 3, 1, 1, 1))])],
       'MALFORMED',
     ],
-  ])('%s are refused', (_what, attributes, fault) => {
+  ])('are rejected: %s', (_name, attributes, fault) => {
     expect(faultOf({ attributes })).toBe(fault);
   });
 
-  test('those of a node are let pass', () => {
+  test('are accepted if they are normal for a node', () => {
     const extensions = [
       names,
       extension('2.5.29.19', sequence()),
@@ -125,7 +129,7 @@ describe('alternative names', () => {
     ['an email', der(0x81, Buffer.from('a@b.example'))],
     ['another name', der(0xa0, oid('1.2.3'), der(0xa0, der(0x0c)))],
     ['a directory name', der(0xa4, sequence())],
-  ])('%s is refused', (_what, name) => {
+  ])('rejects %s', (_name, name) => {
     expect(faultOf({ attributes: [extensionRequest([alternativeNames(dnsName('a'), name)])] })).toBe(
       'NAME_TYPE',
     );
@@ -145,7 +149,7 @@ describe('alternative names', () => {
     '10.0.0.1',
     'a/b',
     'a:1',
-  ])('%j is no host name', (name) => {
+  ])('rejects %j as a host name', (name) => {
     expect(faultOf({ dns: [name] })).toBe('NAME');
   });
 
@@ -157,7 +161,7 @@ describe('alternative names', () => {
     'a--b.1',
     '1.2.3.4.5',
     'a'.repeat(63),
-  ])('%s is a host name', (name) => {
+  ])('accepts %s as a host name', (name) => {
     expect(faultOf({ dns: [name] })).toBe('accepted');
   });
 });

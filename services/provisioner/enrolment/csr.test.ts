@@ -13,18 +13,18 @@ function check(csr: string, name = identity): AcceptedCsr {
   return checkCsr(csr, name, denyList);
 }
 
-function faultOf(wishes: CsrWishes | string, name?: string): string {
-  return faultIn(() => check(typeof wishes === 'string' ? wishes : makeCsr(wishes), name));
+function faultOf(options: CsrWishes | string, name?: string): string {
+  return faultIn(() => check(typeof options === 'string' ? options : makeCsr(options), name));
 }
 
-describe('requests as tools make them', () => {
+describe('a request from a common tool', () => {
   const folder = new URL('./testdata/', import.meta.url);
   test.each(readdirSync(folder))('%s is accepted', (file) => {
     const text = readFileSync(new URL(file, folder), 'utf8');
     expect(() => check(text)).not.toThrow();
   });
 
-  test('what is asked for is told', () => {
+  test('returns its key and DNS names', () => {
     const csr = makeCsr({ dns: [identity, 'Alt.example.net'] });
     expect(check(csr)).toEqual({
       key: 'EC P-256',
@@ -33,7 +33,7 @@ describe('requests as tools make them', () => {
     });
   });
 
-  test('the key that is told is the one in the request', () => {
+  test('returns the public key that is in the request', () => {
     const keys = generateKeyPairSync('ed25519');
     const csr = makeCsr({ keys, digest: null, signatureAlgorithm: sequence(oid('1.3.101.112')) });
     const { key, publicKeyPem } = check(csr);
@@ -45,7 +45,7 @@ describe('requests as tools make them', () => {
 describe('the PEM block', () => {
   const csr = makeCsr();
 
-  test('may follow other text and end with white space, in lines of either kind', () => {
+  test('may follow other text and end with whitespace, with LF or CRLF line endings', () => {
     expect(faultOf(`Certificate Request:\n  Data:\n${csr} \n\t\r\n`)).toBe('accepted');
     expect(faultOf(csr.replaceAll('\n', '\r\n'))).toBe('accepted');
     expect(faultOf(csr.trimEnd())).toBe('accepted');
@@ -68,38 +68,38 @@ describe('the PEM block', () => {
     [`${csr}more`, 'TRAILING_DATA'],
     [toPem(Buffer.concat([makeCsrDer(), Buffer.of(0)])), 'TRAILING_DATA'],
     ['x'.repeat(65_537), 'TOO_LARGE'],
-  ])('is refused: %.60s… (%s)', (text, fault) => {
+  ])('is rejected: %.60s… (%s)', (text, fault) => {
     expect(faultOf(text)).toBe(fault);
   });
 });
 
-describe('the form', () => {
+describe('the DER structure', () => {
   test.each<[string, CsrWishes]>([
     ['no request at all', { tamper: () => sequence() }],
     ['garbage', { tamper: () => Buffer.from('garbage') }],
     ['cut short', { tamper: (request) => request.subarray(0, -1) }],
     ['version 2', { version: der(0x02, Buffer.of(1)) }],
-    ['a part too many', { changeInfo: (info) => der(0x30, info.subarray(3), der(0x05)) }],
-    ['a length that is indefinite', { tamper: indefinite }],
-    ['a length longer than it need be', { tamper: longLength }],
-    ['a subject that is no sequence', { subject: set() }],
+    ['an extra element', { changeInfo: (info) => der(0x30, info.subarray(3), der(0x05)) }],
+    ['an indefinite length', { tamper: indefinite }],
+    ['a non-minimal length', { tamper: longLength }],
+    ['a subject that is not a sequence', { subject: set() }],
     ['an attribute without values', { attributes: [sequence(oid('1.2.3'))] }],
-  ])('%s is malformed', (_what, wishes) => {
-    expect(faultOf(wishes)).toBe('MALFORMED');
+  ])('%s is malformed', (_name, options) => {
+    expect(faultOf(options)).toBe('MALFORMED');
   });
 
-  test('attributes may be left out', () => {
+  test('may omit the attributes', () => {
     expect(faultOf({ attributes: undefined })).toBe('accepted');
   });
 
-  test('other attributes are let pass', () => {
+  test('may have other attributes', () => {
     const challenge = sequence(oid('1.2.840.113549.1.9.7'), set(der(0x13, Buffer.from('secret'))));
     const system = sequence(oid('1.3.6.1.4.1.311.13.2.3'), set(der(0x16, Buffer.from('10.0.1'))));
     expect(faultOf({ attributes: [challenge, system] })).toBe('accepted');
   });
 });
 
-/** The outermost length and its end, as BER has them and DER does not. */
+/** Re-encodes the outer value with an indefinite length, which BER allows and DER does not. */
 function indefinite(request: Buffer): Buffer {
   return Buffer.concat([Buffer.of(0x30, 0x80), request.subarray(3), Buffer.of(0, 0)]);
 }
@@ -126,17 +126,17 @@ describe('the deny list', () => {
     expect(faultOf({ commonNames: ['bob.choria'] }, 'bob.choria')).toBe('DENIED');
   });
 
-  test('is seen by names in lower case and as they are', () => {
+  test('also matches a name in its original case', () => {
     const upper = parseDenyList(['[A-Z]']);
     expect(() => checkCsr(makeCsr({ dns: ['Bob'] }), identity, upper)).toThrow(/"Bob" is denied/);
   });
 
-  test('that is empty denies nothing', () => {
+  test('denies nothing if it is empty', () => {
     expect(() => checkCsr(makeCsr({ dns: ['bob.mcollective'] }), identity, parseDenyList([]))).not.toThrow();
   });
 });
 
-test('a refusal names what it refuses in one short line', () => {
+test('keeps the error message to one short line', () => {
   const name = `x\n${'y'.repeat(5_000)}`;
   expect(() => check(makeCsr({ commonNames: [name] }))).toThrow(
     expect.objectContaining({ reason: 'CSR_INVALID', message: expect.stringMatching(/^[^\n]{1,250}$/) }),

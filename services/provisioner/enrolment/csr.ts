@@ -1,5 +1,4 @@
-// Whether a node's certificate signing request may go to the helper (design, section 8: CSR). The parts of a
-// request are read in request/, which names are denied is deny-list.ts's matter.
+// Validates a node's certificate signing request (CSR) before it is passed to the helper.
 
 import type { DenyList } from './deny-list.js';
 import { CsrError, quoted } from './request/csr-error.js';
@@ -10,30 +9,29 @@ import { checkSignature } from './request/signature.js';
 import { asMalformed, readRequest } from './request/structure.js';
 import { checkCommonName } from './request/subject.js';
 
-/** No request of a node comes near it; it bounds what is read, bytes. */
-const largest = 64 * 1024;
+/** Bounds the parsing work. Real requests are far smaller. */
+const maxCsrBytes = 64 * 1024;
 
-/** What an accepted request asks for. */
+/** The key and names of a valid request. */
 export interface AcceptedCsr {
-  /** "RSA 2048", "EC P-256", "ed25519". */
+  /** For example "RSA 2048", "EC P-256" or "ed25519". */
   readonly key: string;
-  /** The key in the request, SPKI; what the node says of its key beside it is not to be trusted. */
+  /** The key in the request (SPKI). The public key that the node sends beside the request is not trusted. */
   readonly publicKeyPem: string;
-  /** Subject alternative names, as they were written. */
+  /** Subject alternative names, as written in the request. */
   readonly dnsNames: readonly string[];
 }
 
 /**
- * Checks a request against all rules: its form, key and signature, then its names.
+ * Validates the request's structure, key and signature, then its names.
  *
- * @param csrPem as the node gave it
- * @param identity whom the request must be for
- * @throws CsrError, whose `reason` is CSR_DENIED where a name is on the deny list, else CSR_INVALID
+ * @param identity the required common name
+ * @throws CsrError with reason CSR_DENIED if a name is on the deny list, otherwise CSR_INVALID
  */
 export function checkCsr(csrPem: string, identity: string, denyList: DenyList): AcceptedCsr {
   const size = Buffer.byteLength(csrPem);
-  if (size > largest)
-    throw new CsrError('TOO_LARGE', `the request has ${size} bytes; at most ${largest} are read`);
+  if (size > maxCsrBytes)
+    throw new CsrError('TOO_LARGE', `the request has ${size} bytes; the limit is ${maxCsrBytes}`);
   const request = readRequest(pemContent(csrPem));
   const requestKey = readKey(request.publicKey);
   checkSignature(request, requestKey);
@@ -47,7 +45,7 @@ export function checkCsr(csrPem: string, identity: string, denyList: DenyList): 
   };
 }
 
-/** A name is looked for as it is, and as those who compare names without case and last dot see it. */
+/** Also matches the normalised name, because DNS name comparison ignores case and a trailing dot. */
 function checkDenied(name: string, denyList: DenyList): void {
   const pattern = denyList.match(name) ?? denyList.match(name.toLowerCase().replace(/\.$/, ''));
   if (pattern === undefined) return;

@@ -14,7 +14,7 @@ test('a pattern may match anywhere', () => {
   expect(parseDenyList(['admin']).match('n1.admin.example.net')).toBe('admin');
 });
 
-test('the end of a pattern is the end of the name and not one before a line break', () => {
+test('$ matches at the end of the name, not before a newline', () => {
   const list = parseDenyList(['\\.mcollective$']);
   expect(list.match('bob.mcollective\n')).toBeUndefined();
   expect(parseDenyList(['(?m)\\.mcollective$']).match('bob.mcollective\n')).toBeDefined();
@@ -32,9 +32,12 @@ test.each([
   expect(parseDenyList([pattern]).match(name)).toBe(pattern);
 });
 
-test.each(['/bob', 'bob/', '/bob|x', '/', '//'])('%s keeps its slashes: it is not between two', (pattern) => {
-  expect(parseDenyList([pattern]).match('bob')).toBeUndefined();
-});
+test.each(['/bob', 'bob/', '/bob|x', '/', '//'])(
+  '%s keeps its slashes because they do not enclose a pattern',
+  (pattern) => {
+    expect(parseDenyList([pattern]).match('bob')).toBeUndefined();
+  },
+);
 
 test.each([
   ['\\Abob\\z', 'bob'],
@@ -73,7 +76,7 @@ test.each([
   expect(() => parseDenyList([pattern])).toThrow(DenyListError);
 });
 
-test('every pattern that does not compile is named with its place', () => {
+test('reports every invalid pattern with its index', () => {
   let error: unknown;
   try {
     parseDenyList(['fine', 'bo(?=b)', '/(bob/']);
@@ -93,13 +96,13 @@ test('every pattern that does not compile is named with its place', () => {
   });
 });
 
-test('patterns that make backtracking engines hang take no time', () => {
+test('matches quickly with patterns that cause catastrophic backtracking', () => {
   const list = parseDenyList(['(a+)+$!', '(a|a|b)*c$', '(x+x+)+y', '[ab]*a[ab]{12}c']);
   expect(list.match('a'.repeat(60_000))).toBeUndefined();
   expect(list.match('x'.repeat(60_000))).toBeUndefined();
 });
 
-test('whatever is given as a pattern compiles or is a problem that names it', () => {
+test('any pattern either compiles or is reported in a DenyListError', () => {
   const fragments = fc.constantFrom(
     'a',
     '(',

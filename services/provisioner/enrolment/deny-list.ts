@@ -1,9 +1,8 @@
-// Names that no certificate may be requested for (`cert_deny_list`; design, section 8). What names a request has
-// is csr.ts's matter.
+// Compiles `cert_deny_list`: patterns for names that a certificate request must not contain.
 
 import { RE2JS, RE2JSException } from 're2js';
 
-/** What the list is where the setting is not given. */
+/** The default for `cert_deny_list`. */
 export const defaultDenyPatterns: readonly string[] = [
   '\\.privileged.mcollective$',
   '\\.privileged.choria$',
@@ -13,21 +12,20 @@ export const defaultDenyPatterns: readonly string[] = [
 
 export interface DenyList {
   /**
-   * The first pattern, as it was written, that matches anywhere in the name; undefined where none does. Takes time
-   * in proportion to the length of the name, whatever the pattern.
+   * Returns the first pattern, as configured, that matches anywhere in the name, or undefined. Runs in time linear in
+   * the length of the name for any pattern.
    */
   match(name: string): string | undefined;
 }
 
 export interface DenyListProblem {
-  /** Which pattern, counted from 0. */
+  /** Zero-based position in the list. */
   readonly index: number;
   readonly pattern: string;
-  /** What is wrong with it. */
   readonly message: string;
 }
 
-/** At least one pattern is no regular expression in RE2 syntax; it has all that are not. */
+/** Lists every pattern that is not a valid RE2 regular expression. */
 export class DenyListError extends Error {
   override readonly name = 'DenyListError';
   readonly problems: readonly DenyListProblem[];
@@ -39,9 +37,9 @@ export class DenyListError extends Error {
 }
 
 /**
- * Compiles regular expressions in RE2 syntax (https://github.com/google/re2/wiki/Syntax), without flags: `$` is the
- * end of the name and not one before a line break. A pattern that begins and ends with `/`, with something between
- * them, loses all slashes at both ends; what is then empty matches every name.
+ * Compiles regular expressions in RE2 syntax (https://github.com/google/re2/wiki/Syntax) without flags, so `$` matches
+ * only at the end of the name. A pattern of the form `/text/` is stripped of all leading and trailing slashes. An empty
+ * pattern matches every name.
  *
  * @throws DenyListError with every pattern that does not compile
  */
@@ -61,11 +59,11 @@ export function parseDenyList(patterns: readonly string[]): DenyList {
 }
 
 function withoutSlashes(pattern: string): string {
-  // "/" and "//" are what they are for Choria Provisioner, too: slashes, which no name has.
+  // As in Choria Provisioner, "/" and "//" are literal slashes, which no host name contains.
   if (pattern.length < 3 || !pattern.startsWith('/') || !pattern.endsWith('/')) return pattern;
   return pattern.replace(/^\/+/, '').replace(/\/+$/, '');
 }
 
 function explain(message: string): string {
-  return `no regular expression in RE2 syntax: ${message.replace(/^error parsing regexp: /, '')}`;
+  return `not a valid regular expression in RE2 syntax: ${message.replace(/^error parsing regexp: /, '')}`;
 }

@@ -26,7 +26,7 @@ function configured(entries: Record<string, string>): Partial<HelperReply> {
   return { configuration: new Map(Object.entries(entries)) };
 }
 
-test('a helper that says nothing leaves all to the defaults', () => {
+test('uses the defaults if the reply sets no claims', () => {
   expect(result({})).toEqual({
     kind: 'CLAIMS',
     expiryRule: 'DEFAULT',
@@ -45,34 +45,34 @@ describe('collectives', () => {
 
   test.each<[string, Partial<HelperReply>, string[]]>([
     ['mcollective by default', {}, ['mcollective']],
-    ['choria where that is the security provider', configured(choria), ['choria']],
+    ['choria if that is the security provider', configured(choria), ['choria']],
     [
       'mcollective under another provider',
       configured({ 'plugin.security.provider': 'tls' }),
       ['mcollective'],
     ],
-    ['the configuration’s, not trimmed', configured({ ...choria, collectives: 'a, b,' }), ['a', ' b', '']],
     [
-      'the default where the configuration’s are empty',
-      configured({ ...choria, collectives: '' }),
-      ['choria'],
+      'taken from the configuration without trimming',
+      configured({ ...choria, collectives: 'a, b,' }),
+      ['a', ' b', ''],
     ],
+    ['the default if the configured value is empty', configured({ ...choria, collectives: '' }), ['choria']],
     [
-      'the helper’s before all',
+      'taken from server_claims first',
       { ...configured({ collectives: 'a' }), serverClaims: { collectives: ['x', 'y'] } },
       ['x', 'y'],
     ],
     [
-      'the configuration’s where the helper’s are empty',
+      'taken from the configuration if the list in server_claims is empty',
       { ...configured({ collectives: 'a' }), serverClaims: { collectives: [] } },
       ['a'],
     ],
-  ])('are %s', (_what, reply, collectives) => {
+  ])('are %s', (_name, reply, collectives) => {
     expect(claims(reply).collectives).toEqual(collectives);
   });
 });
 
-test('what the helper wants is in the claims, and what is empty is not', () => {
+test('copies the claims from the reply and omits empty ones', () => {
   const permissions = { governor: true, streams: false };
   expect(claims({ serverClaims: { ou: 'acme', pubSubjects: ['x.>'], permissions } })).toMatchObject({
     ou: 'acme',
@@ -88,14 +88,14 @@ test('what the helper wants is in the claims, and what is empty is not', () => {
 describe('the expiry', () => {
   test.each([
     ['seconds from now', 157_680_000, now + 157_680_000, 'SECONDS_FROM_NOW'],
-    ['the least that is let pass', 60, now + 60, 'SECONDS_FROM_NOW'],
-    ['the greatest that counts from now', 999_999_999, now + 999_999_999, 'SECONDS_FROM_NOW'],
-    ['a moment', now + 60, now + 60, 'REPLY'],
-    ['a moment far away', 4_102_444_800, 4_102_444_800, 'REPLY'],
-    ['a fraction, never widened', now + 90.9, now + 90, 'REPLY'],
+    ['the minimum lifetime', 60, now + 60, 'SECONDS_FROM_NOW'],
+    ['the largest relative value', 999_999_999, now + 999_999_999, 'SECONDS_FROM_NOW'],
+    ['an absolute time', now + 60, now + 60, 'REPLY'],
+    ['a time far in the future', 4_102_444_800, 4_102_444_800, 'REPLY'],
+    ['a fraction, rounded down', now + 90.9, now + 90, 'REPLY'],
     ['milliseconds by mistake, which is honoured', 1_900_000_000_000, 1_900_000_000_000, 'REPLY'],
-    ['more than a token can say', 1e300, Number.MAX_SAFE_INTEGER, 'REPLY'],
-  ])('is %s', (_what, exp, expiresAt, expiryRule) => {
+    ['capped at the largest safe integer', 1e300, Number.MAX_SAFE_INTEGER, 'REPLY'],
+  ])('is %s', (_name, exp, expiresAt, expiryRule) => {
     expect(result({ serverClaims: { exp } })).toMatchObject({ expiryRule, claims: { expiresAt } });
   });
 
@@ -104,19 +104,19 @@ describe('the expiry', () => {
     ['negative', -5],
     ['negative and large', -1e12],
     ['less than a minute from now', 59],
-    ['a moment less than a minute away', now + 59],
+    ['an absolute time less than a minute away', now + 59],
     ['a fraction less than a minute away', now + 59.9],
     ['now', now],
     ['past', now - 3_600],
-    ['the first moment that is one, and long past', 1_000_000_000],
-  ])('that is %s is refused', (_what, exp) => {
+    ['the smallest absolute time, which is long past', 1_000_000_000],
+  ])('is rejected if it is %s', (_name, exp) => {
     expect(result({ serverClaims: { exp } })).toEqual({
       kind: 'EXPIRED',
       message: expect.stringContaining(`server_claims.exp is ${exp}`),
     });
   });
 
-  test('is never before a minute from now, nor after what was asked for', () => {
+  test('is at least a minute away and never later than requested', () => {
     fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (exp) => {
         const made = result({ serverClaims: { exp } });

@@ -1,16 +1,16 @@
-// What a node's server token will say (design, section 8: Server token). Signing it is the issuer's matter.
+// Builds the claims of a node's server token from the helper's reply.
 
 import type { ServerTokenClaims } from '../../../shared/trust/server-token.js';
 import type { HelperReply } from '../model/helper.js';
 
-/** Numbers under it are seconds from now, as in the original manual's own example; from it on, Unix seconds. */
-const leastMoment = 1_000_000_000;
-/** What expires sooner would be of no use to the node, seconds. */
-const leastValidity = 60;
+/** An `exp` below this is seconds from now, as in Choria's sample helper. Any other `exp` is Unix seconds. */
+const minAbsoluteExp = 1_000_000_000;
+/** A token that expires sooner would be useless to the node. */
+const minValiditySeconds = 60;
 
 const defaultOrganisation = 'choria';
 
-/** Where a token's expiry comes from. */
+/** The source of the expiry: `server_jwt_validity`, a relative `exp`, or an absolute `exp` (REPLY). */
 export type ExpiryRule = 'DEFAULT' | 'SECONDS_FROM_NOW' | 'REPLY';
 
 export interface ServerClaimsContext {
@@ -19,22 +19,22 @@ export interface ServerClaimsContext {
   readonly publicKey: string;
   /** Unix seconds. */
   readonly now: number;
-  /** How long a token is valid where the helper does not say, milliseconds. */
+  /** The token's lifetime if the helper does not set `exp`. */
   readonly serverJwtValidityMs: number;
 }
 
 export type ServerClaimsResult =
   | { readonly kind: 'CLAIMS'; readonly claims: ServerTokenClaims; readonly expiryRule: ExpiryRule }
-  /** The helper wants a token that would be no good. */
+  /** The requested expiry is in the past or less than a minute away. */
   | { readonly kind: 'EXPIRED'; readonly message: string };
 
-/** The claims, in rising precedence: defaults, the configuration's `collectives`, the helper's `server_claims`. */
+/** Merges, in increasing precedence: the defaults, the configuration's `collectives`, and `server_claims`. */
 export function serverClaimsOf(reply: HelperReply, context: ServerClaimsContext): ServerClaimsResult {
   const { identity, publicKey } = context;
   const { ou, exp, pubSubjects, permissions } = reply.serverClaims ?? {};
   const { expiresAt, rule } = expiryOf(exp, context);
   const left = expiresAt - context.now;
-  if (left < leastValidity) return { kind: 'EXPIRED', message: tooSoon(exp, left) };
+  if (left < minValiditySeconds) return { kind: 'EXPIRED', message: tooSoon(exp, left) };
   return {
     kind: 'CLAIMS',
     expiryRule: rule,
@@ -54,28 +54,29 @@ function expiryOf(
   exp: number | undefined,
   { now, serverJwtValidityMs }: ServerClaimsContext,
 ): { expiresAt: number; rule: ExpiryRule } {
-  if (exp === undefined) return { expiresAt: whole(now + serverJwtValidityMs / 1000), rule: 'DEFAULT' };
-  if (exp < leastMoment) return { expiresAt: whole(now + exp), rule: 'SECONDS_FROM_NOW' };
-  return { expiresAt: whole(exp), rule: 'REPLY' };
+  if (exp === undefined)
+    return { expiresAt: wholeSeconds(now + serverJwtValidityMs / 1000), rule: 'DEFAULT' };
+  if (exp < minAbsoluteExp) return { expiresAt: wholeSeconds(now + exp), rule: 'SECONDS_FROM_NOW' };
+  return { expiresAt: wholeSeconds(exp), rule: 'REPLY' };
 }
 
-/** Tokens have whole seconds; what was asked for is never widened. */
-function whole(seconds: number): number {
+/** Tokens use whole seconds. Rounds down so that the lifetime never exceeds the requested one. */
+function wholeSeconds(seconds: number): number {
   return Math.min(Math.floor(seconds), Number.MAX_SAFE_INTEGER);
 }
 
 function tooSoon(exp: number | undefined, left: number): string {
   const when = left < 0 ? `${-left} s ago` : `in ${left} s`;
   return (
-    `server_claims.exp is ${exp ?? 'absent'}, which is ${when}: expected at least ${leastValidity} seconds from now, ` +
-    'as a number under 1000000000, or a later moment in Unix seconds'
+    `server_claims.exp is ${exp ?? 'absent'}, which is ${when}: expected at least ${minValiditySeconds} seconds from now, ` +
+    'as a number under 1000000000, or a later time in Unix seconds'
   );
 }
 
 function collectivesOf({ serverClaims, configuration }: HelperReply): readonly string[] {
   if (serverClaims?.collectives && serverClaims.collectives.length > 0) return serverClaims.collectives;
   const configured = configuration.get('collectives');
-  // Not trimmed: nodes do not trim it either, and both must name the same collectives.
+  // Not trimmed, because nodes do not trim this setting and the token must name the same collectives.
   if (configured) return configured.split(',');
   return [configuration.get('plugin.security.provider') === 'choria' ? 'choria' : 'mcollective'];
 }

@@ -18,7 +18,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 function write(name: string, content: string): string {
   const path = join(folder, name);
-  // As those who rotate keys do it.
+  // Replace the file atomically, as key rotation tools do.
   writeFileSync(`${path}.new`, content);
   renameSync(`${path}.new`, path);
   return path;
@@ -26,23 +26,23 @@ function write(name: string, content: string): string {
 
 function start(paths: { readonly key: string; readonly token?: string }) {
   const clock = new FakeClock();
-  const said: string[] = [];
+  const logged: string[] = [];
   const log = {
-    warn: (_fields: object, message: string) => said.push(`warn ${message}`),
-    info: (_fields: object, message: string) => said.push(`info ${message}`),
+    warn: (_fields: object, message: string) => logged.push(`warn ${message}`),
+    info: (_fields: object, message: string) => logged.push(`info ${message}`),
   };
   const files = new SigningFiles({ key: paths.key, token: paths.token }, { clock, log });
-  return { files, clock, said, now: clock.now() / 1000 };
+  return { files, clock, logged, now: clock.now() / 1000 };
 }
 
-function whyOf(state: SigningState): string {
+function problemOf(state: SigningState): string {
   return state.kind === 'UNUSABLE' ? `${state.setting} ${state.why}` : '';
 }
 
-describe('what signs server tokens', () => {
+describe('SigningFiles', () => {
   const seed = randomBytes(32).toString('hex');
 
-  it('is read anew each time, and parsed only when it has changed', async () => {
+  it('reloads the key only when the file has changed', async () => {
     const key = write('key', `${seed}\n`);
     const { files } = start({ key });
     const first = await files.current();
@@ -53,13 +53,13 @@ describe('what signs server tokens', () => {
     expect(first.kind === 'USABLE' && third.kind === 'USABLE' && first.issuer !== third.issuer).toBe(true);
   });
 
-  it('may be an RSA key', async () => {
+  it('accepts an RSA key', async () => {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const key = write('key', privateKey.export({ type: 'pkcs8', format: 'pem' }).toString());
     expect((await start({ key }).files.current()).kind).toBe('USABLE');
   });
 
-  it('says when its token expires, and before there is one that it does not', async () => {
+  it('reports the expiry of the token once it is loaded', async () => {
     const key = write('key', seed);
     const { files, now } = start({ key, token: join(folder, 'token') });
     expect(files.expiresAt).toBeUndefined();
@@ -68,28 +68,28 @@ describe('what signs server tokens', () => {
     expect(files.expiresAt).toBe(now + 3_600);
   });
 
-  it('is warned about once where it cannot be used, and told when it can again', async () => {
+  it('logs each problem once, and logs the recovery', async () => {
     const key = write('key', seed);
-    const { files, said } = start({ key });
+    const { files, logged } = start({ key });
     await files.current();
     rmSync(key);
-    expect(whyOf(await files.current())).toMatch(/^jwt_signing_key .*key: cannot be read: ENOENT/);
+    expect(problemOf(await files.current())).toMatch(/^jwt_signing_key .*key: cannot be read: ENOENT/);
     await files.current();
     write('key', 'nonsense');
     await files.current();
     await files.current();
     write('key', seed);
     await files.current();
-    expect(said).toEqual([
+    expect(logged).toEqual([
       expect.stringMatching(/^warn server tokens cannot be signed: jwt_signing_key .*ENOENT.*; runs wait/),
       expect.stringMatching(/^warn server tokens cannot be signed: jwt_signing_key .*; runs wait/),
       'info server tokens can be signed again',
     ]);
-    expect(said.join()).not.toContain(seed);
-    expect(said.join()).not.toContain('nonsense');
+    expect(logged.join()).not.toContain(seed);
+    expect(logged.join()).not.toContain('nonsense');
   });
 
-  it('waits for the other half where key and token are changed one after the other', async () => {
+  it('is unusable between the rotation of the key and that of the token', async () => {
     const { clock } = start({ key: '' });
     const now = clock.now() / 1000;
     const next = randomBytes(32).toString('hex');
@@ -98,7 +98,7 @@ describe('what signs server tokens', () => {
     const { files } = start({ key, token });
     expect((await files.current()).kind).toBe('USABLE');
     write('key', next);
-    expect(whyOf(await files.current())).toMatch(/^jwt_signing_token /);
+    expect(problemOf(await files.current())).toMatch(/^jwt_signing_token /);
     write('token', await organisation.signingToken(next, { expiresAt: now + 3_600 }));
     expect((await files.current()).kind).toBe('USABLE');
   });
@@ -106,43 +106,43 @@ describe('what signs server tokens', () => {
   it.each([
     ['has expired', -1, 'choria_client_id', /expired/],
     ['expires at once', 59, 'choria_client_id', /expires within a minute/],
-    ['is of another purpose', 3_600, 'choria_server', /purpose/],
-  ])('is not used with a token that %s', async (_name, validFor, purpose, why) => {
+    ['has the wrong purpose', 3_600, 'choria_server', /purpose/],
+  ])('is unusable with a token that %s', async (_name, validFor, purpose, why) => {
     const key = write('key', seed);
     const token = join(folder, 'token');
     const { files, now } = start({ key, token });
     write('token', await organisation.signingToken(seed, { expiresAt: now + validFor, purpose }));
-    const said = whyOf(await files.current());
-    expect(said).toMatch(/^jwt_signing_token /);
-    expect(said).toMatch(why);
+    const logged = problemOf(await files.current());
+    expect(logged).toMatch(/^jwt_signing_token /);
+    expect(logged).toMatch(why);
   });
 
-  it('stops being used when its token expires while nothing is changed', async () => {
+  it('becomes unusable when an unchanged token expires', async () => {
     const key = write('key', seed);
     const token = join(folder, 'token');
     const { files, clock, now } = start({ key, token });
     write('token', await organisation.signingToken(seed, { expiresAt: now + 120 }));
     expect((await files.current()).kind).toBe('USABLE');
     await clock.advance(120_000);
-    expect(whyOf(await files.current())).toMatch(/expired/);
+    expect(problemOf(await files.current())).toMatch(/expired/);
   });
 
-  it('is the key, where that is what is wrong', async () => {
+  it('attributes the failure to the key if the key is invalid', async () => {
     const key = write('key', 'no key');
     const { files, now } = start({ key, token: join(folder, 'token') });
     write('token', await organisation.signingToken(seed, { expiresAt: now + 3_600 }));
-    expect(whyOf(await files.current())).toMatch(/^jwt_signing_key /);
+    expect(problemOf(await files.current())).toMatch(/^jwt_signing_key /);
   });
 
-  it('is looked at also while no node comes', async () => {
+  it('polls the files while idle', async () => {
     const key = write('key', seed);
-    const { files, clock, said } = start({ key });
+    const { files, clock, logged } = start({ key });
     files.watch();
     rmSync(key);
-    // The disk takes its time, whatever the clock says.
+    // File I/O takes real time, regardless of the fake clock.
     const end = performance.now() + 60_000;
-    while (said.length === 0 && performance.now() < end) await clock.advance(10_000);
-    expect(said).toHaveLength(1);
+    while (logged.length === 0 && performance.now() < end) await clock.advance(10_000);
+    expect(logged).toHaveLength(1);
     files.close();
   });
 });

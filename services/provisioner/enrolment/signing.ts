@@ -1,5 +1,5 @@
-// What server tokens are signed with: the key and the token of its chain, read anew for each node, so that they can
-// be changed without a restart (design, section 8, "Server token"). What is signed is server-claims.ts's matter.
+// Loads the key and chain token that sign server tokens. The files are checked for each node, so they can be rotated
+// without a restart.
 
 import { readFile } from 'node:fs/promises';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
@@ -7,10 +7,9 @@ import { fileVersion } from '../../../shared/files/file-version.js';
 import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 
-/** Paths. */
 export interface SigningPaths {
   readonly key: string;
-  /** undefined where the key is the organisation's own. */
+  /** Undefined if the key is the organisation's own key. */
   readonly token: string | undefined;
 }
 
@@ -19,10 +18,10 @@ export type SigningSetting = 'jwt_signing_key' | 'jwt_signing_token';
 
 export type SigningState =
   | { readonly kind: 'USABLE'; readonly issuer: ServerTokenIssuer }
-  /** `why` is a sentence for people that begins with the path of the file. */
+  /** `why` is a human-readable message that starts with the file's path. */
   | { readonly kind: 'UNUSABLE'; readonly setting: SigningSetting; readonly why: string };
 
-/** Gives what signs at this moment. */
+/** Provides the current signing credentials. */
 export interface SigningSource {
   /** Never rejects. */
   current(): Promise<SigningState>;
@@ -33,7 +32,7 @@ export interface SigningFilesOptions {
   readonly log: SigningLog;
 }
 
-/** A pino logger is one. */
+/** The subset of a pino logger that SigningFiles uses. */
 export interface SigningLog {
   warn(fields: object, message: string): void;
   info(fields: object, message: string): void;
@@ -45,16 +44,16 @@ interface Content {
   readonly version: string;
 }
 
-/** A token for a node would have no time to be of use. */
-const leastValidSeconds = 60;
+/** Server tokens cannot outlive the signing token, so they would be useless with less time left. */
+const minValiditySeconds = 60;
 
-/** How often the files are looked at where no node comes. */
-const lookEveryMs = 10_000;
+/** The poll interval, which detects problems while no node is being provisioned. */
+const pollIntervalMs = 10_000;
 
-/** What the files gave when they were last usable. */
+/** The issuer from the last successful load. */
 interface Signer {
   readonly issuer: ServerTokenIssuer;
-  /** Which files that was; empty where they have to be read again. */
+  /** Identifies the file versions that were loaded. Empty forces a reload. */
   readonly version: string;
 }
 
@@ -62,10 +61,10 @@ export class SigningFiles implements SigningSource {
   readonly #paths: SigningPaths;
   readonly #options: SigningFilesOptions;
   #last: Signer | undefined;
-  #looking: Promise<SigningState> | undefined;
+  #loading: Promise<SigningState> | undefined;
   #lastSeen: SigningState | undefined;
-  /** What was said of the files last; empty where they were usable. */
-  #said = '';
+  /** The last problem that was logged; empty if the files were usable. */
+  #loggedProblem = '';
   #timer: Timer | undefined;
   #closed = false;
 
@@ -74,20 +73,20 @@ export class SigningFiles implements SigningSource {
     this.#options = options;
   }
 
-  /** Unix seconds when the token of the chain expires, as the files had it last; undefined without one. */
+  /** The expiry of the last loaded signing token in Unix seconds; undefined if there is none. */
   get expiresAt(): number | undefined {
     return this.#last?.issuer.expiresAt;
   }
 
-  /** As the last look found the files; undefined before the first. */
+  /** The result of the last call to current(); undefined before the first. */
   get lastSeen(): SigningState | undefined {
     return this.#lastSeen;
   }
 
-  /** Begins to look at the files also while no node comes. */
+  /** Starts polling the files. */
   watch(): void {
-    this.#timer = this.#options.clock.setTimer(lookEveryMs, () => {
-      // Whatever the system says of when they were changed.
+    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
+      // Force a reload, in case the file metadata does not reflect a change.
       if (this.#last !== undefined) this.#last = { ...this.#last, version: '' };
       void this.current().then(() => {
         if (!this.#closed) this.watch();
@@ -100,62 +99,66 @@ export class SigningFiles implements SigningSource {
     this.#timer?.cancel();
   }
 
-  /** Looks at the files. A change for the worse is warned about once, one for the better told. */
+  /** Loads the files. Logs each new problem once, and logs the recovery. */
   async current(): Promise<SigningState> {
-    // Those who ask while somebody looks wait for the same look.
-    this.#looking ??= this.load().finally(() => {
-      this.#looking = undefined;
+    // Concurrent callers share one load.
+    this.#loading ??= this.load().finally(() => {
+      this.#loading = undefined;
     });
-    const state = await this.#looking;
+    const state = await this.#loading;
     this.#lastSeen = state;
     const { log } = this.#options;
     const why = state.kind === 'UNUSABLE' ? `${state.setting} ${state.why}` : '';
-    if (why !== '' && why !== this.#said) {
-      log.warn({}, `server tokens cannot be signed: ${why}; runs wait until they can`);
-    } else if (why === '' && this.#said !== '') {
-      log.info({}, 'server tokens can be signed again');
+    if (why !== '' && why !== this.#loggedProblem) {
+      log.warn(
+        { event: 'signing_unavailable' },
+        `server tokens cannot be signed: ${why}; runs wait until they can`,
+      );
+    } else if (why === '' && this.#loggedProblem !== '') {
+      log.info({ event: 'signing_restored' }, 'server tokens can be signed again');
     }
-    this.#said = why;
+    this.#loggedProblem = why;
     return state;
   }
 
-  /** Looks at the files, reads them where they have changed, and says nothing of them. */
+  /** Loads the files without logging. Reuses the cached issuer if they have not changed. */
   async load(): Promise<SigningState> {
     const { key: keyPath, token: tokenPath } = this.#paths;
     const now = this.#options.clock.now() / 1000;
-    // Taken before they are read: what is written meanwhile is seen by the next look.
+    // Get the version before reading, so that the next load detects a concurrent write.
     const version = await versionOf(tokenPath === undefined ? [keyPath] : [keyPath, tokenPath]);
-    if (version !== '' && version === this.#last?.version) return this.#judge(this.#last.issuer, now);
+    if (version !== '' && version === this.#last?.version) return this.#checkExpiry(this.#last.issuer, now);
     const [key, token] = await Promise.all([
       readText(keyPath),
       tokenPath === undefined ? undefined : readText(tokenPath),
     ]);
     if (typeof key !== 'string') return unusable('jwt_signing_key', keyPath, key.why);
-    if (token === undefined || typeof token === 'string') return this.#take({ key, token, version }, now);
+    if (token === undefined || typeof token === 'string')
+      return this.#createIssuer({ key, token, version }, now);
     return unusable('jwt_signing_token', tokenPath ?? '', token.why);
   }
 
-  #take({ key, token, version }: Content, now: number): SigningState {
+  #createIssuer({ key, token, version }: Content, now: number): SigningState {
     try {
       const issuer = createServerTokenIssuer(key, token, now);
       this.#last = { issuer, version };
-      return this.#judge(issuer, now);
+      return this.#checkExpiry(issuer, now);
     } catch (error) {
-      // Also what nobody planned must not fail the fleet.
+      // Unexpected errors also make runs wait instead of failing them all.
       const why = error instanceof TrustError ? error.message : 'it cannot be used';
-      return this.#blame(key, why, now);
+      return this.#attributeFailure(key, why, now);
     }
   }
 
-  #judge(issuer: ServerTokenIssuer, now: number): SigningState {
+  #checkExpiry(issuer: ServerTokenIssuer, now: number): SigningState {
     const left = (issuer.expiresAt ?? Number.POSITIVE_INFINITY) - now;
-    if (left >= leastValidSeconds) return { kind: 'USABLE', issuer };
+    if (left >= minValiditySeconds) return { kind: 'USABLE', issuer };
     const when = left > 0 ? 'expires within a minute' : 'has expired';
     return unusable('jwt_signing_token', this.#paths.token ?? '', `it ${when}; renew it`);
   }
 
-  /** A key that cannot even sign without the token is what is wrong. */
-  #blame(key: string, why: string, now: number): SigningState {
+  /** Attributes a failure to the key if the key also fails without the token, and otherwise to the token. */
+  #attributeFailure(key: string, why: string, now: number): SigningState {
     const { key: keyPath, token: tokenPath } = this.#paths;
     if (tokenPath === undefined) return unusable('jwt_signing_key', keyPath, why);
     try {
@@ -171,7 +174,7 @@ function unusable(setting: SigningSetting, path: string, why: string): SigningSt
   return { kind: 'UNUSABLE', setting, why: `${path}: ${why}` };
 }
 
-/** @returns empty where it cannot be told */
+/** Returns the combined version of the files, or an empty string if it cannot be determined. */
 async function versionOf(paths: readonly string[]): Promise<string> {
   try {
     return (await Promise.all(paths.map(fileVersion))).join('; ');

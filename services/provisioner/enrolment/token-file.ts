@@ -1,18 +1,17 @@
-// The provisioning secrets of a file (`token_file`), read again while the provisioner runs, so that they can be
-// changed without a restart.
+// Reads the provisioning secrets from `token_file` and polls it, so that they can be rotated without a restart.
 
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { Secret } from '../../../shared/trust/secret.js';
 
-/** The file cannot be used; the message says why, and quotes nothing of it. */
+/** The file is unreadable or invalid. The message never contains file content. */
 export class TokenFileError extends Error {
   override readonly name = 'TokenFileError';
 }
 
 /**
- * Reads the secrets of a file, one a line, newest first.
+ * Reads the secrets, one per line, newest first.
  *
  * @throws TokenFileError
  */
@@ -26,30 +25,30 @@ export function readTokenFile(path: string): readonly Secret[] {
 
 export interface TokenFileOptions {
   readonly clock: Clock;
-  readonly log: { warn(message: string): void; info(message: string): void };
+  readonly log: { warn(fields: object, message: string): void; info(fields: object, message: string): void };
 }
 
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
-/** The secrets as a file has them; while it cannot be used, those that it had last. */
+/** The file's current secrets. Keeps the previous secrets while the file is unreadable or invalid. */
 export class TokenFile {
   readonly #path: string;
   readonly #options: TokenFileOptions;
   #tokens: readonly Secret[];
-  /** What the last look found, where that was usable. */
-  #seen: readonly Secret[];
-  /** What was said of the file last; empty where it was usable. */
-  #said = '';
+  /** The secrets from the last successful poll. */
+  #lastRead: readonly Secret[];
+  /** The last problem that was logged; empty if the file was valid. */
+  #loggedProblem = '';
   #timer: Timer | undefined;
   #closed = false;
 
-  /** @param tokens what the file had when it was read first */
+  /** @param tokens the secrets that were read at startup */
   constructor(path: string, tokens: readonly Secret[], options: TokenFileOptions) {
     this.#path = path;
     this.#tokens = tokens;
-    this.#seen = tokens;
+    this.#lastRead = tokens;
     this.#options = options;
-    this.#wait();
+    this.#schedulePoll();
   }
 
   get current(): readonly Secret[] {
@@ -61,33 +60,36 @@ export class TokenFile {
     this.#timer?.cancel();
   }
 
-  #wait(): void {
+  #schedulePoll(): void {
     if (this.#closed) return;
-    this.#timer = this.#options.clock.setTimer(lookEveryMs, () => {
-      void this.#look().then(() => this.#wait());
+    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
+      void this.#poll().then(() => this.#schedulePoll());
     });
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { log } = this.#options;
     try {
       const tokens = parse(this.#path, await readFile(this.#path, 'utf8'));
-      // Half a secret reads like a whole one: what two looks find was written to its end.
-      if (isSame(tokens, this.#seen)) this.#use(tokens);
-      this.#seen = tokens;
-      this.#said = '';
+      // A partly written secret looks valid, so wait until two polls in a row read the same content.
+      if (isSame(tokens, this.#lastRead)) this.#use(tokens);
+      this.#lastRead = tokens;
+      this.#loggedProblem = '';
     } catch (error) {
       const { message } = toTokenFileError(this.#path, error);
-      if (message !== this.#said)
-        log.warn(`token_file: ${message}; the secrets that it had before stay in use`);
-      this.#said = message;
+      if (message !== this.#loggedProblem)
+        log.warn({ event: 'token_file_invalid' }, `token_file: ${message}; the previous secrets stay in use`);
+      this.#loggedProblem = message;
     }
   }
 
   #use(tokens: readonly Secret[]): void {
     if (isSame(tokens, this.#tokens)) return;
     this.#tokens = tokens;
-    this.#options.log.info(`token_file ${this.#path} has changed and was read again`);
+    this.#options.log.info(
+      { event: 'token_file_reloaded' },
+      `token_file ${this.#path} has changed and was read again`,
+    );
   }
 }
 
@@ -96,23 +98,23 @@ function parse(path: string, content: string): readonly Secret[] {
     .split('\n')
     .map((line) => line.trim())
     .filter((line) => line !== '');
-  if (tokens.length === 0) throw new TokenFileError(`${path} holds no provisioning secret`);
+  if (tokens.length === 0) throw new TokenFileError(`${path} contains no provisioning secret`);
   if (tokens.some(isJwt)) {
     throw new TokenFileError(
-      `${path} holds the nodes' token; expected the secret in it (cht), which \`slipway token provisioning\` writes ` +
+      `${path} contains a provisioning token; expected the token's secret (cht), which \`slipway token provisioning\` writes ` +
         'to FILE.secret',
     );
   }
   return tokens.map((value) => new Secret(value));
 }
 
-/** The one mistake that would otherwise be told for each node, as a secret that does not fit. */
+/** Detects a token pasted in place of its secret, which would otherwise fail every node with a wrong secret. */
 function isJwt(line: string): boolean {
   return /^eyJ[\w-]*\.eyJ[\w-]*\.[\w-]+$/.test(line);
 }
 
-function isSame(some: readonly Secret[], others: readonly Secret[]): boolean {
-  return some.length === others.length && some.every((one, index) => others[index]?.equals(one) === true);
+function isSame(left: readonly Secret[], right: readonly Secret[]): boolean {
+  return left.length === right.length && left.every((one, index) => right[index]?.equals(one) === true);
 }
 
 function toTokenFileError(path: string, error: unknown): TokenFileError {

@@ -21,7 +21,7 @@ async function file(name: string, content: string, mode = 0o755): Promise<string
   return path;
 }
 
-test('the setting is a program and its arguments', () => {
+test('splits the setting into a program and its arguments', () => {
   expect(parseHelperCommand('/usr/bin/helper --flag "a b" ""')).toEqual([
     '/usr/bin/helper',
     '--flag',
@@ -31,16 +31,16 @@ test('the setting is a program and its arguments', () => {
 });
 
 test.each([
-  ['', 'it names no program'],
-  [' \n ', 'it names no program'],
-  ["'' x", 'it names no program'],
+  ['', 'the command is empty'],
+  [' \n ', 'the command is empty'],
+  ["'' x", 'the command is empty'],
   ["don't", 'Unterminated single-quoted string'],
-  ['a\0b', 'it has a NUL character'],
-])('%j is refused: %s', (text, message) => {
+  ['a\0b', 'the command contains a NUL character'],
+])('rejects %j: %s', (text, message) => {
   expect(() => parseHelperCommand(text)).toThrow(new CommandError(message));
 });
 
-test('nothing speaks against a script, a program of the system, or a link to one', async () => {
+test('finds no problem with a script, a system binary or a symlink', async () => {
   expect(await findStartProblem(await file('good', '#! /bin/sh\n'), undefined)).toBeUndefined();
   expect(await findStartProblem('/bin/sh', undefined)).toBeUndefined();
   expect(await findStartProblem('sh', '/nowhere:/bin')).toBeUndefined();
@@ -48,13 +48,13 @@ test('nothing speaks against a script, a program of the system, or a link to one
   expect(await findStartProblem('link', folder)).toBeUndefined();
 });
 
-test('a program that cannot be started is explained', async () => {
+test('explains why a program cannot be started', async () => {
   const missing = join(folder, 'missing');
   expect(await findStartProblem(missing, undefined)).toBe(`helper ${missing} does not exist`);
   expect(await findStartProblem(`${missing}/x`, undefined)).toBe(`helper ${missing}/x does not exist`);
-  expect(await findStartProblem(folder, undefined)).toBe(`helper ${folder} is no file`);
+  expect(await findStartProblem(folder, undefined)).toBe(`helper ${folder} is not a regular file`);
   expect(await findStartProblem('missing', folder)).toBe(`helper missing was not found in PATH (${folder})`);
-  expect(await findStartProblem('x', undefined)).toBe('helper x was not found in PATH (which is not set)');
+  expect(await findStartProblem('x', undefined)).toBe('helper x was not found in PATH (not set)');
   const data = await file('data', '{}', 0o644);
   expect(await findStartProblem(data, undefined)).toBe(`helper ${data} is not executable for this user`);
   const orphan = await file('orphan', '#!/no/such/ruby -w\n');
@@ -63,11 +63,11 @@ test('a program that cannot be started is explained', async () => {
   );
   const dos = await file('dos', '#!/bin/sh\r\n');
   expect(await findStartProblem(dos, undefined)).toBe(
-    `helper ${dos} has Windows line ends, so its interpreter is not found`,
+    `helper ${dos} has Windows line endings, so its interpreter is not found`,
   );
 });
 
-test('in PATH the first program that can be started counts, and else the first that is there', async () => {
+test('searches PATH for a usable program, and otherwise reports the first existing file', async () => {
   await file('tool', '#!/bin/sh\n', 0o644);
   await mkdir(join(folder, 'bin'));
   await file('bin/tool', '#!/bin/sh\n');

@@ -1,4 +1,4 @@
-// The `helper` setting: which program with which arguments, and whether it can be started at all.
+// Parses the `helper` setting and diagnoses why its program cannot be started.
 
 import { access, constants, open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { splitWords, WordsError } from './words.js';
 
 export type HelperCommand = readonly [program: string, ...args: string[]];
 
-/** The setting names no program. */
+/** The `helper` setting is not a valid command. */
 export class CommandError extends Error {
   override readonly name = 'CommandError';
 }
@@ -14,12 +14,12 @@ export class CommandError extends Error {
 /**
  * Splits the setting into a program and its arguments.
  *
- * @throws CommandError where it cannot be split or there is nothing in it
+ * @throws CommandError if the setting is empty, has invalid quoting or contains NUL
  */
 export function parseHelperCommand(text: string): HelperCommand {
   const [program, ...args] = split(text);
-  if (program === undefined || program === '') throw new CommandError('it names no program');
-  if (text.includes('\0')) throw new CommandError('it has a NUL character');
+  if (program === undefined || program === '') throw new CommandError('the command is empty');
+  if (text.includes('\0')) throw new CommandError('the command contains a NUL character');
   return [program, ...args];
 }
 
@@ -33,10 +33,10 @@ function split(text: string): string[] {
 }
 
 /**
- * Says why the program cannot be started, looking where the system would look.
+ * Checks whether the program can be started, searching PATH as the operating system does.
  *
  * @param path the value of PATH
- * @returns a sentence, or undefined where nothing speaks against it
+ * @returns a description of the problem, or undefined if none was found
  */
 export async function findStartProblem(
   program: string,
@@ -47,12 +47,12 @@ export async function findStartProblem(
   let problem: string | undefined;
   for (const folder of folders) {
     const file = join(folder === '' ? '.' : folder, program);
-    const fileSays = await fileProblem(file);
-    if (fileSays === undefined) return undefined;
-    // The system goes on to the next folder as well; the first file of that name is what was meant.
-    if (!fileSays.endsWith(missing)) problem ??= fileSays;
+    const candidateProblem = await fileProblem(file);
+    if (candidateProblem === undefined) return undefined;
+    // The operating system also continues the search. If that fails, report the first file that exists.
+    if (!candidateProblem.endsWith(missing)) problem ??= candidateProblem;
   }
-  return problem ?? `helper ${program} was not found in PATH (${path ?? 'which is not set'})`;
+  return problem ?? `helper ${program} was not found in PATH (${path ?? 'not set'})`;
 }
 
 const missing = 'does not exist';
@@ -60,7 +60,7 @@ const missing = 'does not exist';
 async function fileProblem(file: string): Promise<string | undefined> {
   try {
     const stats = await stat(file);
-    if (!stats.isFile()) return `helper ${file} is no file`;
+    if (!stats.isFile()) return `helper ${file} is not a regular file`;
     await access(file, constants.X_OK);
   } catch (error) {
     switch (errorCode(error)) {
@@ -76,12 +76,12 @@ async function fileProblem(file: string): Promise<string | undefined> {
   return interpreterProblem(file);
 }
 
-/** Scripts name their interpreter in the first line; the system says ENOENT where that is missing. */
+/** Checks a script's shebang line, because a missing interpreter causes a misleading ENOENT. */
 async function interpreterProblem(file: string): Promise<string | undefined> {
-  const interpreter = /^#![ \t]*([^ \t\n\0]+)/.exec(await beginning(file))?.[1];
+  const interpreter = /^#![ \t]*([^ \t\n\0]+)/.exec(await readHead(file))?.[1];
   if (interpreter === undefined) return undefined;
   if (interpreter.endsWith('\r'))
-    return `helper ${file} has Windows line ends, so its interpreter is not found`;
+    return `helper ${file} has Windows line endings, so its interpreter is not found`;
   try {
     await access(interpreter, constants.X_OK);
     return undefined;
@@ -90,7 +90,7 @@ async function interpreterProblem(file: string): Promise<string | undefined> {
   }
 }
 
-async function beginning(file: string): Promise<string> {
+async function readHead(file: string): Promise<string> {
   try {
     const handle = await open(file);
     try {
@@ -100,7 +100,7 @@ async function beginning(file: string): Promise<string> {
       await handle.close();
     }
   } catch {
-    return ''; // What can be run need not be readable.
+    return ''; // An executable does not have to be readable.
   }
 }
 

@@ -1,31 +1,29 @@
-// A helper that is run to see what it does, not for a node: how it ended, and what it wrote, whether that can be used or
-// not. What would follow is told elsewhere.
+// Types for running the helper outside a provisioning run, as `slipway helper test` does.
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { HelperReply } from '../model/helper.js';
 import type { HelperFailureReason } from '../model/outcome.js';
 
-/** What came of one trial. */
+/** The result of one helper dry run. */
 export interface HelperDryRun {
-  readonly verdict: /** `text` is what it wrote. */
+  readonly verdict: /** `text` is the raw output. */
     | { readonly kind: 'REPLY'; readonly reply: HelperReply; readonly text: string }
     | { readonly kind: 'FAILED'; readonly reason: HelperFailureReason; readonly message: string };
-  /** undefined where it was killed or did not start. */
+  /** Undefined if the helper was killed, did not start, or is persistent. */
   readonly exitCode: number | undefined;
   /** The last 2 KiB. */
   readonly stderr: string;
-  /** From its start, without the wait for a slot. */
+  /** Excludes the wait for a helper slot. */
   readonly durationMs: number;
 }
 
-/** Tries the site's helper out. */
 export interface HelperDryRunner {
   /**
-   * Runs the helper on an input, which it is given as it is. Trials wait for a slot as nodes do, and one goes on at a
-   * time: however many there are, they take no more than one slot from the nodes.
+   * Runs the helper on a raw input. Dry runs wait for a helper slot like other callers and execute one at a time, so
+   * together they occupy at most one slot.
    *
-   * @param asked the node that the input is about, where it says so
-   * @throws the signal's reason where it was aborted
+   * @param asked the identity in the input, if it has one
+   * @throws the signal's reason if it is aborted
    */
   dryRun(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperDryRun>;
 }

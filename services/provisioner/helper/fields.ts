@@ -1,22 +1,21 @@
-// Takes typed values out of a JSON tree. Every complaint names the key's path and says what was expected
-// and what was there. Which keys a reply has is reply.ts's matter.
+// Reads typed values from a JSON tree. Each error names the key's path, the expected type and the actual value.
 
 import type { JsonValue } from './json.js';
 
-/** A value is not what it should be; the message begins with the path of its key. */
+/** A value is invalid. The message starts with the path of its key. */
 export class FieldError extends Error {
   override readonly name = 'FieldError';
 }
 
-/** A value and the path that led to it, for messages. */
+/** A value with its key path, for error messages. */
 export interface Field {
   readonly path: string;
   readonly value: JsonValue;
 }
 
 /**
- * The members of an object whose keys are fixed, by lower-case key. Keys are matched without regard to
- * case and the later spelling wins; null is as absent.
+ * Indexes the members of an object with a fixed set of keys by lower-case key. The last duplicate wins, and null values
+ * are skipped.
  */
 export function fixedKeys(
   path: string,
@@ -30,28 +29,28 @@ export function fixedKeys(
   return fields;
 }
 
-/** The members of an object with fixed keys; none where the field is absent. */
+/** Reads an object with a fixed set of keys. Returns undefined if the field is absent. */
 export function objectField(field: Field | undefined): Map<string, Field> | undefined {
   if (field === undefined) return undefined;
   if (field.value.type !== 'object') throw mismatch(field, 'an object');
   return fixedKeys(field.path, field.value.members);
 }
 
-/** A string. @throws FieldError where it is something else */
+/** @throws FieldError if the value is not a string */
 export function stringField(field: Field | undefined): string | undefined {
   if (field === undefined) return undefined;
   if (field.value.type !== 'string') throw mismatch(field, 'a string');
   return field.value.value;
 }
 
-/** True or false. @throws FieldError where it is something else */
+/** @throws FieldError if the value is not a boolean */
 export function booleanField(field: Field | undefined): boolean | undefined {
   if (field === undefined) return undefined;
   if (field.value.type !== 'boolean') throw mismatch(field, 'true or false', 'quote');
   return field.value.value;
 }
 
-/** A number, or a string that is one. @throws FieldError where it is something else */
+/** @throws FieldError if the value is neither a finite number nor a string that contains one */
 export function numberField(field: Field | undefined): number | undefined {
   if (field === undefined) return undefined;
   const { value } = field;
@@ -63,7 +62,7 @@ export function numberField(field: Field | undefined): number | undefined {
 
 const numberPattern = /^-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 
-/** An array of strings. @throws FieldError where it, or one of them, is something else */
+/** @throws FieldError if the value is not an array of strings */
 export function stringsField(field: Field | undefined): string[] | undefined {
   if (field === undefined) return undefined;
   if (field.value.type !== 'array') throw mismatch(field, 'an array of strings');
@@ -74,9 +73,9 @@ export function stringsField(field: Field | undefined): string[] | undefined {
 }
 
 /**
- * An object of strings. Its keys are taken as they are; null is an empty string.
+ * Reads an object of strings. Keys are case-sensitive, and null becomes an empty string.
  *
- * @throws FieldError where it, or one of them, is something else
+ * @throws FieldError if the value is not an object of strings
  */
 export function stringMapField(field: Field | undefined): Map<string, string> {
   const strings = new Map<string, string>();
@@ -91,15 +90,16 @@ export function stringMapField(field: Field | undefined): Map<string, string> {
 }
 
 /**
- * @param strings whether a short string is quoted: only where no text is expected, since what stands in
- * the place of a text may be a secret
+ * Creates the error for a value of the wrong type.
+ *
+ * @param strings 'quote' includes a short string value in the message. Omit it if the value could be a secret.
  */
 export function mismatch({ path, value }: Field, expected: string, strings?: 'quote'): FieldError {
-  const got = describe(value, strings === 'quote' ? longestQuote : 0);
+  const got = describe(value, strings === 'quote' ? maxQuotedLength : 0);
   return new FieldError(`${path === '' ? 'output' : path}: expected ${expected}, got ${got}`);
 }
 
-const longestQuote = 20;
+const maxQuotedLength = 20;
 
 function describe(value: JsonValue, quote: number): string {
   switch (value.type) {
@@ -119,9 +119,9 @@ function describe(value: JsonValue, quote: number): string {
   }
 }
 
-/** The path of a key within an object, for messages. */
+/** Appends a key to a path, for error messages. */
 export function pathOf(path: string, key: string): string {
-  // A key that is no plain word is quoted, so that it can neither be empty nor break the line.
+  // Quote unusual keys, so that an empty key is visible and a newline cannot split the message.
   const shown = /^[\w.:/@-]+$/.test(key) ? shorten(key, 100) : JSON.stringify(shorten(key, 100));
   return path === '' ? shown : `${path}.${shown}`;
 }

@@ -24,7 +24,7 @@ test('the input is one line of JSON with all five keys', () => {
   expect(JSON.parse(text)).toMatchObject({ identity, csr: null, ed25519_pubkey: null, jwt: null });
 });
 
-test('keys, request and claims are there where the node has them', () => {
+test('includes the key, CSR and claims if the node has them', () => {
   const text = encodeInput({
     identity,
     inventory,
@@ -44,7 +44,7 @@ test('keys, request and claims are there where the node has them', () => {
   });
 });
 
-test('the inventory is a string and is decoded once more', () => {
+test('encodes the inventory as a string that contains JSON', () => {
   const outer = JSON.parse(encodeInput({ identity, inventory }));
   expect(typeof outer.inventory).toBe('string');
   expect(JSON.parse(outer.inventory)).toEqual({
@@ -60,14 +60,14 @@ test('the inventory is a string and is decoded once more', () => {
   });
 });
 
-test('facts and machines go in as they came', () => {
+test('embeds facts and machines verbatim', () => {
   const factsJson = '{"z":12345678901234567890,"10":1,"2":1.0,"z":"again","é":"\\u00e9 \\"\\\\"}';
   const machinesJson = ' [ {"id":9007199254740993} ] ';
   const outer = JSON.parse(encodeInput({ identity, inventory: { ...inventory, factsJson, machinesJson } }));
   expect(outer.inventory).toContain(`"facts":${factsJson},"machines":${machinesJson},`);
 });
 
-test('a node without facts or machines has empty ones', () => {
+test('defaults missing facts and machines to empty values', () => {
   const outer = JSON.parse(
     encodeInput({ identity, inventory: { ...inventory, factsJson: '', machinesJson: '' } }),
   );

@@ -1,13 +1,12 @@
-// Writes what the helper reads on stdin: one JSON object and a newline (design, section 7).
+// Encodes the helper's stdin: one JSON object followed by a newline.
 
 import type { HelperInput } from '../model/helper.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeCsr, NodeKey } from '../model/node-agent.js';
 
 /**
- * Returns the helper's input. `inventory` is a string that holds JSON, as helpers of Choria Provisioner
- * expect it. What the node sent as JSON goes into it as it came, so that large integers and the order of
- * keys survive.
+ * Returns the helper's input. `inventory` is a string that contains JSON, as Choria Provisioner helpers expect. JSON
+ * from the node is embedded verbatim to preserve large integers and key order.
  */
 export function encodeInput(input: HelperInput): string {
   const members = [
@@ -51,7 +50,7 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
 }
 
-/** A node that has no facts or machines may leave the text empty; helpers look into them without asking. */
+/** A node without facts or machines may send an empty string, but helpers expect a JSON value. */
 function rawJson(text: string, empty: string): string {
   return text.trim() === '' ? empty : text;
 }

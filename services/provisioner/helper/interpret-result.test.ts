@@ -4,7 +4,7 @@ import { type HelperRun, interpretHelperResult } from './interpret-result.js';
 
 const good = '{"msg":"fine"}';
 
-function judged(end: HelperRun['end'], stdout = '', stderr = ''): unknown {
+function interpret(end: HelperRun['end'], stdout = '', stderr = ''): unknown {
   try {
     return interpretHelperResult({ end, stdout: Buffer.from(stdout), stderr, timeoutMs: 10_000 });
   } catch (error) {
@@ -12,36 +12,36 @@ function judged(end: HelperRun['end'], stdout = '', stderr = ''): unknown {
   }
 }
 
-test('a helper that exits with 0 is judged by what it wrote', () => {
-  expect(judged({ how: 'EXITED', code: 0, signal: null }, good)).toMatchObject({ msg: 'fine' });
+test('parses the output of a helper that exits with code 0', () => {
+  expect(interpret({ how: 'EXITED', code: 0, signal: null }, good)).toMatchObject({ msg: 'fine' });
 });
 
-test('how the helper ended comes before what it wrote', () => {
-  expect(judged({ how: 'EXITED', code: 3, signal: null }, good, 'no such host\n')).toMatchObject({
+test('a failed exit takes precedence over the output', () => {
+  expect(interpret({ how: 'EXITED', code: 3, signal: null }, good, 'no such host\n')).toMatchObject({
     reason: 'HELPER_EXIT',
     message: 'the helper exited with code 3: no such host',
   });
-  expect(judged({ how: 'EXITED', code: null, signal: 'SIGSEGV' }, 'junk')).toMatchObject({
+  expect(interpret({ how: 'EXITED', code: null, signal: 'SIGSEGV' }, 'junk')).toMatchObject({
     reason: 'HELPER_EXIT',
     message: 'the helper was killed by SIGSEGV',
   });
-  expect(judged({ how: 'TIMED_OUT' }, good, 'waiting for the CMDB')).toMatchObject({
+  expect(interpret({ how: 'TIMED_OUT' }, good, 'waiting for the CMDB')).toMatchObject({
     reason: 'HELPER_TIMEOUT',
-    message: 'the helper, or a process that it started, was not done after 10s: waiting for the CMDB',
+    message: 'the helper, or a process that it started, did not finish within 10s: waiting for the CMDB',
   });
-  expect(judged({ how: 'TOO_LARGE' }, good)).toMatchObject({ reason: 'HELPER_TOO_LARGE' });
+  expect(interpret({ how: 'TOO_LARGE' }, good)).toMatchObject({ reason: 'HELPER_TOO_LARGE' });
 });
 
-test('no byte is HELPER_EMPTY, with what the helper said on stderr; a blank line is HELPER_INVALID', () => {
+test('reports no output as HELPER_EMPTY with stderr, and a blank line as HELPER_INVALID', () => {
   const exited = { how: 'EXITED', code: 0, signal: null } as const;
-  expect(judged(exited, '', 'warning: nothing to say')).toMatchObject({
+  expect(interpret(exited, '', 'warning: nothing to say')).toMatchObject({
     reason: 'HELPER_EMPTY',
     message: 'the helper wrote nothing: warning: nothing to say',
   });
-  expect(judged(exited, '\n')).toMatchObject({ reason: 'HELPER_INVALID' });
+  expect(interpret(exited, '\n')).toMatchObject({ reason: 'HELPER_INVALID' });
 });
 
-test('bytes that are no UTF-8 become replacement characters', () => {
+test('invalid UTF-8 bytes become replacement characters', () => {
   const stdout = Buffer.concat([Buffer.from('{"msg":"'), Buffer.from([0xe9, 0xff]), Buffer.from('"}')]);
   const end = { how: 'EXITED', code: 0, signal: null } as const;
   expect(interpretHelperResult({ end, stdout, stderr: '', timeoutMs: 1 }).msg).toBe('\ufffd\ufffd');
@@ -49,29 +49,29 @@ test('bytes that are no UTF-8 become replacement characters', () => {
 
 const hint = 'helper_mode: persistent needs a program that answers line by line';
 
-test('a line is judged as the output of a program is', () => {
+test('parses the answer of a persistent helper like exec output', () => {
   const answered = { how: 'ANSWERED' } as const;
-  expect(judged(answered, good)).toMatchObject({ msg: 'fine' });
-  expect(judged(answered, `${good}\r`)).toMatchObject({ msg: 'fine' });
+  expect(interpret(answered, good)).toMatchObject({ msg: 'fine' });
+  expect(interpret(answered, `${good}\r`)).toMatchObject({ msg: 'fine' });
   for (const blank of ['', '\r', ' ']) {
-    expect(judged(answered, blank, 'oh')).toMatchObject({
+    expect(interpret(answered, blank, 'oh')).toMatchObject({
       reason: 'HELPER_EMPTY',
       message: 'the helper answered with an empty line: oh',
     });
   }
-  expect(judged(answered, '{')).toMatchObject({
+  expect(interpret(answered, '{')).toMatchObject({
     reason: 'HELPER_INVALID',
-    message: expect.stringMatching(/; with helper_mode: persistent an answer is one line$/),
+    message: expect.stringMatching(/; with helper_mode: persistent, an answer must be one line$/),
   });
-  expect(judged(answered, '{"msg":1}')).toMatchObject({
+  expect(interpret(answered, '{"msg":1}')).toMatchObject({
     reason: 'HELPER_INVALID',
     message: 'msg: expected a string, got the number 1',
   });
 });
 
-test('a long-lived program that is gone without an answer is HELPER_EXIT, with a hint where it is of another kind', () => {
+test('reports a persistent helper that exits without answering as HELPER_EXIT, with a hint for exec helpers', () => {
   const gone = (code: number | null, signal: string | null, answered: number, stdout = '') =>
-    judged({ how: 'UNANSWERED', cause: { how: 'EXITED', code, signal }, answered }, stdout, 'oh');
+    interpret({ how: 'UNANSWERED', cause: { how: 'EXITED', code, signal }, answered }, stdout, 'oh');
   expect(gone(0, null, 0)).toMatchObject({
     reason: 'HELPER_EXIT',
     message: `the helper exited with code 0 before it answered; ${hint}: oh`,
@@ -79,34 +79,34 @@ test('a long-lived program that is gone without an answer is HELPER_EXIT, with a
   expect(gone(0, null, 5)).toMatchObject({ message: 'the helper exited with code 0 before it answered: oh' });
   expect(gone(3, null, 0)).toMatchObject({ message: 'the helper exited with code 3 before it answered: oh' });
   expect(gone(null, 'SIGKILL', 2, '{')).toMatchObject({
-    message: 'the helper was killed by SIGKILL within its answer: oh',
+    message: 'the helper was killed by SIGKILL in the middle of its answer: oh',
   });
 });
 
-test('a long-lived program that is late is HELPER_TIMEOUT, with a hint where it never answered', () => {
-  expect(judged({ how: 'TIMED_OUT', answered: 4 }, '', 'oh')).toMatchObject({
+test('reports a slow persistent helper as HELPER_TIMEOUT, with a hint if it has never answered', () => {
+  expect(interpret({ how: 'TIMED_OUT', answered: 4 }, '', 'oh')).toMatchObject({
     reason: 'HELPER_TIMEOUT',
     message: 'the helper did not answer within 10s: oh',
   });
-  expect(judged({ how: 'TIMED_OUT', answered: 0 })).toMatchObject({
+  expect(interpret({ how: 'TIMED_OUT', answered: 0 })).toMatchObject({
     message: `the helper did not answer within 10s; it has answered nothing yet: ${hint}`,
   });
 });
 
-test('a long-lived program that answers out of turn is HELPER_INVALID', () => {
+test('reports a protocol error as HELPER_INVALID', () => {
   for (const fault of ['MULTIPLE_LINES', 'INPUT_NOT_READ'] as const) {
-    expect(judged({ how: 'PROTOCOL_ERROR', fault }, good)).toMatchObject({
+    expect(interpret({ how: 'PROTOCOL_ERROR', fault }, good)).toMatchObject({
       reason: 'HELPER_INVALID',
       message: expect.stringContaining('helper_mode: persistent'),
     });
   }
 });
 
-test('only a line can be for another node than the one asked about', () => {
+test('checks the identity in the reply only in persistent mode', () => {
   const asked = 'n1' as Identity;
   const run = { stdout: Buffer.from('{"identity":"n2","msg":"fine"}'), stderr: '', timeoutMs: 1, asked };
   expect(interpretHelperResult({ ...run, end: { how: 'EXITED', code: 0, signal: null } }).msg).toBe('fine');
   expect(() => interpretHelperResult({ ...run, end: { how: 'ANSWERED' } })).toThrow(
-    'identity: the answer is for n2, and n1 was asked about',
+    'identity: the answer is for n2, but the input was for n1',
   );
 });

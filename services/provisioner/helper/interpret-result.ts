@@ -1,5 +1,5 @@
-// What follows from how the helper ended and what it wrote: a reply, or the reason why there is none
-// (design, section 7). The order matters: how it ended comes before what it wrote.
+// Converts the helper's exit status and output into a reply or a HelperError. A failed exit takes precedence over the
+// output.
 
 import { formatDuration } from '../../../shared/config/durations.js';
 import { HelperError, type HelperReply } from '../model/helper.js';
@@ -14,23 +14,22 @@ export function maxOutputBytes(filesEnabled = false): number {
 }
 
 export interface HelperRun extends ReplyOptions {
-  /** A program that was killed because nobody wants its answer any more is not judged. */
+  /** The caller handles helpers that were cancelled or did not start. */
   readonly end: Exclude<ProgramEnd, { how: 'KILLED' | 'NOT_STARTED' }>;
   readonly stdout: { readonly length: number; toString(): string };
-  /** The end of what it wrote on stderr. */
+  /** The tail of stderr. */
   readonly stderr: string;
-  /** Milliseconds. */
   readonly timeoutMs: number;
 }
 
-/** @throws HelperError */
+/** Returns the helper's reply. @throws HelperError if the helper failed or its output is invalid */
 export function interpretHelperResult(run: HelperRun): HelperReply {
   const { end, stdout, filesEnabled } = run;
   switch (end.how) {
     case 'TIMED_OUT':
       throw new HelperError(
         'HELPER_TIMEOUT',
-        `${timedOut(run.timeoutMs, end.answered)}${saying(run.stderr)}`,
+        `${timedOut(run.timeoutMs, end.answered)}${stderrSuffix(run.stderr)}`,
       );
     case 'TOO_LARGE':
       throw new HelperError(
@@ -39,43 +38,43 @@ export function interpretHelperResult(run: HelperRun): HelperReply {
       );
     case 'EXITED':
       if (end.code !== 0)
-        throw new HelperError('HELPER_EXIT', `the helper ${describeEnd(end)}${saying(run.stderr)}`);
+        throw new HelperError('HELPER_EXIT', `the helper ${describeEnd(end)}${stderrSuffix(run.stderr)}`);
       if (stdout.length === 0)
-        throw new HelperError('HELPER_EMPTY', `the helper wrote nothing${saying(run.stderr)}`);
+        throw new HelperError('HELPER_EMPTY', `the helper wrote nothing${stderrSuffix(run.stderr)}`);
       return parseReply(stdout.toString(), { filesEnabled });
     case 'ANSWERED':
       return parseLine(stdout.toString(), run);
     case 'UNANSWERED':
-      throw new HelperError('HELPER_EXIT', `${unanswered(end, stdout.length)}${saying(run.stderr)}`);
+      throw new HelperError('HELPER_EXIT', `${unanswered(end, stdout.length)}${stderrSuffix(run.stderr)}`);
     case 'PROTOCOL_ERROR':
-      throw new HelperError('HELPER_INVALID', outOfTurn[end.fault]);
+      throw new HelperError('HELPER_INVALID', protocolErrors[end.fault]);
   }
 }
 
 function timedOut(timeoutMs: number, answered: number | undefined): string {
   const limit = formatDuration(timeoutMs);
   if (answered === undefined) {
-    return `the helper, or a process that it started, was not done after ${limit}`;
+    return `the helper, or a process that it started, did not finish within ${limit}`;
   }
   return `the helper did not answer within ${limit}${answered === 0 ? `; it has answered nothing yet: ${hint}` : ''}`;
 }
 
-/** What is wrong where a helper does not answer at all, most often: it was written to be run for each node. */
+/** A persistent helper that never answers was most likely written for exec mode. */
 const hint = 'helper_mode: persistent needs a program that answers line by line';
 
 function unanswered({ cause, answered }: ProgramEnd & { how: 'UNANSWERED' }, bytes: number): string {
-  const what = `the helper ${describeEnd(cause)} ${bytes === 0 ? 'before it answered' : 'within its answer'}`;
-  const isAsInExecMode = answered === 0 && (cause.how === 'CLOSED' || cause.code === 0);
-  return isAsInExecMode ? `${what}; ${hint}` : what;
+  const message = `the helper ${describeEnd(cause)} ${bytes === 0 ? 'before it answered' : 'in the middle of its answer'}`;
+  const looksLikeExecHelper = answered === 0 && (cause.how === 'CLOSED' || cause.code === 0);
+  return looksLikeExecHelper ? `${message}; ${hint}` : message;
 }
 
-const outOfTurn = {
+const protocolErrors = {
   MULTIPLE_LINES:
-    'the helper answered with more than one line; with helper_mode: persistent an answer is one line',
-  INPUT_NOT_READ: `the helper answered before it had read what it was asked; ${hint}`,
+    'the helper answered with more than one line; with helper_mode: persistent, an answer must be one line',
+  INPUT_NOT_READ: `the helper answered before it had read its whole input; ${hint}`,
 } as const;
 
-/** Whether an answer was for another node: whoever gave it is out of step. */
+/** Returns true if the reply was for another node, which means that the process is out of sync. */
 export function isWrongNodeError(error: unknown): boolean {
   return error instanceof HelperError && error.cause instanceof WrongNodeError;
 }
@@ -83,17 +82,17 @@ export function isWrongNodeError(error: unknown): boolean {
 /** @throws HelperError */
 function parseLine(line: string, { stderr, asked, filesEnabled }: HelperRun): HelperReply {
   if (line.trim() === '')
-    throw new HelperError('HELPER_EMPTY', `the helper answered with an empty line${saying(stderr)}`);
+    throw new HelperError('HELPER_EMPTY', `the helper answered with an empty line${stderrSuffix(stderr)}`);
   try {
     return parseReply(line, { asked, filesEnabled });
   } catch (error) {
     if (!(error instanceof HelperError && error.cause instanceof JsonError)) throw error;
-    const message = `${error.message}; with helper_mode: persistent an answer is one line`;
+    const message = `${error.message}; with helper_mode: persistent, an answer must be one line`;
     throw new HelperError(error.reason, message, { cause: error });
   }
 }
 
-function saying(stderr: string): string {
+function stderrSuffix(stderr: string): string {
   const text = stderr.trim();
   return text === '' ? '' : `: ${text}`;
 }

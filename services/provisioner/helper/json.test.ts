@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type JsonValue, parseJson } from './json.js';
 
-/** The tree as JSON.parse would have made it. */
+/** Converts the tree to plain values, with Maps for objects. */
 function plain(value: JsonValue): unknown {
   switch (value.type) {
     case 'object':
@@ -24,7 +24,7 @@ function withMaps(value: unknown): unknown {
   return new Map(Object.entries(value).map(([key, inner]) => [key, withMaps(inner)]));
 }
 
-test('members keep their order and their repetitions, numbers their spelling', () => {
+test('preserves member order, duplicate keys and the source text of numbers', () => {
   expect(parseJson('{"b":1.0,"10":12345678901234567890,"2":null,"b":false}')).toEqual({
     type: 'object',
     members: [
@@ -36,7 +36,7 @@ test('members keep their order and their repetitions, numbers their spelling', (
   });
 });
 
-test('lone surrogates become replacement characters, pairs stay', () => {
+test('replaces lone surrogates and keeps surrogate pairs', () => {
   expect(plain(parseJson('["\\ud800x","\\ud83d\\ude00"]'))).toEqual(['\ufffdx', '😀']);
   expect(plain(parseJson('{"\\udc00":1}'))).toEqual(new Map([['\ufffd', 1]]));
 });
@@ -76,7 +76,7 @@ test('an error never quotes the text', () => {
   expect(() => parseJson(text)).toThrow(/^(?!.*secret)/);
 });
 
-test('every JSON text is read as JSON.parse reads it', () => {
+test('parses valid JSON to the same values as JSON.parse', () => {
   fc.assert(
     fc.property(fc.json(), (text) => {
       expect(plain(parseJson(text))).toEqual(withMaps(JSON.parse(text)));
@@ -84,7 +84,7 @@ test('every JSON text is read as JSON.parse reads it', () => {
   );
 });
 
-test('what JSON.parse refuses is refused, and the other way round', () => {
+test('rejects exactly the texts that JSON.parse rejects', () => {
   const pieces = fc.constantFrom(
     ...[
       '{',

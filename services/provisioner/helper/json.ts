@@ -1,5 +1,5 @@
-// Reads strict JSON into a tree that keeps what JSON.parse loses: the order of members, repeated keys,
-// numbers as they were written, and where an error is. What the tree should hold is reply.ts's matter.
+// Strict JSON parser that preserves details that JSON.parse loses: member order, duplicate keys, the source text of
+// numbers, and error positions.
 
 import { printParseErrorCode, visit } from 'jsonc-parser';
 
@@ -12,34 +12,34 @@ export type JsonValue =
   | { readonly type: 'object'; readonly members: readonly JsonMember[] }
   | { readonly type: 'array'; readonly items: readonly JsonValue[] }
   | { readonly type: 'string'; readonly value: string }
-  /** `text` is the number as it was written. */
+  /** `text` is the number's source text. */
   | { readonly type: 'number'; readonly text: string }
   | { readonly type: 'boolean'; readonly value: boolean }
   | { readonly type: 'null' };
 
-/** The text is not JSON. The message says where and what was expected, and quotes nothing of the text. */
+/** The text is not valid JSON. The message gives the position and the problem, and never quotes the text. */
 export class JsonError extends Error {
   override readonly name = 'JsonError';
 }
 
 const maxDepth = 1_000;
 
-/** An object or array that is not closed yet. */
-interface Open {
+/** An object or array that is still being parsed. */
+interface OpenContainer {
   add(value: JsonValue): void;
-  /** The key that the next value belongs to, in an object. */
+  /** In an object, the key of the next value. */
   key: string;
 }
 
 /**
- * Reads one JSON value with nothing but white space around it: no comments, no trailing commas, no byte
- * order mark. Lone surrogates become U+FFFD, so that every string can be written as UTF-8.
+ * Parses exactly one JSON value. Rejects comments, trailing commas and a byte order mark. Replaces lone surrogates with
+ * U+FFFD, so that every string can be encoded as UTF-8.
  *
  * @throws JsonError with the line and column of the first error
  */
 export function parseJson(text: string): JsonValue {
   if (text.startsWith('\ufeff')) throw errorAt(0, 0, 'a byte order mark is not allowed');
-  const open: Open[] = [];
+  const open: OpenContainer[] = [];
   let root: JsonValue | undefined;
 
   function add(value: JsonValue): void {
@@ -48,7 +48,7 @@ export function parseJson(text: string): JsonValue {
     else parent.add(value);
   }
 
-  function enter(container: Open, value: JsonValue, line: number, column: number): void {
+  function enter(container: OpenContainer, value: JsonValue, line: number, column: number): void {
     if (open.length === maxDepth) throw errorAt(line, column, `nested more than ${maxDepth} levels deep`);
     add(value);
     open.push(container);
@@ -59,7 +59,10 @@ export function parseJson(text: string): JsonValue {
     {
       onObjectBegin: (_offset, _length, line, column) => {
         const members: JsonMember[] = [];
-        const container: Open = { key: '', add: (value) => members.push({ key: container.key, value }) };
+        const container: OpenContainer = {
+          key: '',
+          add: (value) => members.push({ key: container.key, value }),
+        };
         enter(container, { type: 'object', members }, line, column);
       },
       onArrayBegin: (_offset, _length, line, column) => {
@@ -83,13 +86,13 @@ export function parseJson(text: string): JsonValue {
         throw errorAt(
           line,
           column,
-          offset >= text.length ? 'unexpected end of the text' : sentence(printParseErrorCode(code)),
+          offset >= text.length ? 'unexpected end of the text' : describeError(printParseErrorCode(code)),
         );
       },
     },
     { disallowComments: true, allowTrailingComma: false },
   );
-  if (root === undefined) throw errorAt(0, 0, sentence('ValueExpected'));
+  if (root === undefined) throw errorAt(0, 0, describeError('ValueExpected'));
   return root;
 }
 
@@ -104,16 +107,16 @@ function wellFormed(text: string): string {
   return text.replace(/\p{Surrogate}/gu, '\ufffd');
 }
 
-/** @param line from 0 @param column from 0 */
-function errorAt(line: number, column: number, what: string): JsonError {
-  return new JsonError(`line ${line + 1}, column ${column + 1}: ${what}`);
+/** `line` and `column` are zero-based. */
+function errorAt(line: number, column: number, problem: string): JsonError {
+  return new JsonError(`line ${line + 1}, column ${column + 1}: ${problem}`);
 }
 
-function sentence(code: string): string {
-  return sentences[code] ?? 'not JSON';
+function describeError(code: string): string {
+  return errorMessages[code] ?? 'not JSON';
 }
 
-const sentences: Readonly<Record<string, string>> = {
+const errorMessages: Readonly<Record<string, string>> = {
   InvalidSymbol: 'expected a JSON value',
   InvalidNumberFormat: 'malformed number',
   PropertyNameExpected: 'expected a key in double quotes',

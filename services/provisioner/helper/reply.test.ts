@@ -4,7 +4,7 @@ import { Secret } from '../../../shared/trust/secret.js';
 import { HelperError, type HelperReply } from '../model/helper.js';
 import { parseReply } from './reply.js';
 
-const nothing: HelperReply = {
+const emptyReply: HelperReply = {
   defer: false,
   shutdown: false,
   msg: '',
@@ -20,7 +20,7 @@ const nothing: HelperReply = {
   retryAfterMs: undefined,
 };
 
-function refusal(text: string): string {
+function errorOf(text: string): string {
   try {
     parseReply(text);
   } catch (error) {
@@ -31,8 +31,8 @@ function refusal(text: string): string {
 }
 
 test('every key is optional and unknown keys are ignored', () => {
-  expect(parseReply('{}')).toEqual(nothing);
-  expect(parseReply(' {"version":2,"extra":{"defer":[1]}}\n')).toEqual(nothing);
+  expect(parseReply('{}')).toEqual(emptyReply);
+  expect(parseReply(' {"version":2,"extra":{"defer":[1]}}\n')).toEqual(emptyReply);
 });
 
 test('every key is read', () => {
@@ -74,7 +74,7 @@ test('a private key is kept as a secret', () => {
   expect(parseReply('{"key": ""}').key).toBeUndefined();
 });
 
-test('fixed keys are matched without regard to case and the one written last wins', () => {
+test('matches fixed keys case-insensitively, and the last duplicate wins', () => {
   expect(parseReply('{"Msg":"a","MSG":"b"}').msg).toBe('b');
   expect(parseReply('{"msg":"a","MSG":"b","msg":"c"}').msg).toBe('c');
   expect(parseReply('{"Server_Claims":{"OU":"a","Permissions":{"Streams":true}}}').serverClaims).toEqual({
@@ -83,13 +83,15 @@ test('fixed keys are matched without regard to case and the one written last win
   });
 });
 
-test('null is as absent, so that it takes nothing back', () => {
-  expect(parseReply('{"msg":null,"defer":null,"configuration":null,"server_claims":null}')).toEqual(nothing);
+test('treats null as absent, so it does not override an earlier value', () => {
+  expect(parseReply('{"msg":null,"defer":null,"configuration":null,"server_claims":null}')).toEqual(
+    emptyReply,
+  );
   expect(parseReply('{"defer":true,"DEFER":null}').defer).toBe(true);
   expect(parseReply('{"server_claims":{"exp":null,"collectives":null}}').serverClaims).toEqual({});
 });
 
-test('inside an object of strings null is an empty string and keys are taken as they are', () => {
+test('in an object of strings, reads null as an empty string and keeps the case of keys', () => {
   const { configuration } = parseReply(
     '{"configuration":{"b":null,"A":"1","a":"2","a":"3","":"x","10":"y"}}',
   );
@@ -102,7 +104,7 @@ test('inside an object of strings null is an empty string and keys are taken as 
   ]);
 });
 
-test('keys that JavaScript treats specially are keys like others', () => {
+test('treats __proto__ and similar names as ordinary keys', () => {
   const reply = parseReply(
     '{"__proto__":{"defer":true},"constructor":1,"configuration":{"__proto__":"x","toString":"y"}}',
   );
@@ -167,36 +169,36 @@ test.each([
   ['null', 'output: expected an object, got null'],
   ['{}\n{}', 'line 2, column 1: nothing but white space may follow the object'],
   ['\n', 'line 2, column 1: unexpected end of the text'],
-])('%s is refused: %s', (text, message) => {
-  expect(refusal(text)).toBe(message);
+])('rejects %s: %s', (text, message) => {
+  expect(errorOf(text)).toBe(message);
 });
 
 test('a string that may be a secret is not quoted', () => {
-  expect(refusal('{"configuration":"hunter2"}')).not.toContain('hunter2');
-  expect(refusal('{"server_claims":"hunter2"}')).not.toContain('hunter2');
-  expect(refusal(`{"defer":"${'x'.repeat(21)}"}`)).toBe('defer: expected true or false, got a string');
+  expect(errorOf('{"configuration":"hunter2"}')).not.toContain('hunter2');
+  expect(errorOf('{"server_claims":"hunter2"}')).not.toContain('hunter2');
+  expect(errorOf(`{"defer":"${'x'.repeat(21)}"}`)).toBe('defer: expected true or false, got a string');
 });
 
-test('retry_after is at most 24 hours, and an empty one is as absent', () => {
+test('caps retry_after at 24 hours and treats an empty string as absent', () => {
   expect(parseReply('{"retry_after":"2d"}').retryAfterMs).toBe(86_400_000);
   expect(parseReply('{"retry_after":"24h"}').retryAfterMs).toBe(86_400_000);
   expect(parseReply('{"retry_after":"0s"}').retryAfterMs).toBe(0);
   expect(parseReply('{"retry_after":""}').retryAfterMs).toBeUndefined();
 });
 
-test('exp may be written as a string, with a fraction or negative: what it means is judged later', () => {
+test('parses an exp that is a string, in exponent notation or negative', () => {
   expect(parseReply('{"server_claims":{"exp":"1900000000"}}').serverClaims).toEqual({ exp: 1_900_000_000 });
   expect(parseReply('{"server_claims":{"exp":1.5e3}}').serverClaims).toEqual({ exp: 1_500 });
   expect(parseReply('{"server_claims":{"exp":-1}}').serverClaims).toEqual({ exp: -1 });
 });
 
-test('claims that only Slipway may make are dropped', () => {
+test('claims that only Slipway may set are dropped', () => {
   const text =
     '{"server_claims":{"identity":"evil","public_key":"aa","purpose":"p","permissions":{"root":"x"}}}';
   expect(parseReply(text).serverClaims).toEqual({ permissions: {} });
 });
 
-test('a half emoji becomes a replacement character', () => {
+test('a lone surrogate becomes a replacement character', () => {
   expect(parseReply('{"configuration":{"a\\ud83d":"b\\ud83d"}}').configuration).toEqual(
     new Map([['a\ufffd', 'b\ufffd']]),
   );
@@ -210,29 +212,29 @@ test.each([
   ['{}', undefined],
   [
     '{"identity":"N2.example.net"}',
-    'identity: the answer is for n2.example.net, and n1.example.net was asked about',
+    'identity: the answer is for n2.example.net, but the input was for n1.example.net',
   ],
   [
     '{"identity":"n1.example.net","Identity":"n2.example.net"}',
-    'Identity: the answer is for n2.example.net, and n1.example.net was asked about',
+    'Identity: the answer is for n2.example.net, but the input was for n1.example.net',
   ],
   [
     '{"identity":"n1.example.net."}',
-    'identity: the answer is for what is no name of a node, and n1.example.net was asked about',
+    'identity: the answer is for an invalid identity, but the input was for n1.example.net',
   ],
   [
     '{"identity":""}',
-    'identity: the answer is for what is no name of a node, and n1.example.net was asked about',
+    'identity: the answer is for an invalid identity, but the input was for n1.example.net',
   ],
   ['{"identity":7}', 'identity: expected a string, got the number 7'],
-  // What else is wrong with it comes after.
-  ['{"msg":1,"identity":"n2"}', 'identity: the answer is for n2, and n1.example.net was asked about'],
-])('what says for which node it is has to be for that: %s', (text, message) => {
+  // The identity error takes precedence over other errors.
+  ['{"msg":1,"identity":"n2"}', 'identity: the answer is for n2, but the input was for n1.example.net'],
+])('requires the identity, if present, to match the input: %s', (text, message) => {
   const read = () => parseReply(text, { asked: 'n1.example.net' as Identity });
-  if (message === undefined) expect(read()).toEqual(nothing);
+  if (message === undefined) expect(read()).toEqual(emptyReply);
   else expect(read).toThrow(expect.objectContaining({ reason: 'HELPER_INVALID', message }));
 });
 
-test('where nobody was asked about, what it says of that is not looked at', () => {
-  for (const text of ['{"identity":"n2"}', '{"identity":7}']) expect(parseReply(text)).toEqual(nothing);
+test('ignores the identity if none is expected', () => {
+  for (const text of ['{"identity":"n2"}', '{"identity":7}']) expect(parseReply(text)).toEqual(emptyReply);
 });

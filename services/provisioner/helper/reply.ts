@@ -1,5 +1,4 @@
-// Checks what the helper wrote and makes the reply of it (design, section 7). How the helper ended is
-// judge.ts's matter.
+// Parses and validates the helper's JSON reply.
 
 import { DurationError, durationMs } from '../../../shared/config/durations.js';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
@@ -21,33 +20,32 @@ import {
 import { JsonError, parseJson } from './json.js';
 import { readFiles } from './reply-files.js';
 
-/** The helper answered about another node than the one that it was asked about. */
+/** The reply's `identity` differs from the identity in the input. */
 export class WrongNodeError extends FieldError {
-  constructor(path: string, named: string, asked: Identity) {
-    const shown = parseIdentity(named) ?? 'what is no name of a node';
-    super(`${path}: the answer is for ${shown}, and ${asked} was asked about`);
+  constructor(path: string, actual: string, asked: Identity) {
+    const shown = parseIdentity(actual) ?? 'an invalid identity';
+    super(`${path}: the answer is for ${shown}, but the input was for ${asked}`);
   }
 }
 
 export interface ReplyOptions {
-  /** The node that a persistent helper was asked about. If set, a reply for another node is rejected. */
+  /** The identity that was sent to a persistent helper. If set, a reply for another node is rejected. */
   readonly asked?: Identity | undefined;
   /** The value of features.files. Default false, which ignores a `files` key of any shape. */
   readonly filesEnabled?: boolean | undefined;
 }
 
 /**
- * Reads the helper's output: one JSON object with nothing but white space around it.
+ * Parses the helper's output, which must be exactly one JSON object.
  *
- * @throws HelperError HELPER_INVALID, whose message has the place of a syntax error or the path of a key
- * and what was expected there
+ * @throws HelperError HELPER_INVALID, with the position of a syntax error or the path of an invalid key
  */
 export function parseReply(text: string, { asked, filesEnabled = false }: ReplyOptions = {}): HelperReply {
   try {
     const root = parseJson(text);
     if (root.type !== 'object') throw mismatch({ path: '', value: root }, 'an object');
     const fields = fixedKeys('', root.members);
-    // Before anything else: of what is another node's it does not matter what is wrong with it.
+    // Check the identity first: other errors are irrelevant in a reply for another node.
     if (asked !== undefined) checkIdentity(fields.get('identity'), asked);
     return readReply(fields, filesEnabled);
   } catch (error) {
@@ -59,9 +57,9 @@ export function parseReply(text: string, { asked, filesEnabled = false }: ReplyO
 }
 
 function checkIdentity(field: Field | undefined, asked: Identity): void {
-  const named = stringField(field);
-  if (field === undefined || named === undefined || parseIdentity(named) === asked) return;
-  throw new WrongNodeError(field.path, named, asked);
+  const actual = stringField(field);
+  if (field === undefined || actual === undefined || parseIdentity(actual) === asked) return;
+  throw new WrongNodeError(field.path, actual, asked);
 }
 
 function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): HelperReply {
@@ -89,21 +87,21 @@ function secretOf(text: string): Secret | undefined {
   return text === '' ? undefined : new Secret(text);
 }
 
-/** A duration; "" is as absent, and what is over 24 h counts as 24 h. */
+/** Returns milliseconds, capped at 24 h. An empty string counts as absent. */
 function readRetryAfter(field: Field | undefined): number | undefined {
   if (field === undefined) return undefined;
-  if (field.value.type !== 'string') throw noDuration(field);
+  if (field.value.type !== 'string') throw invalidDuration(field);
   const text = field.value.value;
   if (text === '') return undefined;
   try {
     return Math.min(durationMs(text), maxDeferralMs);
   } catch (error) {
-    if (error instanceof DurationError) throw noDuration(field);
+    if (error instanceof DurationError) throw invalidDuration(field);
     throw error;
   }
 }
 
-function noDuration(field: Field): FieldError {
+function invalidDuration(field: Field): FieldError {
   const { value } = field;
   const text = value.type === 'number' ? value.text : value.type === 'string' ? value.value : '';
   const error = mismatch(field, 'a duration such as "90s"', 'quote');
@@ -111,7 +109,7 @@ function noDuration(field: Field): FieldError {
   return new FieldError(`${error.message} (a number alone has no unit: "${text}s" is seconds)`);
 }
 
-/** Other claims, among them those that only Slipway may make, are dropped. */
+/** Drops all other claims, including those that only Slipway may set. */
 function readServerClaims(fields: ReadonlyMap<string, Field> | undefined): ServerClaims | undefined {
   if (fields === undefined) return undefined;
   const ou = stringField(fields.get('ou'));

@@ -42,7 +42,7 @@ function setUp(concurrency = 1, mode: HelperMode = 'exec') {
     { PATH: '/usr/bin' },
     runner,
   );
-  /** The nth program that was started, from 1. */
+  /** Returns the nth program that was started, counting from 1. */
   const program = async (n: number): Promise<FakeProgram> => {
     await settle();
     const found = runner.started[n - 1];
@@ -52,7 +52,7 @@ function setUp(concurrency = 1, mode: HelperMode = 'exec') {
   return { helper, runner, clock, observed, program };
 }
 
-test('the helper gets the input and its answer is the reply', async () => {
+test('passes the input to the helper and returns its reply', async () => {
   const { helper, program } = setUp();
   const reply = helper.ask(input, never);
   const helperProgram = await program(1);
@@ -61,7 +61,7 @@ test('the helper gets the input and its answer is the reply', async () => {
   expect((await reply).configuration).toEqual(new Map([['a', 'b']]));
 });
 
-test('a caller learns when the wait for a slot is over', async () => {
+test('calls onStart when a slot is acquired', async () => {
   const { helper, program } = setUp();
   const order: string[] = [];
   const first = helper.ask(input, never, { onStart: () => order.push('first starts') });
@@ -77,7 +77,7 @@ test('a caller learns when the wait for a slot is over', async () => {
   expect([helper.busy, helper.waiting]).toEqual([0, 0]);
 });
 
-test('a failed helper gives its slot back', async () => {
+test('releases the slot when the helper fails', async () => {
   const { helper, program } = setUp();
   const first = helper.ask(input, never);
   (await program(1)).end({ how: 'TIMED_OUT' });
@@ -87,7 +87,7 @@ test('a failed helper gives its slot back', async () => {
   await second;
 });
 
-test('an abort ends the helper and rejects with its reason once it is gone', async () => {
+test('kills the helper on abort and rejects with the abort reason', async () => {
   const { helper, observed } = setUp();
   const controller = new AbortController();
   const asked = helper.ask(input, controller.signal);
@@ -98,7 +98,7 @@ test('an abort ends the helper and rejects with its reason once it is gone', asy
   expect(observed).toEqual([]);
 });
 
-test('an abort during the wait starts nothing', async () => {
+test('starts no helper if aborted while waiting for a slot', async () => {
   const { helper, runner } = setUp();
   void helper.ask(input, never);
   const controller = new AbortController();
@@ -109,23 +109,23 @@ test('an abort during the wait starts nothing', async () => {
   expect(runner.started).toHaveLength(1);
 });
 
-test('a helper that died with the spawner is run once more, and no more than that', async () => {
+test('retries exactly once if the spawner dies', async () => {
   const { helper, program, runner } = setUp();
-  const lucky = helper.ask(input, never);
+  const retried = helper.ask(input, never);
   (await program(1)).lose();
   (await program(2)).end(exited, '{}');
-  await lucky;
-  const unlucky = helper.ask(input, never);
+  await retried;
+  const failed = helper.ask(input, never);
   (await program(3)).lose();
   (await program(4)).lose();
-  await expect(unlucky).rejects.toMatchObject({
+  await expect(failed).rejects.toMatchObject({
     reason: 'HELPER_EXIT',
     message: 'the helper was killed: the spawner ended (SIGKILL)',
   });
   expect(runner.started).toHaveLength(4);
 });
 
-test('each helper is observed with the time that it ran and why it failed', async () => {
+test('records the duration and failure reason of each call', async () => {
   const { helper, program, clock, observed } = setUp();
   const first = helper.ask(input, never);
   const second = helper.ask(input, never);
@@ -143,7 +143,7 @@ test('each helper is observed with the time that it ran and why it failed', asyn
   ]);
 });
 
-test('a helper that could not be started says why', async () => {
+test('reports why the helper could not be started', async () => {
   const { helper, program } = setUp();
   const asked = helper.ask(input, never);
   (await program(1)).end({ how: 'NOT_STARTED', code: 'ENOENT' });
@@ -153,35 +153,35 @@ test('a helper that could not be started says why', async () => {
   });
 });
 
-test('the helper sees the environment of the service, less what is for the service', () => {
+test('removes SLIPWAY_* variables from the environment', () => {
   const env = { PATH: '/bin', SLIPWAY_TOKEN: 's3cret', SLIPWAY_: 'x', HOME: '/root', GONE: undefined };
   expect(helperEnvironment(env)).toEqual({ PATH: '/bin', HOME: '/root' });
 });
 
-test('a trial gives the helper its input as it is, and tells all that came of it', async () => {
+test('a dry run passes the input verbatim and returns the full result', async () => {
   const { helper, clock, observed, program } = setUp();
-  const trial = helper.dryRun(Buffer.from('{ "identity" : "n1" }'), never);
+  const dryRun = helper.dryRun(Buffer.from('{ "identity" : "n1" }'), never);
   const helperProgram = await program(1);
   expect(helperProgram.input).toBe('{ "identity" : "n1" }');
   await clock.advance(30);
   helperProgram.end(exited, '{"msg":"hello"}', 'looked up n1');
-  expect(await trial).toMatchObject({
+  expect(await dryRun).toMatchObject({
     verdict: { kind: 'REPLY', reply: { msg: 'hello' }, text: '{"msg":"hello"}' },
     exitCode: 0,
     stderr: 'looked up n1',
     durationMs: 30,
   });
-  // What the metrics count are the helpers of nodes.
+  // Dry runs are not counted in metrics.
   expect(observed).toEqual([]);
 });
 
-test('a helper that lives on is given each input as one line, and what it answers has no exit code', async () => {
+test('sends a persistent helper one line per input and reports no exit code', async () => {
   const { helper, program } = setUp(1, 'persistent');
-  const trial = helper.dryRun(Buffer.from('{\n  "identity": "n\u2028"\r\n}'), never);
+  const dryRun = helper.dryRun(Buffer.from('{\n  "identity": "n\u2028"\r\n}'), never);
   const helperProgram = await program(1);
   expect(helperProgram.input).toBe('{   "identity": "n\\u2028" }\n');
   helperProgram.end({ how: 'ANSWERED' }, '{"msg":"hello"}');
-  expect(await trial).toMatchObject({
+  expect(await dryRun).toMatchObject({
     verdict: { kind: 'REPLY', text: '{"msg":"hello"}' },
     exitCode: undefined,
   });
@@ -192,33 +192,30 @@ test.each([
   ['{', true, 'HELPER_INVALID'],
   ['', true, 'HELPER_EMPTY'],
   ['{"identity":"n2.example.net"}', false, 'HELPER_INVALID'],
-])(
-  'a helper that lives on is asked again unless its answer is for another node: %s',
-  async (line, fits, why) => {
-    const { helper, program, observed } = setUp(1, 'persistent');
-    const asked = helper.ask(input, never).catch((error: unknown) => error);
-    const asking = await program(1);
-    expect(asking.fits).toBeUndefined();
-    asking.end({ how: 'ANSWERED' }, line);
-    await asked;
-    expect([asking.fits, observed[0]?.reason]).toEqual([fits, why]);
-    const trial = helper.dryRun(Buffer.from('{}'), never, input.identity);
-    const trying = await program(2);
-    trying.end({ how: 'ANSWERED' }, line);
-    const { verdict } = await trial;
-    expect([trying.fits, verdict.kind === 'FAILED' ? verdict.reason : undefined]).toEqual([fits, why]);
-  },
-);
+])('reuses a persistent process unless its answer is for another node: %s', async (line, fits, why) => {
+  const { helper, program, observed } = setUp(1, 'persistent');
+  const asked = helper.ask(input, never).catch((error: unknown) => error);
+  const runProgram = await program(1);
+  expect(runProgram.fits).toBeUndefined();
+  runProgram.end({ how: 'ANSWERED' }, line);
+  await asked;
+  expect([runProgram.fits, observed[0]?.reason]).toEqual([fits, why]);
+  const dryRun = helper.dryRun(Buffer.from('{}'), never, input.identity);
+  const dryRunProgram = await program(2);
+  dryRunProgram.end({ how: 'ANSWERED' }, line);
+  const { verdict } = await dryRun;
+  expect([dryRunProgram.fits, verdict.kind === 'FAILED' ? verdict.reason : undefined]).toEqual([fits, why]);
+});
 
-test('an answer that nobody wants any more is looked at all the same, and its process goes on', async () => {
+test('validates an answer and reuses the process even if the call was aborted', async () => {
   const { helper, program } = setUp(1, 'persistent');
   const aborter = new AbortController();
   const asked = helper.ask(input, aborter.signal);
-  const asking = await program(1);
-  asking.end({ how: 'ANSWERED' }, '{}');
+  const runProgram = await program(1);
+  runProgram.end({ how: 'ANSWERED' }, '{}');
   aborter.abort(new Error('superseded'));
   await expect(asked).rejects.toThrow('superseded');
-  expect(asking.fits).toBe(true);
+  expect(runProgram.fits).toBe(true);
 });
 
 test.each([
@@ -228,34 +225,34 @@ test.each([
   [exited, '', 'HELPER_EMPTY', 0],
   [{ how: 'TIMED_OUT' }, '', 'HELPER_TIMEOUT', undefined],
   [{ how: 'NOT_STARTED', code: 'ENOENT' }, '', 'HELPER_NOT_FOUND', undefined],
-] as const)('a trial tells how a helper failed: %o', async (end, stdout, reason, exitCode) => {
+] as const)('a dry run reports the failure: %o', async (end, stdout, reason, exitCode) => {
   const { helper, program } = setUp();
-  const trial = helper.dryRun(Buffer.from('{}'), never);
+  const dryRun = helper.dryRun(Buffer.from('{}'), never);
   (await program(1)).end(end, stdout, 'oh');
-  const { verdict, ...told } = await trial;
+  const { verdict, ...details } = await dryRun;
   expect(verdict).toMatchObject({ kind: 'FAILED', reason });
-  expect(told).toMatchObject({ exitCode, stderr: 'oh' });
+  expect(details).toMatchObject({ exitCode, stderr: 'oh' });
 });
 
-test('however many trials there are, one goes on at a time and nodes have the other slots', async () => {
+test('executes dry runs one at a time and leaves the other slots to nodes', async () => {
   const { helper, program, runner } = setUp(2);
-  const trials = [1, 2, 3].map(() => helper.dryRun(Buffer.from('{}'), never));
+  const dryRuns = [1, 2, 3].map(() => helper.dryRun(Buffer.from('{}'), never));
   await program(1);
   const reply = helper.ask(input, never);
   (await program(2)).end(exited, '{"configuration":{"a":"b"}}');
   await reply;
   expect(runner.started).toHaveLength(2);
   for (const n of [1, 3, 4]) (await program(n)).end(exited, '{}');
-  await Promise.all(trials);
+  await Promise.all(dryRuns);
 });
 
-test('a trial that nobody waits for any more is killed, and gives its slots back', async () => {
+test('kills an aborted dry run and releases its slot', async () => {
   const { helper, program } = setUp();
   const aborter = new AbortController();
-  const trial = helper.dryRun(Buffer.from('{}'), aborter.signal);
+  const dryRun = helper.dryRun(Buffer.from('{}'), aborter.signal);
   const helperProgram = await program(1);
   aborter.abort(new Error('gone'));
-  await expect(trial).rejects.toThrow('gone');
+  await expect(dryRun).rejects.toThrow('gone');
   expect(helperProgram.signal.aborted).toBe(true);
   const next = helper.dryRun(Buffer.from('{}'), never);
   (await program(2)).end(exited, '{}');

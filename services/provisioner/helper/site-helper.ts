@@ -1,5 +1,4 @@
-// The site's helper (design, section 7): waits for a slot, has the spawner run the program on the input, and judges what
-// came of it.
+// Runs the site's helper: limits concurrency, executes the program through the spawner, and interprets the result.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { Semaphore } from '../../../shared/async/semaphore.js';
@@ -23,11 +22,11 @@ import { asLine } from './spawner/persistent/line.js';
 import { describeLoss, isCleanExit } from './spawner/persistent/loss.js';
 import type { HelperMode } from './spawner/protocol.js';
 
-/** One helper that ran to its end, or one answer of it, for metrics. Those that were aborted are not observed. */
+/** One completed helper call, for metrics. Aborted calls are not recorded. */
 export interface HelperObservation {
-  /** From its start, without the wait for a slot. */
+  /** Excludes the wait for a helper slot. */
   readonly durationMs: number;
-  /** undefined where it gave a usable reply. */
+  /** Undefined if the reply was valid. */
   readonly reason: HelperFailureReason | undefined;
 }
 
@@ -35,7 +34,7 @@ export interface SiteHelperOptions {
   readonly command: HelperCommand;
   readonly mode: HelperMode;
   readonly timeoutMs: number;
-  /** How many may run at a time. */
+  /** The maximum number of concurrent helper calls. */
   readonly concurrency: number;
   /** The value of features.files. Default false. */
   readonly filesEnabled?: boolean;
@@ -46,20 +45,20 @@ export interface SiteHelperOptions {
   readonly observe?: (observation: HelperObservation) => void;
 }
 
-/** How a helper ended, and what follows. */
-interface Judged {
+/** A program's raw result and its interpretation. */
+interface Interpreted {
   readonly result: ProgramResult;
   readonly verdict: { readonly reply: HelperReply } | { readonly error: HelperError };
 }
 
-/** A spawner that dies takes the helpers with it that it runs; each of them is run once more. */
-const tries = 2;
+/** If the spawner dies, its helpers are killed and each call is retried once. */
+const maxAttempts = 2;
 
 const filesWarningIntervalMs = 60_000;
 
 /**
- * Starts what it takes to run helpers. A program that cannot be started is logged as an error and nothing
- * more, since it may come with a mount or a package later; until then each node fails HELPER_NOT_FOUND.
+ * Creates the helper and starts its spawner. A program that cannot be started is only logged, because a mount or a
+ * package may provide it later. Until then, runs fail with HELPER_NOT_FOUND.
  */
 export function createHelper(options: SiteHelperOptions): SiteHelper {
   const { command, mode, timeoutMs, clock, log } = options;
@@ -69,17 +68,22 @@ export function createHelper(options: SiteHelperOptions): SiteHelper {
     clock,
     onGone: (loss) => {
       const { stderr } = loss;
-      log[isCleanExit(loss) ? 'info' : 'warn']({ ...(stderr !== '' && { stderr }) }, describeLoss(loss));
+      log[isCleanExit(loss) ? 'info' : 'warn'](
+        { event: 'helper_process_ended', ...(stderr !== '' && { stderr }) },
+        describeLoss(loss),
+      );
     },
-    onLost: (error) => log.error(`${error.message}; another is started for the next helper`),
+    onLost: (error) =>
+      log.error({ event: 'helper_spawner_lost' }, `${error.message}; it restarts on the next helper call`),
   });
   void findStartProblem(command[0], env.PATH).then((problem) => {
-    if (problem !== undefined) log.error(`${problem}; nodes fail until it can be started`);
+    if (problem !== undefined)
+      log.error({ event: 'helper_unavailable' }, `${problem}; nodes fail until it can be started`);
   });
   return new SiteHelper(options, env, runner);
 }
 
-/** The service's environment without its own settings, some of which are secrets. */
+/** Returns the environment without the SLIPWAY_* settings, some of which are secrets. */
 export function helperEnvironment(env: NodeJS.ProcessEnv): Record<string, string> {
   const kept: Record<string, string> = {};
   for (const [name, value] of Object.entries(env)) {
@@ -93,10 +97,10 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
   readonly #env: Readonly<Record<string, string>>;
   readonly #runner: ProgramRunner;
   readonly #slots: Semaphore;
-  readonly #trials = new Semaphore(1);
+  readonly #dryRunLock = new Semaphore(1);
   #filesWarnedAt = Number.NEGATIVE_INFINITY;
 
-  /** Use {@link createHelper}; a runner of one's own is for tests. */
+  /** Use {@link createHelper}, except in tests that supply their own runner. */
   constructor(options: SiteHelperOptions, env: Readonly<Record<string, string>>, runner: ProgramRunner) {
     this.#options = options;
     this.#env = env;
@@ -104,12 +108,12 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     this.#slots = new Semaphore(options.concurrency);
   }
 
-  /** Helpers that run. */
+  /** The number of occupied helper slots. */
   get busy(): number {
     return this.#slots.held;
   }
 
-  /** Callers that wait for a slot. */
+  /** The number of callers waiting for a slot. */
   get waiting(): number {
     return this.#slots.waiting;
   }
@@ -118,27 +122,27 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     const release = await this.#slots.acquire(signal);
     try {
       options.onStart?.();
-      return await this.#observed(input, signal);
+      return await this.#runAndRecord(input, signal);
     } finally {
       release();
     }
   }
 
   async dryRun(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperDryRun> {
-    const endTrial = await this.#trials.acquire(signal);
+    const unlock = await this.#dryRunLock.acquire(signal);
     try {
       const release = await this.#slots.acquire(signal);
       try {
-        return await this.#try(input, signal, asked);
+        return await this.#executeDryRun(input, signal, asked);
       } finally {
         release();
       }
     } finally {
-      endTrial();
+      unlock();
     }
   }
 
-  /** Kills every helper that runs and resolves when nothing is left of them. */
+  /** Kills all running helpers and resolves when they have exited. */
   close(): Promise<void> {
     return this.#runner.close();
   }
@@ -147,7 +151,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     return this.close();
   }
 
-  async #observed(input: HelperInput, signal: AbortSignal): Promise<HelperReply> {
+  async #runAndRecord(input: HelperInput, signal: AbortSignal): Promise<HelperReply> {
     const { clock, observe } = this.#options;
     const startedAt = clock.monotonic();
     let reason: HelperFailureReason | undefined;
@@ -156,7 +160,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
       const { stderr, stderrBytes } = result;
       if (stderrBytes > 0) {
         const fields = { identity: input.identity, stderr, stderr_bytes: stderrBytes };
-        this.#options.log.debug(fields, 'helper stderr');
+        this.#options.log.debug({ event: 'helper_stderr', ...fields }, 'helper stderr');
       }
       if ('error' in verdict) throw verdict.error;
       if (verdict.reply.filesIgnored) this.#warnFilesIgnored(input.identity);
@@ -173,19 +177,26 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     const { clock, log } = this.#options;
     if (clock.monotonic() - this.#filesWarnedAt < filesWarningIntervalMs) return;
     this.#filesWarnedAt = clock.monotonic();
-    log.warn({ identity }, 'ignoring the files that the helper returned; set features.files to send them');
+    log.warn(
+      { event: 'helper_files_ignored', identity },
+      'ignoring the files that the helper returned; set features.files to send them',
+    );
   }
 
-  async #try(input: Buffer, signal: AbortSignal, asked: Identity | undefined): Promise<HelperDryRun> {
+  async #executeDryRun(
+    input: Buffer,
+    signal: AbortSignal,
+    asked: Identity | undefined,
+  ): Promise<HelperDryRun> {
     const { clock } = this.#options;
     const startedAt = clock.monotonic();
     let result: ProgramResult | undefined;
     let verdict: HelperDryRun['verdict'];
     try {
-      const judged = await this.#run(input.toString(), signal, asked);
-      result = judged.result;
-      if ('error' in judged.verdict) throw judged.verdict.error;
-      verdict = { kind: 'REPLY', reply: judged.verdict.reply, text: result.stdout.toString() };
+      const interpreted = await this.#run(input.toString(), signal, asked);
+      result = interpreted.result;
+      if ('error' in interpreted.verdict) throw interpreted.verdict.error;
+      verdict = { kind: 'REPLY', reply: interpreted.verdict.reply, text: result.stdout.toString() };
     } catch (error) {
       if (!(error instanceof HelperError)) throw error;
       verdict = { kind: 'FAILED', reason: error.reason, message: error.message };
@@ -199,41 +210,44 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     };
   }
 
-  async #run(json: string, signal: AbortSignal, asked: Identity | undefined): Promise<Judged> {
+  async #run(json: string, signal: AbortSignal, asked: Identity | undefined): Promise<Interpreted> {
     const encoded = Buffer.from(this.#options.mode === 'persistent' ? asLine(json) : json);
     for (let attempt = 1; ; attempt += 1) {
       signal.throwIfAborted();
       try {
-        const judged = await this.#judged(await this.#runner.run(encoded, signal), asked);
+        const interpreted = await this.#interpretAndRelease(await this.#runner.run(encoded, signal), asked);
         signal.throwIfAborted();
-        return judged;
+        return interpreted;
       } catch (error) {
         if (!(error instanceof SpawnerLostError)) throw error;
-        if (attempt === tries) {
+        if (attempt === maxAttempts) {
           throw new HelperError('HELPER_EXIT', `the helper was killed: ${error.message}`, { cause: error });
         }
       }
     }
   }
 
-  /** One that lives on may be asked again once its answer was looked at, and not where that was for another node. */
-  async #judged(result: ProgramResult, asked: Identity | undefined): Promise<Judged> {
-    let fits = false;
+  /** Interprets the result, then releases a persistent process for reuse unless it replied for another node. */
+  async #interpretAndRelease(result: ProgramResult, asked: Identity | undefined): Promise<Interpreted> {
+    let reusable = false;
     try {
-      const reply = await this.#judge(result, asked);
-      fits = true;
+      const reply = await this.#interpret(result, asked);
+      reusable = true;
       return { result, verdict: { reply } };
     } catch (error) {
       if (!(error instanceof HelperError)) throw error;
-      fits = !isWrongNodeError(error);
+      reusable = !isWrongNodeError(error);
       return { result, verdict: { error } };
     } finally {
-      result.release?.(fits);
+      result.release?.(reusable);
     }
   }
 
   /** @throws HelperError */
-  async #judge({ end, stdout, stderr }: ProgramResult, asked: Identity | undefined): Promise<HelperReply> {
+  async #interpret(
+    { end, stdout, stderr }: ProgramResult,
+    asked: Identity | undefined,
+  ): Promise<HelperReply> {
     const { command, timeoutMs, filesEnabled } = this.#options;
     switch (end.how) {
       case 'KILLED':

@@ -7,20 +7,20 @@ test('quotes in the middle of a word belong to the word', () => {
   expect(splitWords(`a"b c"'d e'f`)).toEqual(['ab cd ef']);
 });
 
-test('a single-quoted backslash stands for itself', () => {
+test('a single-quoted backslash is literal', () => {
   expect(splitWords(String.raw`'a\b' 'c\'`)).toEqual([String.raw`a\b`, 'c\\']);
 });
 
-test('between double quotes a backslash escapes only what a shell would act on', () => {
+test('between double quotes a backslash escapes only the special characters of the shell', () => {
   expect(splitWords(String.raw`"\a \$ \" \\ \` \'"`)).toEqual(['\\a $ " \\ ` \\\'']);
 });
 
-test('an escaped newline vanishes, also inside double quotes, but not inside single quotes', () => {
+test('removes an escaped newline, except inside single quotes', () => {
   expect(splitWords('"a\\\nb" \'c\\\nd\'')).toEqual(['ab', 'c\\\nd']);
   expect(splitWords('\\\n')).toEqual([]);
 });
 
-test('quotes and blanks may hold newlines', () => {
+test('allows newlines inside quotes and between words', () => {
   expect(splitWords('\n a \n "b\nc"\t')).toEqual(['a', 'b\nc']);
 });
 
@@ -28,7 +28,7 @@ test('only space, tab and newline separate words', () => {
   expect(splitWords('a\u00a0b c\u2003d e\rf')).toEqual(['a\u00a0b', 'c\u2003d', 'e\rf']);
 });
 
-test('operators and comments are words like others, since there is no shell', () => {
+test('treats shell operators and comments as ordinary words', () => {
   expect(splitWords('a|b; #c &')).toEqual(['a|b;', '#c', '&']);
 });
 
@@ -39,11 +39,11 @@ test.each([
   ['"abc\\', 'Unterminated double-quoted string'],
   ['abc\\', 'Unterminated backslash-escape'],
   ['\\', 'Unterminated backslash-escape'],
-])('%j is refused: %s', (text, message) => {
+])('rejects %j: %s', (text, message) => {
   expect(() => splitWords(text)).toThrow(message);
 });
 
-test('what a shell does with quotes and backslashes, this does too', () => {
+test('handles quotes and backslashes like /bin/sh', () => {
   // Only characters that a shell neither expands nor runs.
   const text = fc.string({ unit: fc.constantFrom('a', 'b', ' ', '\t', "'", '"', '\\'), maxLength: 12 });
   const samples = fc.sample(text, { numRuns: 300, seed: 7 }).flatMap((sample) => {

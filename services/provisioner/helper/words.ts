@@ -1,6 +1,6 @@
-// Splits the `helper` setting into words as a POSIX shell does. What the words mean is command.ts's matter.
+// Splits the `helper` setting into words using POSIX shell quoting rules.
 
-/** The text cannot be split: a quote or a backslash at its end is left open. */
+/** The text has an unterminated quote or ends in a backslash. */
 export class WordsError extends Error {
   override readonly name = 'WordsError';
 }
@@ -9,11 +9,10 @@ const blanks = ' \t\n';
 const escapableInDoubleQuotes = '$`"\\\n';
 
 /**
- * Splits at blanks (space, tab, newline), honouring single quotes, double quotes and backslashes. Nothing
- * is expanded: `$`, `~`, `*`, `#` and the shell's operators stand for themselves. A backslash before a
- * newline joins two lines (design, section 7).
+ * Splits at spaces, tabs and newlines, honouring single quotes, double quotes and backslashes. Nothing is expanded:
+ * `$`, `~`, `*`, `#` and shell operators are literal. A backslash before a newline joins two lines.
  *
- * @throws WordsError where a quote is not closed or the text ends in a backslash
+ * @throws WordsError if a quote is not closed or the text ends in a backslash
  */
 export function splitWords(text: string): string[] {
   const words: string[] = [];
@@ -49,7 +48,7 @@ export function splitWords(text: string): string[] {
   return words;
 }
 
-/** Reads up to the closing quote; `end` is the place after it. */
+/** Reads up to the closing quote. `end` is the index after it. */
 function readDoubleQuotes(text: string, start: number): { value: string; end: number } {
   let value = '';
   let at = start;

@@ -1,28 +1,28 @@
-// Why something that an operator wants is not done. The API makes statuses of it.
+// The error for a rejected or failed operator request. The API maps its kind to a gRPC status.
 
 export type ControlErrorKind =
-  /** Nothing is known of the host, and no address was given. */
+  /** The host is unknown and the request has no address. */
   | 'UNKNOWN_HOST'
-  /** The address that was given is none, or may not be dialled. */
+  /** The address is invalid or outside the allowed networks. */
   | 'BAD_ADDRESS'
-  /** As things stand it cannot be done; the reason says why. */
+  /** The request is not possible in the current state; see `reason`. */
   | 'NOT_NOW'
   | 'QUEUE_FULL'
-  /** The node does not answer. */
+  /** The node does not respond, or the provisioner is stopping. */
   | 'UNREACHABLE'
-  /** Another provisioner, or another site, is at work on the node. */
+  /** Another provisioner or site is working on the node. */
   | 'CONTENDED';
 
 export interface ControlErrorOptions extends ErrorOptions {
-  /** Milliseconds after which it may be done. */
+  /** The delay after which a retry may succeed. */
   readonly retryAfterMs?: number | undefined;
 }
 
-/** The message is a sentence for people. */
+/** The message is human-readable. */
 export class ControlError extends Error {
   override readonly name = 'ControlError';
   readonly kind: ControlErrorKind;
-  /** Stable: programs match on it. */
+  /** Stable code that clients can match on. */
   readonly reason: string;
   readonly retryAfterMs: number | undefined;
 

@@ -1,5 +1,4 @@
-// Meets a node outside a run, because an operator wants something of it: where it is, and that it is the one that is
-// meant. What is wanted is the caller's matter.
+// Connects to a node outside a run and verifies its identity, for operator requests.
 
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
@@ -26,39 +25,41 @@ export interface IdentifyOptions {
   readonly clock: Clock;
 }
 
-/** Where a node is to be met. */
+/** The address at which to contact a node. */
 export type NodeLocation =
-  /** Host and port, as an operator wrote them. Whoever answers there as the node is it, whatever certificate it has. */
+  /** An operator-supplied host and port. Any certificate is accepted if the node reports the right identity. */
   | { readonly kind: 'GIVEN'; readonly address: string }
-  /** On that certificate and no other. */
+  /** A known address, pinned to the known certificate. */
   | { readonly kind: 'KNOWN'; readonly node: NodeAddress };
 
-/** A node that has answered as the one that is meant. */
+/** A connection to a node that reported the expected identity. */
 export interface IdentifiedNode {
   readonly agent: NodeAgent;
   readonly found: NodeDescription;
   /** IP address and port. */
   readonly address: string;
-  /** Hex SHA-256 of the certificate that it showed; empty without TLS. */
+  /** Hex SHA-256 of the node's certificate; empty without TLS. */
   readonly certificateSha256: string;
 }
 
 /**
- * Meets a node, has something done with it and closes its connection.
+ * Connects to the node, verifies its identity, calls `act` and closes the connection.
  *
- * @throws ControlError where it is not met, and what `act` throws
+ * @throws ControlError if the node cannot be reached or identified, or any error from `act`
  */
 export async function withIdentifiedNode<T>(
   options: IdentifyOptions,
   identity: Identity,
-  place: NodeLocation,
+  location: NodeLocation,
   signal: AbortSignal,
-  act: (met: IdentifiedNode) => Promise<T> | T,
+  act: (identified: IdentifiedNode) => Promise<T> | T,
 ): Promise<T> {
-  const address = place.kind === 'KNOWN' ? place.node.address : await resolve(options, place.address, signal);
+  const address =
+    location.kind === 'KNOWN' ? location.node.address : await resolve(options, location.address, signal);
   let contact: Contact | undefined;
   try {
-    contact = place.kind === 'KNOWN' ? knownContact(options.dial, place.node) : options.firstContact(address);
+    contact =
+      location.kind === 'KNOWN' ? knownContact(options.dial, location.node) : options.firstContact(address);
     const { agent, certificateSha256 } = contact;
     const found = await agent.identify({ timeoutMs: options.identifyTimeoutMs, signal });
     if (found.identity !== identity) {
@@ -67,7 +68,7 @@ export async function withIdentifiedNode<T>(
     }
     return await act({ agent, found, address, certificateSha256: certificateSha256() });
   } catch (error) {
-    throw error instanceof NodeCallError ? notMet(address, error) : error;
+    throw error instanceof NodeCallError ? identifyError(address, error) : error;
   } finally {
     contact?.agent.close();
   }
@@ -77,12 +78,12 @@ function knownContact(dial: Dial, node: NodeAddress): Contact {
   return { agent: dial(node), certificateSha256: () => node.certificateSha256 };
 }
 
-function notMet(address: string, error: NodeCallError): ControlError {
+function identifyError(address: string, error: NodeCallError): ControlError {
   const { failure } = error;
   if (showsAnotherCertificate(failure)) {
     const message =
-      `${address} shows another certificate than that of the boot that is known: the node has booted since, or ` +
-      'somebody else is there; give its address to take whoever answers';
+      `${address} presented a different certificate than the known boot: the node has rebooted, or ` +
+      'another machine has the address; pass the address explicitly to accept the new certificate';
     return new ControlError('UNREACHABLE', 'UNREACHABLE', message, { cause: error });
   }
   const outcome = failedBy(failure, 'IDENTIFY');
@@ -98,8 +99,8 @@ async function resolve(
   address: string,
   signal: AbortSignal,
 ): Promise<string> {
-  // A resolver that does not answer must not hold the call for ever.
-  const bounded: Lookup = (host) => within(lookup(host), clock, identifyTimeoutMs, signal);
+  // An unresponsive resolver must not block the call forever.
+  const bounded: Lookup = (host) => withTimeout(lookup(host), clock, identifyTimeoutMs, signal);
   const target = await resolveDialable(address, networks, bounded);
   signal.throwIfAborted();
   if (target.ok) return target.address;
@@ -107,7 +108,7 @@ async function resolve(
   throw new ControlError('BAD_ADDRESS', 'ARGUMENT_INVALID', target.message);
 }
 
-async function within<T>(work: Promise<T>, clock: Clock, ms: number, signal: AbortSignal): Promise<T> {
+async function withTimeout<T>(work: Promise<T>, clock: Clock, ms: number, signal: AbortSignal): Promise<T> {
   const done = new AbortController();
   const late = sleep(clock, ms, AbortSignal.any([signal, done.signal])).then(() => {
     throw new Error(`no answer within ${ms} ms`);

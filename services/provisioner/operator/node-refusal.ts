@@ -1,4 +1,4 @@
-// What an operator is told of a node that refuses a call, or does not answer it.
+// Converts a failed node call into the error that the operator receives.
 
 import { parseAgentReason } from '../../../shared/grpc/reasons.js';
 import type { Identity } from '../../../shared/model/identity.js';
@@ -7,7 +7,7 @@ import type { Outcome } from '../model/outcome.js';
 import { describe } from '../run/retry/retry-policy.js';
 import { ControlError } from './control-error.js';
 
-/** @param outcome what a run would make of it */
+/** @param outcome the outcome that a run would have after this failure */
 export function toControlError(identity: Identity, failure: CallFailure, outcome?: Outcome): ControlError {
   if (outcome?.kind === 'FAILED' && outcome.reason === 'FENCE_AHEAD') {
     return new ControlError('CONTENDED', 'FENCE_AHEAD', outcome.message);
@@ -26,12 +26,12 @@ export function toControlError(identity: Identity, failure: CallFailure, outcome
       break;
   }
   const { code, reason, retryAfterMs } = failure;
-  const message = `${identity} refuses: ${describe(failure)}`;
+  const message = `${identity} rejected the request: ${describe(failure)}`;
   if (reason === 'LOCKED' || reason === 'STALE_FENCE') {
     return new ControlError('CONTENDED', reason, message, { retryAfterMs });
   }
-  // A reason of the agent's own is its word. Its code is not passed on: UNAUTHENTICATED would be taken for the
-  // operator's own certificate.
+  // Pass on the agent's reason but not its status code: the operator would take UNAUTHENTICATED for a problem with
+  // their own certificate.
   if (parseAgentReason(reason) !== undefined) return new ControlError('NOT_NOW', reason, message);
   if (code === 'UNAVAILABLE' || code === 'DEADLINE_EXCEEDED') {
     return new ControlError(

@@ -1,5 +1,4 @@
-// What operators can have done (design, section 10, "Control"). Brings what each takes together; who may ask, and how, is
-// api/'s matter.
+// The entry point for operator requests: provision, reprovision, release and helper dry runs.
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { ReleaseResult } from '../fleet/operator-requests.js';
@@ -12,11 +11,11 @@ import { type ReprovisionOptions, type ReprovisionResult, reprovision } from './
 
 export interface ControlOptions extends ProvisionOptions, ReprovisionOptions {
   readonly dryRuns: DryRunOptions;
-  /** What is known of a host, or was last; undefined where nothing is. */
+  /** Returns the current or last known state of a host, or undefined if it is unknown. */
   readonly getHost: (identity: Identity) => HostSummary | undefined;
 }
 
-/** What is wanted and not done is told by a ControlError. */
+/** Methods throw a ControlError if the request is rejected or fails. */
 export class OperatorControl {
   readonly #options: ControlOptions;
 
@@ -25,61 +24,61 @@ export class OperatorControl {
   }
 
   /**
-   * Queues a host now; a run that works on it is left alone.
+   * Queues a host immediately. Does nothing if a run is in progress.
    *
-   * @throws ControlError; the signal's reason
+   * @throws ControlError, or the signal's reason
    */
-  async provision(order: ProvisionRequest, signal: AbortSignal): Promise<HostSummary | undefined> {
-    await provision(this.#options, order, signal);
-    return this.#options.getHost(order.identity);
+  async provision(request: ProvisionRequest, signal: AbortSignal): Promise<HostSummary | undefined> {
+    await provision(this.#options, request, signal);
+    return this.#options.getHost(request.identity);
   }
 
   /**
    * Puts a configured node back into provisioning mode.
    *
-   * @param address host and port; empty where the node is known
-   * @throws ControlError; the signal's reason
+   * @param address host and port; empty to use the known address
+   * @throws ControlError, or the signal's reason
    */
   reprovision(identity: Identity, address: string, signal: AbortSignal): Promise<ReprovisionResult> {
-    const { getHost, wishes } = this.#options;
+    const { getHost, operatorRequests } = this.#options;
     const host = getHost(identity);
     if (host?.state === 'RUNNING') {
       throw new ControlError(
         'NOT_NOW',
         'PROVISIONING',
-        `a run works on ${identity}: it is in provisioning mode`,
+        `${identity} is already in provisioning mode, and a run is in progress`,
       );
     }
-    const place = placeOf(identity, address, host);
-    // Before it is asked: it may be sighted before its answer is here.
-    wishes.expectReturn(identity);
-    return reprovision(this.#options, identity, place, signal);
+    const location = locationOf(identity, address, host);
+    // Register first, because the node may be sighted before its reply arrives.
+    operatorRequests.expectReturn(identity);
+    return reprovision(this.#options, identity, location, signal);
   }
 
-  /** Forgets a host, at the end of its run where one works on it. @throws ControlError where it is not known */
+  /** Releases a host, at the end of its run if one is in progress. @throws ControlError if the host is unknown */
   release(identity: Identity): ReleaseResult {
-    const released = this.#options.wishes.release(identity);
+    const released = this.#options.operatorRequests.release(identity);
     if (released !== undefined) return released;
     throw new ControlError(
       'UNKNOWN_HOST',
       'HOST_NOT_FOUND',
-      `${identity} is not known: there is nothing to release`,
+      `cannot release ${identity}: the host is unknown`,
     );
   }
 
   /**
-   * Runs the helper and says what would follow.
+   * Runs the helper and predicts the run's outcome.
    *
-   * @throws ControlError, InputError; the signal's reason
+   * @throws ControlError, InputError, or the signal's reason
    */
   dryRun(input: DryRunInput, signal: AbortSignal): Promise<DryRun> {
     return dryRun(this.#options.dryRuns, input, signal);
   }
 }
 
-function placeOf(identity: Identity, address: string, host: HostSummary | undefined): NodeLocation {
+function locationOf(identity: Identity, address: string, host: HostSummary | undefined): NodeLocation {
   if (address !== '') return { kind: 'GIVEN', address };
   if (host !== undefined && host.address !== '') return { kind: 'KNOWN', node: host };
-  const message = `it is not known where ${identity} is: give its address`;
+  const message = `the address of ${identity} is unknown; pass its address`;
   throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);
 }

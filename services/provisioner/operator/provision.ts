@@ -1,5 +1,4 @@
-// Has a host run now, because an operator wants it (design, section 10, ProvisionHost): decides whether its node has to
-// be met first, and where. What the fleet makes of it is fleet/wishes.ts's matter.
+// Implements ProvisionHost: queues a host immediately, after identifying its node if necessary.
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { HostReader } from '../fleet/host-reader.js';
@@ -9,45 +8,52 @@ import { ControlError } from './control-error.js';
 import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
 
 export interface ProvisionOptions extends IdentifyOptions {
-  readonly wishes: OperatorRequests;
-  readonly roster: HostReader;
+  readonly operatorRequests: OperatorRequests;
+  readonly hostReader: HostReader;
 }
 
 export interface ProvisionRequest {
   readonly identity: Identity;
-  /** Host and port, as an operator wrote them; empty where they gave none. */
+  /** An operator-supplied host and port; empty if none was given. */
   readonly address: string;
   readonly force: boolean;
 }
 
 /**
- * Queues the host, or leaves alone the run that works on it.
+ * Queues the host. Does nothing if a run is in progress.
  *
- * @throws ControlError where it cannot be queued; the signal's reason
+ * @throws ControlError if the host cannot be queued, or the signal's reason
  */
 export async function provision(
   options: ProvisionOptions,
-  order: ProvisionRequest,
+  request: ProvisionRequest,
   signal: AbortSignal,
 ): Promise<void> {
-  const { wishes, roster } = options;
-  const { identity, address, force } = order;
-  refuse(wishes.rejectReason(identity), identity);
-  const host = roster.get(identity);
+  const { operatorRequests, hostReader } = options;
+  const { identity, address, force } = request;
+  throwIfRejected(operatorRequests.rejectReason(identity), identity);
+  const host = hostReader.get(identity);
   if (host?.state === 'RUNNING') return;
   if (address !== '') {
-    const met = await withIdentifiedNode(options, identity, { kind: 'GIVEN', address }, signal, (found) =>
-      sightedBy(found, host?.node),
+    const identified = await withIdentifiedNode(
+      options,
+      identity,
+      { kind: 'GIVEN', address },
+      signal,
+      (found) => toSighting(found, host?.node),
     );
-    refuse(wishes.provision({ identity, force, identified: met, addressOverridden: true }), identity);
+    throwIfRejected(
+      operatorRequests.provision({ identity, force, identified, addressOverridden: true }),
+      identity,
+    );
     return;
   }
-  if (wishes.provision({ identity, force }) === 'DONE') return;
+  if (operatorRequests.provision({ identity, force }) === 'DONE') return;
   if (host === undefined) {
-    const message = `${identity} is not known: give its address, or wait until it is sighted`;
+    const message = `${identity} is unknown; pass its address, or wait until it is sighted`;
     throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);
   }
-  const met = await withIdentifiedNode(
+  const identified = await withIdentifiedNode(
     options,
     identity,
     { kind: 'KNOWN', node: host.node },
@@ -57,29 +63,32 @@ export async function provision(
       return { ...host.node, bootId: found.bootId };
     },
   );
-  refuse(wishes.provision({ identity, force, identified: met }), identity);
+  throwIfRejected(operatorRequests.provision({ identity, force, identified }), identity);
 }
 
-/** @param known what was known of it before */
-function sightedBy(
+/** @param known the node's previous sighting, if any */
+function toSighting(
   { found, address, certificateSha256 }: IdentifiedNode,
   known: SightedNode | undefined,
 ): SightedNode {
   const { identity, bootId, provisioning } = found;
   checkMode(identity, provisioning);
-  // Whether an unknown node reports nobody can tell: it is asked whether it came up.
+  // An unknown node might not send reports, so it is probed for its confirmation.
   const source = known?.source ?? 'PROBED';
   return { identity, bootId, address, certificateSha256, source, discovery: 'operator', epoch: '' };
 }
 
 function checkMode(identity: Identity, provisioning: boolean): void {
   if (provisioning) return;
-  const message = `${identity} is not in provisioning mode, or about to restart: reprovision it, if it is to be configured anew`;
+  const message = `${identity} is not in provisioning mode, or is about to restart; use reprovision to configure it again`;
   throw new ControlError('NOT_NOW', 'NOT_PROVISIONING', message);
 }
 
-/** @throws ControlError where something stands in the way */
-function refuse(result: RejectReason | 'NOT_IDENTIFIED' | 'DONE' | undefined, identity: Identity): void {
+/** @throws ControlError if the fleet rejected the request */
+function throwIfRejected(
+  result: RejectReason | 'NOT_IDENTIFIED' | 'DONE' | undefined,
+  identity: Identity,
+): void {
   switch (result) {
     case undefined:
     case 'DONE':
@@ -92,9 +101,9 @@ function refuse(result: RejectReason | 'NOT_IDENTIFIED' | 'DONE' | undefined, id
       throw new ControlError(
         'QUEUE_FULL',
         'QUEUE_FULL',
-        `the queue is full and ${identity} does not fit: try again when it is shorter, or raise queue_limit`,
+        `cannot queue ${identity}: the queue is full; retry later, or raise queue_limit`,
       );
     case 'NOT_IDENTIFIED':
-      throw new Error(`${identity} was met, and is to be met again`);
+      throw new Error(`the fleet requires identification of ${identity}, which was already identified`);
   }
 }

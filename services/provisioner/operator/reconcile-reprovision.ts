@@ -1,4 +1,4 @@
-// What became of a Reprovision whose reply was lost: the node is asked (design, section 6, "Lost replies").
+// Queries a node to determine whether a Reprovision call took effect after its reply was lost.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
@@ -13,39 +13,39 @@ import type { IdentifiedNode, IdentifyOptions } from './identify-node.js';
 export interface LostReply {
   readonly options: IdentifyOptions & { readonly rpcTimeoutMs: number; readonly random: Random };
   readonly session: Session;
-  readonly met: IdentifiedNode;
-  /** How the call failed. */
+  readonly identified: IdentifiedNode;
+  /** The failure of the Reprovision call. */
   readonly failure: CallFailure;
-  /** How often the node is asked. */
-  readonly tries: number;
+  /** The maximum number of GetRunStatus calls. */
+  readonly maxAttempts: number;
 }
 
 export type ReconcileResult =
   | { readonly kind: 'ACCEPTED'; readonly message: string }
-  /** Another try is safe. */
+  /** The call had no effect, so a retry is safe. */
   | { readonly kind: 'NOT_DONE' }
-  /** The node has booted and came up configured, as if it had not been asked. */
+  /** The node rebooted and is still configured. */
   | { readonly kind: 'BOOTED' };
 
-const pauses = { initialMs: 500, maxMs: 5_000 };
+const backoff = { initialMs: 500, maxMs: 5_000 };
 
-/** @throws ControlError where nobody knows; the signal's reason */
+/** @throws ControlError UNSETTLED if the result cannot be determined, or the signal's reason */
 export async function reconcileReprovision(lost: LostReply, signal: AbortSignal): Promise<ReconcileResult> {
-  const { options, session, met, tries } = lost;
+  const { options, session, identified, maxAttempts } = lost;
   const { clock, random, rpcTimeoutMs } = options;
   for (let attempt = 1; ; attempt += 1) {
-    await sleep(clock, backoffMs(attempt, pauses, random), signal);
+    await sleep(clock, backoffMs(attempt, backoff, random), signal);
     const limits = { timeoutMs: rpcTimeoutMs, signal };
     try {
-      const { stage } = await getRunStatus(met.agent, session, met.found, limits);
+      const { stage } = await getRunStatus(identified.agent, session, identified.found, limits);
       if (stage !== 'RESTARTING') return { kind: 'NOT_DONE' };
-      return { kind: 'ACCEPTED', message: 'the reply was lost, and the node says that it restarts' };
+      return { kind: 'ACCEPTED', message: 'the reply was lost, and the node reports that it is restarting' };
     } catch (error) {
       if (!(error instanceof NodeCallError)) throw error;
       const { failure } = error;
-      if (hasBooted(failure)) return await lookAgain(lost, failure, signal);
-      if (isTransient(failure) && attempt < tries) continue;
-      throw unknown(lost, failure);
+      if (hasBooted(failure)) return await checkNewBoot(lost, failure, signal);
+      if (isTransient(failure) && attempt < maxAttempts) continue;
+      throw unsettledError(lost, failure);
     }
   }
 }
@@ -54,15 +54,19 @@ function hasBooted(failure: CallFailure): boolean {
   return showsAnotherCertificate(failure) || (failure.kind === 'STATUS' && failure.reason === 'REBOOTED');
 }
 
-/** Another boot answers: in provisioning mode, as it was asked, or not. */
-async function lookAgain(lost: LostReply, last: CallFailure, signal: AbortSignal): Promise<ReconcileResult> {
-  const { options, met } = lost;
+/** Checks whether the node's new boot is in provisioning mode. */
+async function checkNewBoot(
+  lost: LostReply,
+  last: CallFailure,
+  signal: AbortSignal,
+): Promise<ReconcileResult> {
+  const { options, identified } = lost;
   let agent: NodeAgent | undefined;
   try {
     const limits: CallLimits = { timeoutMs: options.identifyTimeoutMs, signal };
-    ({ agent } = options.firstContact(met.address));
+    ({ agent } = options.firstContact(identified.address));
     const found = await agent.identify(limits);
-    if (found.identity !== met.found.identity) throw unknown(lost, last);
+    if (found.identity !== identified.found.identity) throw unsettledError(lost, last);
     if (!found.provisioning) return { kind: 'BOOTED' };
     return {
       kind: 'ACCEPTED',
@@ -76,9 +80,9 @@ async function lookAgain(lost: LostReply, last: CallFailure, signal: AbortSignal
   }
 }
 
-function unknown({ met, failure }: LostReply, last: CallFailure): ControlError {
+function unsettledError({ identified, failure }: LostReply, last: CallFailure): ControlError {
   const message =
-    `nobody knows whether ${met.found.identity} restarts into provisioning mode: ${describe(failure)}; then ` +
+    `cannot determine whether ${identified.found.identity} is restarting into provisioning mode: ${describe(failure)}; then ` +
     `GetRunStatus: ${describe(last)}`;
   return new ControlError('UNREACHABLE', 'UNSETTLED', message);
 }

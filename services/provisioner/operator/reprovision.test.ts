@@ -17,7 +17,7 @@ import { type ReprovisionResult, reprovision } from './reprovision.js';
 
 const given: NodeLocation = { kind: 'GIVEN', address: '192.0.2.1:7430' };
 
-class Bench {
+class Harness {
   readonly clock = new FakeClock();
   readonly node = new FakeNode(this.clock);
   tokens = ['s3cret'];
@@ -27,7 +27,7 @@ class Bench {
   }
 
   async run(
-    place: NodeLocation = given,
+    location: NodeLocation = given,
     identity = this.node.identity as string,
   ): Promise<ReprovisionResult> {
     const { clock, node } = this;
@@ -45,7 +45,7 @@ class Bench {
         tokens: () => this.tokens.map((token) => new Secret(token)),
       },
       identity as Identity,
-      place,
+      location,
       new AbortController().signal,
     );
     let over = false;
@@ -61,91 +61,91 @@ class Bench {
   }
 }
 
-describe('a configured node', () => {
-  test('goes back into provisioning mode, under a run and a fence of its own', async () => {
-    const bench = new Bench();
-    const now = bench.clock.now();
-    const done = await bench.run();
+describe('reprovision', () => {
+  test('restarts the node into provisioning mode with a new run ID and fence', async () => {
+    const harness = new Harness();
+    const now = harness.clock.now();
+    const done = await harness.run();
     expect(done).toMatchObject({ message: 'restarting into provisioning mode', restartingInMs: 1_000 });
-    expect(bench.node.records.get(done.runId)?.stage).toBe('RESTARTING');
-    expect(bench.node.fence).toMatchObject({ value: BigInt(now), runId: done.runId });
-    expect(bench.node.openChannels).toBe(0);
+    expect(harness.node.records.get(done.runId)?.stage).toBe('RESTARTING');
+    expect(harness.node.fence).toMatchObject({ value: BigInt(now), runId: done.runId });
+    expect(harness.node.openChannels).toBe(0);
   });
 
-  test('is asked with each secret until one fits', async () => {
-    const bench = new Bench();
-    bench.tokens = ['newest', 'older', 'oldest'];
-    bench.node.secret = 'oldest';
-    await bench.run();
-    expect(bench.node.count('reprovision')).toBe(3);
-    bench.node.reboot({ configured: true });
-    bench.tokens = ['newest'];
-    await expect(bench.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'PROOF_INVALID' });
+  test('tries each secret until one is accepted', async () => {
+    const harness = new Harness();
+    harness.tokens = ['newest', 'older', 'oldest'];
+    harness.node.secret = 'oldest';
+    await harness.run();
+    expect(harness.node.count('reprovision')).toBe(3);
+    harness.node.reboot({ configured: true });
+    harness.tokens = ['newest'];
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'PROOF_INVALID' });
   });
 
-  test('is asked again where the connection is refused, and is not there after three tries', async () => {
-    const bench = new Bench();
+  test('retries a refused connection and fails after three attempts', async () => {
+    const harness = new Harness();
     const failed = { kind: 'FAIL', failure: refused } as const;
-    bench.node.fault('reprovision', failed, failed);
-    await bench.run();
-    expect(bench.node.count('reprovision')).toBe(3);
-    bench.node.reboot({ configured: true });
-    bench.node.fault('reprovision', failed, failed, failed);
-    await expect(bench.run()).rejects.toMatchObject({ kind: 'UNREACHABLE', reason: 'UNREACHABLE' });
+    harness.node.fault('reprovision', failed, failed);
+    await harness.run();
+    expect(harness.node.count('reprovision')).toBe(3);
+    harness.node.reboot({ configured: true });
+    harness.node.fault('reprovision', failed, failed, failed);
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'UNREACHABLE', reason: 'UNREACHABLE' });
   });
 
-  test('that booted since it was met is met again, once', async () => {
-    const bench = new Bench();
+  test('identifies a node once more if it reboots during the request', async () => {
+    const harness = new Harness();
     let boots = 1;
-    bench.node.onCall = ({ rpc }) => {
-      if (rpc === 'reprovision' && boots-- > 0) bench.node.reboot({ configured: true });
+    harness.node.onCall = ({ rpc }) => {
+      if (rpc === 'reprovision' && boots-- > 0) harness.node.reboot({ configured: true });
     };
-    await bench.run();
-    expect(bench.node.count('identify')).toBe(2);
+    await harness.run();
+    expect(harness.node.count('identify')).toBe(2);
     boots = 2;
-    bench.node.reboot({ configured: true });
-    await expect(bench.run()).rejects.toMatchObject({ kind: 'UNREACHABLE' });
+    harness.node.reboot({ configured: true });
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'UNREACHABLE' });
   });
 });
 
-describe('who is not put back', () => {
-  test('is in provisioning mode already', async () => {
-    const bench = new Bench();
-    bench.node.provisioning = true;
-    await expect(bench.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'PROVISIONING' });
-    expect(bench.node.count('reprovision')).toBe(0);
+describe('reprovision fails', () => {
+  test('if the node is already in provisioning mode', async () => {
+    const harness = new Harness();
+    harness.node.provisioning = true;
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'PROVISIONING' });
+    expect(harness.node.count('reprovision')).toBe(0);
   });
 
-  test('is somebody else', async () => {
-    const wrong = new Bench().run(given, 'other.example.net');
+  test('if the node has another identity', async () => {
+    const wrong = new Harness().run(given, 'other.example.net');
     const message = '192.0.2.1:7430 answers as n1.example.net, not as other.example.net';
     await expect(wrong).rejects.toEqual(new ControlError('NOT_NOW', 'IDENTITY_MISMATCH', message));
   });
 
-  test('shows another certificate than the one that is known', async () => {
-    const bench = new Bench();
-    bench.node.fault('identify', { kind: 'FAIL', failure: anotherCertificate });
+  test('if the certificate differs from the known one', async () => {
+    const harness = new Harness();
+    harness.node.fault('identify', { kind: 'FAIL', failure: anotherCertificate });
     const node = { address: '192.0.2.1:7430', certificateSha256: 'ab'.repeat(32) };
-    const run = bench.run({ kind: 'KNOWN', node });
-    await expect(run).rejects.toThrow(/another certificate .*; give its address/);
+    const run = harness.run({ kind: 'KNOWN', node });
+    await expect(run).rejects.toThrow(/different certificate .*; pass the address/);
   });
 
-  test('is at work for another site, or about to stop', async () => {
-    const bench = new Bench();
+  test('if the node is locked by another site or is stopping', async () => {
+    const harness = new Harness();
     const locked = status('ABORTED', { reason: 'LOCKED', retryAfterMs: 90_000 });
-    bench.node.fault('reprovision', { kind: 'FAIL', failure: locked });
-    await expect(bench.run()).rejects.toMatchObject({
+    harness.node.fault('reprovision', { kind: 'FAIL', failure: locked });
+    await expect(harness.run()).rejects.toMatchObject({
       kind: 'CONTENDED',
       reason: 'LOCKED',
       retryAfterMs: 90_000,
     });
     const stopping = status('FAILED_PRECONDITION', { reason: 'STOPPING' });
-    bench.node.fault('reprovision', { kind: 'FAIL', failure: stopping });
-    await expect(bench.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'STOPPING' });
+    harness.node.fault('reprovision', { kind: 'FAIL', failure: stopping });
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'STOPPING' });
   });
 
-  test('has no address', async () => {
-    const bad = (address: string) => new Bench().run({ kind: 'GIVEN', address });
+  test('if the address is invalid, not allowed or does not resolve', async () => {
+    const bad = (address: string) => new Harness().run({ kind: 'GIVEN', address });
     await expect(bad('nonsense')).rejects.toMatchObject({ kind: 'BAD_ADDRESS', reason: 'ARGUMENT_INVALID' });
     await expect(bad('169.254.0.1:7430')).rejects.toMatchObject({ kind: 'BAD_ADDRESS' });
     await expect(bad('nowhere.example.net:7430')).rejects.toMatchObject({
@@ -155,52 +155,52 @@ describe('who is not put back', () => {
   });
 });
 
-describe('a reply that was lost', () => {
+describe('a lost reply', () => {
   test.each([
     ['dropped', { kind: 'LOSE_REPLY', failure: dropped }],
     ['never sent', { kind: 'HANG', done: true }],
     ['garbled', { kind: 'LOSE_REPLY', failure: { kind: 'REPLY_INVALID', message: 'garbage' } }],
-  ] as const)('is settled by asking the node: %s', async (_how, fault) => {
-    const bench = new Bench();
-    bench.node.fault('reprovision', fault);
-    const done = await bench.run();
+  ] as const)('is reconciled with GetRunStatus: %s', async (_how, fault) => {
+    const harness = new Harness();
+    harness.node.fault('reprovision', fault);
+    const done = await harness.run();
     expect(done).toMatchObject({ restartingInMs: undefined });
-    expect(done.message).toMatch(/reply was lost, and the node says that it restarts/);
-    expect(bench.node.count('reprovision')).toBe(1);
+    expect(done.message).toMatch(/reply was lost, and the node reports that it is restarting/);
+    expect(harness.node.count('reprovision')).toBe(1);
   });
 
-  test('of a call that was not done leads to another', async () => {
-    const bench = new Bench();
-    bench.node.fault('reprovision', { kind: 'FAIL', failure: tooLate });
-    expect(await bench.run()).toMatchObject({ restartingInMs: 1_000 });
-    expect(bench.node.count('reprovision')).toBe(2);
+  test('causes a retry if the call had no effect', async () => {
+    const harness = new Harness();
+    harness.node.fault('reprovision', { kind: 'FAIL', failure: tooLate });
+    expect(await harness.run()).toMatchObject({ restartingInMs: 1_000 });
+    expect(harness.node.count('reprovision')).toBe(2);
   });
 
   test.each([
     [false, /has restarted into provisioning mode/, 1],
     [true, /restarting into provisioning mode/, 2],
-  ])('is settled by who boots then (configured: %s)', async (configured, message, asked) => {
-    const bench = new Bench();
-    const runs = bench.node.records;
-    bench.node.fault('reprovision', { kind: 'LOSE_REPLY', failure: dropped });
+  ])('is reconciled from the mode of the next boot (configured: %s)', async (configured, message, asked) => {
+    const harness = new Harness();
+    const runs = harness.node.records;
+    harness.node.fault('reprovision', { kind: 'LOSE_REPLY', failure: dropped });
     let booted = false;
-    bench.node.onCall = ({ rpc }) => {
+    harness.node.onCall = ({ rpc }) => {
       if (rpc !== 'getRunStatus' || booted) return;
       booted = true;
-      bench.node.reboot({ configured });
+      harness.node.reboot({ configured });
     };
-    const done = await bench.run();
+    const done = await harness.run();
     expect(done.message).toMatch(message);
-    expect(bench.node.count('reprovision')).toBe(asked);
+    expect(harness.node.count('reprovision')).toBe(asked);
     expect(runs.has(done.runId)).toBe(true);
   });
 
-  test('stays lost where nobody can be asked, and that is said', async () => {
-    const bench = new Bench();
-    bench.node.fault('reprovision', { kind: 'LOSE_REPLY', failure: dropped });
-    bench.node.onCall = ({ rpc }) => {
-      if (rpc === 'getRunStatus') bench.node.gone = true;
+  test('fails with UNSETTLED if the node is unreachable', async () => {
+    const harness = new Harness();
+    harness.node.fault('reprovision', { kind: 'LOSE_REPLY', failure: dropped });
+    harness.node.onCall = ({ rpc }) => {
+      if (rpc === 'getRunStatus') harness.node.gone = true;
     };
-    await expect(bench.run()).rejects.toMatchObject({ kind: 'UNREACHABLE', reason: 'UNSETTLED' });
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'UNREACHABLE', reason: 'UNSETTLED' });
   });
 });

@@ -1,5 +1,4 @@
-// Asks a configured node back into provisioning mode (design, section 10, ReprovisionHost), in which it will be sighted
-// like any other. How the node is met is meeting.ts's matter.
+// Implements ReprovisionHost: restarts a configured node into provisioning mode, in which discovery sights it as usual.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
@@ -24,67 +23,71 @@ export interface ReprovisionOptions extends IdentifyOptions {
   readonly tokens: () => readonly Secret[];
   readonly fences: Fences;
   readonly random: Random;
-  /** For one attempt of each call. */
+  /** The timeout for each attempt. */
   readonly rpcTimeoutMs: number;
 }
 
-/** A node that goes back into provisioning mode. */
+/** The result of a request that the node accepted. */
 export interface ReprovisionResult {
   readonly runId: RunId;
-  /** A sentence for people. */
+  /** Human-readable. */
   readonly message: string;
-  /** Milliseconds; undefined where the node’s word is missing. */
+  /** Undefined if the node's reply was lost. */
   readonly restartingInMs: number | undefined;
 }
 
-const tries = 3;
-const pauses = { initialMs: 500, maxMs: 5_000 };
+const maxAttempts = 3;
+const backoff = { initialMs: 500, maxMs: 5_000 };
 
-/** The node booted before it was asked: it has to be met again. */
-const bootedMeanwhile = Symbol('bootedMeanwhile');
+/** The node rebooted without applying the request and must be identified again. */
+const rebooted = Symbol('rebooted');
 
 /**
- * Asks the node, and resolves when it has accepted.
+ * Calls Reprovision and resolves when the node has accepted it.
  *
- * @throws ControlError where it has not, or nobody knows; the signal's reason
+ * @throws ControlError if the node rejects the call or the result is unknown, or the signal's reason
  */
 export async function reprovision(
   options: ReprovisionOptions,
   identity: Identity,
-  place: NodeLocation,
+  location: NodeLocation,
   signal: AbortSignal,
 ): Promise<ReprovisionResult> {
   const { fences, tokens } = options;
   const session = new Session(newRunId(), fences.next(), tokens());
-  const meet = () =>
-    withIdentifiedNode(options, identity, place, signal, async (met) => {
-      if (met.found.provisioning) {
-        const message = `${identity} is in provisioning mode already`;
+  const identifyAndCall = () =>
+    withIdentifiedNode(options, identity, location, signal, async (identified) => {
+      if (identified.found.provisioning) {
+        const message = `${identity} is already in provisioning mode`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);
       }
-      session.meet(met.found);
-      return await ask(options, session, met, signal);
+      session.meet(identified.found);
+      return await callWithRetries(options, session, identified, signal);
     });
-  let answer = await meet();
-  if (answer === bootedMeanwhile) answer = await meet();
-  if (answer === bootedMeanwhile) {
-    throw new ControlError('UNREACHABLE', 'UNREACHABLE', `${identity} boots again and again`);
+  let answer = await identifyAndCall();
+  if (answer === rebooted) answer = await identifyAndCall();
+  if (answer === rebooted) {
+    throw new ControlError(
+      'UNREACHABLE',
+      'UNREACHABLE',
+      `${identity} rebooted twice during the request; retry when it is stable`,
+    );
   }
   return { runId: session.runId, ...answer };
 }
 
 type Accepted = Omit<ReprovisionResult, 'runId'>;
 
-async function ask(
+async function callWithRetries(
   options: ReprovisionOptions,
   session: Session,
-  met: IdentifiedNode,
+  identified: IdentifiedNode,
   signal: AbortSignal,
-): Promise<Accepted | typeof bootedMeanwhile> {
+): Promise<Accepted | typeof rebooted> {
   const { clock, random, rpcTimeoutMs } = options;
   const limits = { timeoutMs: rpcTimeoutMs, signal };
   for (let attempt = 1; ; attempt += 1) {
-    const answer = await once(() => met.agent.reprovision(session.caller(), limits));
+    const answer = await once(() => identified.agent.reprovision(session.caller(), limits));
     if (!('kind' in answer)) return answer;
     const verdict = judge(answer, {
       step: 'RESTART',
@@ -95,10 +98,10 @@ async function ask(
       lockedForMs: 0,
     });
     if (mayHaveHadEffect(answer)) {
-      const lost: LostReply = { options, session, met, failure: answer, tries };
-      const settled = await reconcileReprovision(lost, signal);
-      if (settled.kind === 'ACCEPTED') return { message: settled.message, restartingInMs: undefined };
-      if (settled.kind === 'BOOTED') return bootedMeanwhile;
+      const lost: LostReply = { options, session, identified, failure: answer, maxAttempts };
+      const reconciled = await reconcileReprovision(lost, signal);
+      if (reconciled.kind === 'ACCEPTED') return { message: reconciled.message, restartingInMs: undefined };
+      if (reconciled.kind === 'BOOTED') return rebooted;
     }
     switch (verdict.kind) {
       case 'NEXT_TOKEN':
@@ -108,14 +111,14 @@ async function ask(
         session.overtake(verdict.fence);
         continue;
       case 'REBOOTED':
-        return bootedMeanwhile;
+        return rebooted;
       case 'RETRY':
-        if (attempt >= tries) throw toControlError(met.found.identity, answer);
-        await sleep(clock, Math.max(verdict.waitMs, backoffMs(attempt, pauses, random)), signal);
+        if (attempt >= maxAttempts) throw toControlError(identified.found.identity, answer);
+        await sleep(clock, Math.max(verdict.waitMs, backoffMs(attempt, backoff, random)), signal);
         continue;
       case 'START_OVER':
       case 'END':
-        throw toControlError(met.found.identity, answer, verdict.outcome);
+        throw toControlError(identified.found.identity, answer, verdict.outcome);
     }
   }
 }

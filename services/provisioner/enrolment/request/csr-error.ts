@@ -1,36 +1,36 @@
-// A certificate signing request that is refused, and by which rule.
+// The error for a rejected certificate signing request.
 
-/** Which rule was broken: stable names, so that a refusal can be told from another one. */
+/** Stable code for the rule that the request violates. */
 export type CsrFault =
   | 'TOO_LARGE'
-  /** Not exactly one PEM block of a certificate request. */
+  /** The text is not exactly one PEM certificate request block. */
   | 'PEM'
-  /** What the block holds is no certificate request in DER. */
+  /** The block's content is not a DER certificate request. */
   | 'MALFORMED'
-  /** Something follows the PEM block, or the request in it. */
+  /** Data follows the PEM block, or follows the request inside the block. */
   | 'TRAILING_DATA'
-  /** The key is of a kind or size that is not accepted. */
+  /** The key type or size is not allowed. */
   | 'KEY'
-  /** The signature algorithm is weak, unknown, or does not go with the key. */
+  /** The signature algorithm is weak, unknown or does not match the key. */
   | 'SIGNATURE_ALGORITHM'
   | 'SIGNATURE'
-  /** Not exactly one common name. */
+  /** The subject has no common name, or several. */
   | 'COMMON_NAME_COUNT'
   /** The common name is not the node's identity. */
   | 'COMMON_NAME'
-  /** Extensions are requested more than once, or elsewhere than in the PKCS#9 attribute. */
+  /** Extensions are requested more than once, or outside the PKCS#9 attribute. */
   | 'EXTENSION_ATTRIBUTE'
   | 'DUPLICATE_EXTENSION'
-  /** An extension asks for powers that no node has a use for, such as those of a CA. */
+  /** An extension requests privileges that nodes must not have, such as those of a CA. */
   | 'EXTENSION'
-  /** A subject alternative name is of another type than DNS. */
+  /** A subject alternative name is not of type DNS. */
   | 'NAME_TYPE'
-  /** A subject alternative name is no host name. */
+  /** A subject alternative name is not a valid host name. */
   | 'NAME'
   /** A name matches the deny list. */
   | 'DENIED';
 
-/** The request is not accepted. The message says what is wrong, with names escaped and shortened. */
+/** A rejected request. Names in the message are escaped and truncated. */
 export class CsrError extends Error {
   override readonly name = 'CsrError';
   readonly fault: CsrFault;
@@ -40,13 +40,13 @@ export class CsrError extends Error {
     this.fault = fault;
   }
 
-  /** The reason of the run that fails by it (design, section 6). */
+  /** The failure reason to report for the run. */
   get reason(): 'CSR_INVALID' | 'CSR_DENIED' {
     return this.fault === 'DENIED' ? 'CSR_DENIED' : 'CSR_INVALID';
   }
 }
 
-/** Text from a request, made fit for a message: in quotes, in one line, and not too long. */
+/** Quotes, escapes and truncates text from a request for use in a message. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > 100 ? `${text.slice(0, 100)}…` : text);
 }

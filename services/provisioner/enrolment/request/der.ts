@@ -1,24 +1,24 @@
-// Reads DER (X.690) as strictly as signing tools do: the library that reads certificate requests takes BER as well,
-// and what two readers may read in two ways must not pass. What the values mean is for others to say.
+// Strict DER (X.690) parser. The X.509 library also accepts BER, which is unsafe here: a request must be rejected if
+// this service and the signing tool could parse it differently.
 
-/** The bytes are not DER, or not what was expected there. */
+/** The bytes are not valid DER, or do not have the expected structure. */
 export class DerError extends Error {
   override readonly name: string = 'DerError';
 }
 
-/** All is well but for bytes that follow. */
+/** A valid value is followed by extra bytes. */
 export class DerTrailingError extends DerError {
   override readonly name = 'DerTrailingError';
 }
 
 export interface DerNode {
-  /** The identifier octet: class, constructed or not, and number. */
+  /** The identifier octet: class, constructed bit and tag number. */
   readonly tag: number;
-  /** The whole encoding. */
+  /** The complete encoding. */
   readonly raw: Buffer;
-  /** Without identifier and length. */
+  /** The encoding without its identifier and length octets. */
   readonly content: Buffer;
-  /** Empty where it is primitive. */
+  /** Empty for a primitive value. */
   readonly children: readonly DerNode[];
 }
 
@@ -45,49 +45,49 @@ const constructedBit = 0x20;
 const classBits = 0xc0;
 const numberBits = 0x1f;
 
-/** Far deeper than any request goes; it bounds the recursion. */
-const deepest = 32;
+/** Bounds the recursion. Real requests nest far less deeply. */
+const maxDepth = 32;
 
 /**
- * Reads one value and everything in it.
+ * Parses one value and its children.
  *
- * @throws DerTrailingError where bytes follow, DerError
+ * @throws DerTrailingError if bytes follow the value, or DerError if it is invalid
  */
 export function readDer(bytes: Buffer): DerNode {
   const node = readNode(bytes, 0, 0);
   const rest = bytes.length - node.raw.length;
-  if (rest > 0) throw new DerTrailingError(`there are ${rest} bytes too many`);
+  if (rest > 0) throw new DerTrailingError(`${rest} extra bytes follow the value`);
   return node;
 }
 
-/** @throws DerError where it has another tag, or not that many children */
+/** Returns the node. @throws DerError if it is missing, or has the wrong tag or number of children */
 export function expectNode(
   node: DerNode | undefined,
   tag: number,
-  what: string,
+  label: string,
   children?: { readonly min: number; readonly max: number },
 ): DerNode {
-  if (node === undefined) throw new DerError(`${what} is missing`);
-  if (node.tag !== tag) throw new DerError(`${what} has the tag 0x${node.tag.toString(16)}`);
+  if (node === undefined) throw new DerError(`${label} is missing`);
+  if (node.tag !== tag) throw new DerError(`${label} has the unexpected tag 0x${node.tag.toString(16)}`);
   const { length } = node.children;
   if (children !== undefined && (length < children.min || length > children.max)) {
-    throw new DerError(`${what} has ${length} parts`);
+    throw new DerError(`${label} has an unexpected number of elements (${length})`);
   }
   return node;
 }
 
-/** Bytes of a BIT STRING that has no unused bits. @throws DerError */
-export function wholeBytes(node: DerNode | undefined, what: string): Buffer {
-  const { content } = expectNode(node, tags.bitString, what);
-  if (content[0] !== 0) throw new DerError(`${what} is not made of whole bytes`);
+/** Returns the bytes of a BIT STRING. @throws DerError if it has unused bits */
+export function wholeBytes(node: DerNode | undefined, label: string): Buffer {
+  const { content } = expectNode(node, tags.bitString, label);
+  if (content[0] !== 0) throw new DerError(`${label} has unused bits`);
   return content.subarray(1);
 }
 
-/** An OBJECT IDENTIFIER in dots. @throws DerError */
-export function oidOf(node: DerNode | undefined, what: string): string {
+/** Returns an OBJECT IDENTIFIER in dotted notation. @throws DerError */
+export function oidOf(node: DerNode | undefined, label: string): string {
   const arcs: bigint[] = [];
   let arc = 0n;
-  for (const byte of expectNode(node, tags.oid, what).content) {
+  for (const byte of expectNode(node, tags.oid, label).content) {
     arc = (arc << 7n) | BigInt(byte & 0x7f);
     if (byte & 0x80) continue;
     if (arcs.length === 0) {
@@ -102,12 +102,12 @@ export function oidOf(node: DerNode | undefined, what: string): string {
 }
 
 function readNode(bytes: Buffer, at: number, depth: number): DerNode {
-  if (depth > deepest) throw new DerError('values nest too deeply');
+  if (depth > maxDepth) throw new DerError('values nest too deeply');
   const tag = byteAt(bytes, at);
-  if ((tag & numberBits) === numberBits) throw new DerError('a tag of more than one byte');
+  if ((tag & numberBits) === numberBits) throw new DerError('multi-byte tags are not supported');
   const { length, start } = readLength(bytes, at + 1);
   const end = start + length;
-  if (end > bytes.length) throw new DerError('a value is longer than what holds it');
+  if (end > bytes.length) throw new DerError('a value is longer than its container');
   const content = bytes.subarray(start, end);
   const children = tag & constructedBit ? readChildren(content, depth + 1) : [];
   if ((tag & classBits) === 0) checkUniversal(tag, content);
@@ -124,47 +124,47 @@ function readChildren(content: Buffer, depth: number): DerNode[] {
   return children;
 }
 
-/** Definite, and in as few bytes as it can be. */
+/** DER requires a definite length in its shortest encoding. */
 function readLength(bytes: Buffer, at: number): { length: number; start: number } {
   const first = byteAt(bytes, at);
   if (first < 0x80) return { length: first, start: at + 1 };
   const octets = first & 0x7f;
-  if (octets === 0) throw new DerError('a length that is indefinite');
-  if (octets > 4) throw new DerError('a length of too many bytes');
+  if (octets === 0) throw new DerError('an indefinite length');
+  if (octets > 4) throw new DerError('a length of more than 4 bytes');
   let length = 0;
   for (let index = 1; index <= octets; index += 1) length = length * 256 + byteAt(bytes, at + index);
   if (length < 0x80 || length < 256 ** (octets - 1))
-    throw new DerError('a length with bytes that it does not need');
+    throw new DerError('a length that is not minimally encoded');
   return { length, start: at + 1 + octets };
 }
 
 function byteAt(bytes: Buffer, at: number): number {
   const byte = bytes[at];
-  if (byte === undefined) throw new DerError('it ends too early');
+  if (byte === undefined) throw new DerError('unexpected end of data');
   return byte;
 }
 
-/** The rules of DER for the types of the standard itself. */
+/** Enforces DER's encoding rules for the universal types. */
 function checkUniversal(tag: number, content: Buffer): void {
   const composite = tag === tags.sequence || tag === tags.set;
   if (
     !composite &&
     (tag & constructedBit || tag === tags.sequence - constructedBit || tag === tags.set - constructedBit)
   ) {
-    throw new DerError(`a value of the form 0x${tag.toString(16)}, which DER does not have`);
+    throw new DerError(`the tag 0x${tag.toString(16)} is not valid in DER`);
   }
   const [first = 0, second = 0] = content;
   switch (tag) {
     case 0:
-      throw new DerError('an end of contents');
+      throw new DerError('an end-of-contents marker');
     case tags.boolean:
-      if (content.length !== 1 || (first !== 0 && first !== 0xff))
-        throw new DerError('a boolean that is neither');
+      if (content.length !== 1 || (first !== 0 && first !== 0xff)) throw new DerError('an invalid boolean');
       return;
     case tags.integer: {
       const padded =
         content.length > 1 && ((first === 0 && second < 0x80) || (first === 0xff && second >= 0x80));
-      if (content.length === 0 || padded) throw new DerError('an integer with bytes missing or not needed');
+      if (content.length === 0 || padded)
+        throw new DerError('an integer that is empty or not minimally encoded');
       return;
     }
     case tags.bitString: {
@@ -186,12 +186,11 @@ function checkUniversal(tag: number, content: Buffer): void {
 
 function checkOid(content: Buffer): void {
   if (content.length === 0 || content.length > 64)
-    throw new DerError('an object identifier of a strange length');
+    throw new DerError('an object identifier that is empty or longer than 64 bytes');
   let startsArc = true;
   for (const byte of content) {
-    if (startsArc && byte === 0x80)
-      throw new DerError('an object identifier with bytes that it does not need');
+    if (startsArc && byte === 0x80) throw new DerError('an object identifier that is not minimally encoded');
     startsArc = byte < 0x80;
   }
-  if (!startsArc) throw new DerError('an object identifier that ends too early');
+  if (!startsArc) throw new DerError('a truncated object identifier');
 }

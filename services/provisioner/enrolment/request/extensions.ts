@@ -1,5 +1,4 @@
-// The extensions that a certificate request asks for: where they may stand, which powers no node may ask for, and
-// the names among them.
+// Validates the extensions in a certificate request and extracts its DNS names.
 
 import {
   BasicConstraintsExtension,
@@ -13,7 +12,7 @@ import { isHostName } from './host-name.js';
 import { asMalformed, type RequestAttribute } from './structure.js';
 
 const extensionRequestType = '1.2.840.113549.1.9.14';
-/** Microsoft's own, which OpenSSL reads as well, and others do not. */
+/** Rejected because OpenSSL honours this attribute and other tools ignore it. */
 const microsoftExtensionRequestType = '1.3.6.1.4.1.311.2.1.14';
 
 interface RequestedExtension {
@@ -22,8 +21,8 @@ interface RequestedExtension {
   readonly value: Buffer;
 }
 
-/** Usages that would make of a node’s certificate one for something else. */
-const foreignUsages: ReadonlyMap<string, string> = new Map([
+/** Extended key usages that a node's certificate must not have. */
+const forbiddenUsages: ReadonlyMap<string, string> = new Map([
   ['2.5.29.37.0', 'any usage'],
   ['1.3.6.1.5.5.7.3.3', 'code signing'],
   ['1.3.6.1.5.5.7.3.8', 'time stamping'],
@@ -31,10 +30,10 @@ const foreignUsages: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Checks the requested extensions. Basic constraints and key usages are let pass where they are a node's; others
- * are let pass unread: whether they come into the certificate is for who signs it to say.
+ * Validates the subject alternative names, basic constraints and key usages. Other extensions are accepted without
+ * being parsed: the signer decides whether to copy them into the certificate.
  *
- * @returns the DNS names among them, each a host name
+ * @returns the requested DNS names
  * @throws CsrError MALFORMED, EXTENSION_ATTRIBUTE, DUPLICATE_EXTENSION, EXTENSION, NAME_TYPE, NAME
  */
 export function checkExtensions(attributes: readonly RequestAttribute[]): string[] {
@@ -51,7 +50,7 @@ function requestedExtensions(attributes: readonly RequestAttribute[]): Requested
   if (attributes.some(({ type }) => type === microsoftExtensionRequestType)) {
     throw new CsrError(
       'EXTENSION_ATTRIBUTE',
-      'extensions are requested in the attribute of Microsoft, not that of PKCS#9',
+      'extensions are requested in the Microsoft attribute; use the PKCS#9 extensionRequest attribute',
     );
   }
   const requests = attributes.filter(({ type }) => type === extensionRequestType);
@@ -59,16 +58,16 @@ function requestedExtensions(attributes: readonly RequestAttribute[]): Requested
   if (request === undefined) return [];
   const [value] = request.values;
   if (requests.length > 1 || request.values.length > 1) {
-    throw new CsrError('EXTENSION_ATTRIBUTE', 'there is more than one request for extensions');
+    throw new CsrError('EXTENSION_ATTRIBUTE', 'the request has more than one extensionRequest');
   }
   return asMalformed(() =>
-    expectNode(value, tags.sequence, 'the request for extensions').children.map(readExtension),
+    expectNode(value, tags.sequence, 'the extensionRequest').children.map(readExtension),
   );
 }
 
 function readExtension(node: DerNode): RequestedExtension {
   const { children } = expectNode(node, tags.sequence, 'an extension', { min: 2, max: 3 });
-  if (children.length === 3) expectNode(children[1], tags.boolean, 'whether an extension is critical');
+  if (children.length === 3) expectNode(children[1], tags.boolean, 'the critical flag of an extension');
   return {
     type: oidOf(children[0], 'the type of an extension'),
     raw: node.raw,
@@ -76,26 +75,27 @@ function readExtension(node: DerNode): RequestedExtension {
   };
 }
 
-/** @returns the names in it */
+/** Validates one extension and returns its DNS names, if any. */
 function checkExtension(extension: RequestedExtension): string[] {
   switch (extension.type) {
     case '2.5.29.17':
       return readNames(extension);
     case '2.5.29.19':
       if (read(BasicConstraintsExtension, extension).ca)
-        throw powers('to be a certificate authority (CA:TRUE)');
+        throw forbiddenPrivilege('to be a certificate authority (CA:TRUE)');
       return [];
     case '2.5.29.15': {
       const { usages } = read(KeyUsagesExtension, extension);
-      if (usages & KeyUsageFlags.keyCertSign) throw powers('to sign certificates (keyCertSign)');
-      if (usages & KeyUsageFlags.cRLSign) throw powers('to sign revocation lists (cRLSign)');
+      if (usages & KeyUsageFlags.keyCertSign) throw forbiddenPrivilege('to sign certificates (keyCertSign)');
+      if (usages & KeyUsageFlags.cRLSign) throw forbiddenPrivilege('to sign revocation lists (cRLSign)');
       return [];
     }
     case '2.5.29.37': {
-      const foreign = read(ExtendedKeyUsageExtension, extension).usages.find((usage) =>
-        foreignUsages.has(String(usage)),
+      const forbidden = read(ExtendedKeyUsageExtension, extension).usages.find((usage) =>
+        forbiddenUsages.has(String(usage)),
       );
-      if (foreign !== undefined) throw powers(`for a certificate for ${foreignUsages.get(String(foreign))}`);
+      if (forbidden !== undefined)
+        throw forbiddenPrivilege(`for a certificate for ${forbiddenUsages.get(String(forbidden))}`);
       return [];
     }
     default:
@@ -105,7 +105,7 @@ function checkExtension(extension: RequestedExtension): string[] {
 
 /** GeneralName (RFC 5280) by tag. */
 const nameTypes: ReadonlyMap<number, string> = new Map([
-  [0xa0, 'another name'],
+  [0xa0, 'otherName'],
   [0x81, 'email'],
   [0xa3, 'X.400 address'],
   [0xa4, 'directory name'],
@@ -131,11 +131,11 @@ function readNames({ type, value }: RequestedExtension): string[] {
 }
 
 function checkHostName(name: string): string {
-  if (!isHostName(name)) throw new CsrError('NAME', `the DNS name ${quoted(name)} is no host name`);
+  if (!isHostName(name)) throw new CsrError('NAME', `the DNS name ${quoted(name)} is not a valid host name`);
   return name;
 }
 
-/** Has the library read the value, once it is known that every other reader reads the same in it. */
+/** Parses the value with the X.509 library, after checking that it is strict DER and therefore unambiguous. */
 function read<T>(Type: new (raw: Uint8Array<ArrayBuffer>) => T, extension: RequestedExtension): T {
   asMalformed(() => readDer(extension.value));
   try {
@@ -149,6 +149,6 @@ function malformed(type: string, cause?: unknown): CsrError {
   return new CsrError('MALFORMED', `the value of the extension ${type} is malformed`, { cause });
 }
 
-function powers(what: string): CsrError {
-  return new CsrError('EXTENSION', `the request asks ${what}, which no node has a use for`);
+function forbiddenPrivilege(privilege: string): CsrError {
+  return new CsrError('EXTENSION', `the request asks ${privilege}, which is not allowed for nodes`);
 }

@@ -1,16 +1,16 @@
-// What counts as a host name in a certificate request.
+// Validates host names in certificate requests.
 
 import { isIPv4 } from 'node:net';
 
-const longest = 253;
-/** Letters, digits and hyphens (RFC 1123), and underscores, which identities have too. */
+const maxLength = 253;
+/** Letters, digits and hyphens (RFC 1123), plus underscores because identities may contain them. */
 const label = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 
 /**
- * Whether a text is a host name: labels of up to 63 letters, digits, hyphens and underscores, 253 characters in
- * all, with or without a dot at the end. Wildcards and addresses are none.
+ * Accepts up to 253 characters in labels of up to 63, with an optional trailing dot. Rejects wildcards and IP
+ * addresses.
  */
 export function isHostName(text: string): boolean {
   const name = text.endsWith('.') ? text.slice(0, -1) : text;
-  return name.length <= longest && name.split('.').every((part) => label.test(part)) && !isIPv4(name);
+  return name.length <= maxLength && name.split('.').every((part) => label.test(part)) && !isIPv4(name);
 }

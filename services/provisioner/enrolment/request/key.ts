@@ -1,4 +1,4 @@
-// The public key in a certificate request: which kinds and sizes are accepted (design, section 8).
+// Parses the public key in a certificate request and validates its type and size.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
 import { CsrError } from './csr-error.js';
@@ -7,25 +7,25 @@ import { asMalformed } from './structure.js';
 
 export interface RequestKey {
   readonly kind: 'RSA' | 'EC' | 'ED25519';
-  /** For people: "RSA 2048", "EC P-256", "ed25519". */
+  /** Human-readable, for example "RSA 2048", "EC P-256" or "ed25519". */
   readonly description: string;
   readonly key: KeyObject;
 }
 
-const leastRsaBits = 2048;
-const mostRsaBits = 8192;
-/** What others that read such keys take: Go refuses a greater one. */
-const greatestRsaExponent = 2n ** 31n - 1n;
+const minRsaBits = 2048;
+const maxRsaBits = 8192;
+/** Go's crypto library rejects larger exponents. */
+const maxRsaExponent = 2n ** 31n - 1n;
 
-/** Length of an uncompressed point, bytes, and the name, of each curve. */
+/** Allowed curves by OID, with the size of an uncompressed point. */
 const curves: ReadonlyMap<string, { readonly name: string; readonly pointBytes: number }> = new Map([
   ['1.2.840.10045.3.1.7', { name: 'P-256', pointBytes: 65 }],
   ['1.3.132.0.34', { name: 'P-384', pointBytes: 97 }],
   ['1.3.132.0.35', { name: 'P-521', pointBytes: 133 }],
 ]);
 
-/** Kinds and curves that are refused by name. */
-const refused: ReadonlyMap<string, string> = new Map([
+/** Names of unsupported algorithms and curves, for error messages. */
+const unsupportedNames: ReadonlyMap<string, string> = new Map([
   ['1.2.840.10045.3.1.1', 'P-192'],
   ['1.3.132.0.33', 'P-224'],
   ['1.3.132.0.10', 'secp256k1'],
@@ -37,7 +37,7 @@ const refused: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Takes RSA of 2048 to 8192 bits, EC keys on P-256, P-384 and P-521, and ed25519.
+ * Accepts RSA keys of 2048 to 8192 bits, EC keys on P-256, P-384 and P-521, and ed25519 keys.
  *
  * @param info SubjectPublicKeyInfo
  * @throws CsrError KEY, MALFORMED
@@ -48,8 +48,8 @@ export function readKey(info: DerNode): RequestKey {
   try {
     key = createPublicKey({ key: info.raw, format: 'der', type: 'spki' });
   } catch (error) {
-    // OpenSSL refuses what is no key, such as a point that is not on the curve.
-    throw new CsrError('KEY', `the key is no valid ${description} key`, { cause: error });
+    // OpenSSL rejects invalid keys, such as a point that is not on the curve.
+    throw new CsrError('KEY', `the key is not a valid ${description} key`, { cause: error });
   }
   return { kind, description, key };
 }
@@ -70,7 +70,7 @@ function recognise(info: DerNode): Omit<RequestKey, 'key'> {
         throw new CsrError('KEY', 'the ed25519 key is malformed');
       return { kind: 'ED25519', description: 'ed25519' };
     default:
-      throw notAllowed(refused.get(oid) ?? `the algorithm ${oid}`);
+      throw notAllowed(unsupportedNames.get(oid) ?? `the algorithm ${oid}`);
   }
 }
 
@@ -82,9 +82,9 @@ function recogniseRsa(bytes: Buffer): Omit<RequestKey, 'key'> {
   if (!isPositive(modulus) || !isPositive(exponent)) throw new CsrError('KEY', 'the RSA key is malformed');
   const bits = bitLength(modulus);
   const description = `RSA ${bits}`;
-  if (bits < leastRsaBits || bits > mostRsaBits) throw notAllowed(description);
-  const value = exponent.length > 8 ? greatestRsaExponent + 1n : BigInt(`0x${exponent.toString('hex')}`);
-  if (value < 3n || value % 2n === 0n || value > greatestRsaExponent) {
+  if (bits < minRsaBits || bits > maxRsaBits) throw notAllowed(description);
+  const value = exponent.length > 8 ? maxRsaExponent + 1n : BigInt(`0x${exponent.toString('hex')}`);
+  if (value < 3n || value % 2n === 0n || value > maxRsaExponent) {
     throw new CsrError(
       'KEY',
       'the public exponent of the RSA key is not allowed: expected an odd number from 3 to 2³¹-1',
@@ -103,20 +103,20 @@ function bitLength(positive: Buffer): number {
 }
 
 function recogniseEc(parameters: DerNode | undefined, point: Buffer): Omit<RequestKey, 'key'> {
-  if (parameters?.tag !== tags.oid) throw notAllowed('EC on a curve without a name');
+  if (parameters?.tag !== tags.oid) throw notAllowed('EC on an unnamed curve');
   const oid = oidOf(parameters, 'the curve');
   const curve = curves.get(oid);
-  if (curve === undefined) throw notAllowed(`EC on ${refused.get(oid) ?? oid}`);
-  // Compressed points are legal, but Go reads none, and with it nothing of Choria.
+  if (curve === undefined) throw notAllowed(`EC on ${unsupportedNames.get(oid) ?? oid}`);
+  // Compressed points are legal, but Go, and therefore Choria, cannot parse them.
   if (point[0] !== 0x04 || point.length !== curve.pointBytes) {
-    throw new CsrError('KEY', `the point of the ${curve.name} key is not an uncompressed one`);
+    throw new CsrError('KEY', `the ${curve.name} key must be an uncompressed point`);
   }
   return { kind: 'EC', description: `EC ${curve.name}` };
 }
 
-function notAllowed(what: string): CsrError {
+function notAllowed(actual: string): CsrError {
   return new CsrError(
     'KEY',
-    `the key is not allowed: expected RSA of ${leastRsaBits} to ${mostRsaBits} bits, EC on P-256, P-384 or P-521, or ed25519, got ${what}`,
+    `the key is not allowed: expected RSA of ${minRsaBits} to ${maxRsaBits} bits, EC on P-256, P-384 or P-521, or ed25519, got ${actual}`,
   );
 }

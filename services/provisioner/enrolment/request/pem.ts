@@ -1,46 +1,44 @@
-// Takes a certificate request out of its PEM armour. What is in it is for others to read.
+// Decodes the PEM block of a certificate request.
 
 import { CsrError, quoted } from './csr-error.js';
 
-/** The second is what older versions of OpenSSL, Java's keytool and Windows' certreq write. */
+/** Older OpenSSL versions, Java's keytool and Windows' certreq write the second label. */
 const labels = ['CERTIFICATE REQUEST', 'NEW CERTIFICATE REQUEST'];
 
 /**
- * The content of the one PEM block in the text. Other text may stand before it, and nothing but white space after.
- *
- * Wherever else in the text a mark of PEM stands, the text is refused, so that no other reader can find another
- * block than this one does.
+ * Returns the content of the only PEM block. Any text may precede the block, but only whitespace may follow it. A BEGIN
+ * or END marker anywhere else is rejected, so that another parser cannot find a different block.
  *
  * @throws CsrError PEM, TRAILING_DATA
  */
 export function pemContent(text: string): Buffer {
   const begins = count(text, '-----BEGIN');
   const ends = count(text, '-----END');
-  if (begins === 0) throw new CsrError('PEM', 'there is no PEM block of a certificate request');
+  if (begins === 0) throw new CsrError('PEM', 'the request contains no PEM block');
   if (begins > 1) throw new CsrError('PEM', `expected exactly one PEM block, got ${begins}`);
   const begin = /^-----BEGIN ([^\r\n]*)-----[ \t]*\r?\n/m.exec(text);
   const label = begin?.[1];
   if (begin === null || label === undefined)
-    throw new CsrError('PEM', 'the line that begins the PEM block is malformed');
+    throw new CsrError('PEM', 'the BEGIN line of the PEM block is malformed');
   if (!labels.includes(label)) {
     throw new CsrError('PEM', `expected a PEM block labelled CERTIFICATE REQUEST, got ${quoted(label)}`);
   }
   const start = begin.index + begin[0].length;
   const end = text.indexOf(`-----END ${label}-----`, start);
-  if (ends !== 1 || end === -1)
-    throw new CsrError('PEM', 'the PEM block has no end, or another one than it should');
+  if (ends !== 1 || end === -1) throw new CsrError('PEM', 'the PEM block has no single matching END line');
   const after = text.slice(end + `-----END ${label}-----`.length);
-  if (!/^[ \t\r\n]*$/.test(after)) throw new CsrError('TRAILING_DATA', 'something follows the PEM block');
+  if (!/^[ \t\r\n]*$/.test(after))
+    throw new CsrError('TRAILING_DATA', 'unexpected text follows the PEM block');
   return decode(text.slice(start, end));
 }
 
 function decode(body: string): Buffer {
   if (!/^(?:[A-Za-z0-9+/=]*[ \t]*\r?\n)+$/.test(body)) {
-    throw new CsrError('PEM', 'the PEM block holds something else than lines of base64');
+    throw new CsrError('PEM', 'the PEM block must contain only lines of base64');
   }
   const base64 = body.replace(/\s/g, '');
   const content = Buffer.from(base64, 'base64');
-  // Node’s decoder skips and stops where it pleases: only what it would write itself is taken.
+  // Node's decoder tolerates invalid input, so only a round trip shows that the input was valid.
   if (content.toString('base64') !== base64) throw new CsrError('PEM', 'the PEM block is not valid base64');
   return content;
 }

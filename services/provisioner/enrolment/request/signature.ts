@@ -1,5 +1,4 @@
-// The signature by which a certificate request shows that its maker holds the key: which algorithms are accepted,
-// and whether it verifies.
+// Verifies a certificate request's signature, which proves that the requester holds the private key.
 
 import { constants, type KeyObject, verify } from 'node:crypto';
 import { CsrError } from './csr-error.js';
@@ -9,9 +8,9 @@ import { asMalformed, type RequestParts } from './structure.js';
 
 interface Method {
   readonly kind: RequestKey['kind'];
-  /** OpenSSL's name; null where the algorithm has its own. */
+  /** OpenSSL's name for the digest; null if the algorithm has a built-in digest. */
   readonly digest: string | null;
-  /** Length of the salt in bytes, of RSA-PSS. */
+  /** Set only for RSA-PSS. */
   readonly pssSaltBytes?: number;
 }
 
@@ -36,7 +35,7 @@ const methods: ReadonlyMap<string, Method> = new Map<string, Method>([
   ['1.3.101.112', { kind: 'ED25519', digest: null }],
 ]);
 
-/** Digests as RSA-PSS names them. */
+/** Digests allowed in RSA-PSS parameters, by OID. */
 const pssDigests: ReadonlyMap<string, string> = new Map([
   ['2.16.840.1.101.3.4.2.4', 'sha224'],
   ['2.16.840.1.101.3.4.2.1', 'sha256'],
@@ -44,8 +43,8 @@ const pssDigests: ReadonlyMap<string, string> = new Map([
   ['2.16.840.1.101.3.4.2.3', 'sha512'],
 ]);
 
-/** Algorithms that are refused by name. */
-const weak: ReadonlyMap<string, string> = new Map([
+/** Names of weak algorithms, for error messages. */
+const weakAlgorithmNames: ReadonlyMap<string, string> = new Map([
   ['1.2.840.113549.1.1.2', 'MD2'],
   ['1.2.840.113549.1.1.4', 'MD5'],
   ['1.2.840.113549.1.1.5', 'SHA-1'],
@@ -55,7 +54,7 @@ const weak: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Verifies the signature over the request with the key that is in it.
+ * Checks that the algorithm is allowed and verifies the signature with the request's own key.
  *
  * @throws CsrError SIGNATURE_ALGORITHM, SIGNATURE, MALFORMED
  */
@@ -65,7 +64,7 @@ export function checkSignature(parts: RequestParts, { kind, key }: RequestKey): 
     bytes: wholeBytes(parts.signature, 'the signature'),
   }));
   if (method.kind !== kind) {
-    throw new CsrError('SIGNATURE_ALGORITHM', 'the signature algorithm does not go with the key');
+    throw new CsrError('SIGNATURE_ALGORITHM', 'the signature algorithm does not match the key type');
   }
   if (!verifies(method, parts.info.raw, key, bytes)) {
     throw new CsrError('SIGNATURE', 'the signature does not verify with the key in the request');
@@ -83,7 +82,7 @@ function verifies(
   try {
     return verify(digest, data, { key, ...padding }, signature);
   } catch {
-    // OpenSSL gives up on keys and signatures that are none.
+    // OpenSSL throws on malformed keys and signatures.
     return false;
   }
 }
@@ -93,17 +92,14 @@ function readMethod(identifier: DerNode): Method {
   const oid = oidOf(type, 'the signature algorithm');
   if (oid === pssType) return readPss(parameters);
   const method = methods.get(oid);
-  if (method === undefined) throw unsupported(weak.get(oid) ?? oid);
+  if (method === undefined) throw unsupported(weakAlgorithmNames.get(oid) ?? oid);
   if (parameters !== undefined && (parameters.tag !== tags.null || method.kind === 'ED25519')) {
-    throw new CsrError(
-      'SIGNATURE_ALGORITHM',
-      'the signature algorithm has parameters that it should not have',
-    );
+    throw new CsrError('SIGNATURE_ALGORITHM', 'the signature algorithm has unexpected parameters');
   }
   return method;
 }
 
-/** RSASSA-PSS-params (RFC 4055): what is left out means SHA-1. */
+/** Parses RSASSA-PSS-params (RFC 4055). An omitted hash or mask defaults to SHA-1. */
 function readPss(parameters: DerNode | undefined): Method {
   const fields = pssFields(parameters);
   const [hash, mask, salt, trailer] = [0xa0, 0xa1, 0xa2, 0xa3].map((tag) => fields.get(tag));
@@ -112,24 +108,27 @@ function readPss(parameters: DerNode | undefined): Method {
   const [maskType, maskHash] = expectNode(mask, tags.sequence, 'the mask of RSA-PSS', pair).children;
   const sameMask =
     oidOf(maskType, 'the mask of RSA-PSS') === mgf1Type && maskHash && digestOf(maskHash) === digest;
-  // 1 is the only trailer that there is; it is the default.
+  // The only defined trailer is 1, which is also the default.
   if (!sameMask || (trailer !== undefined && !trailer.raw.equals(Buffer.of(tags.integer, 1, 1)))) {
-    throw unsupported('RSA-PSS with a mask or trailer of its own');
+    throw unsupported('RSA-PSS with a non-standard mask or trailer');
   }
   return { kind: 'RSA', digest, pssSaltBytes: salt === undefined ? 20 : saltBytes(salt) };
 }
 
 const pair = { min: 2, max: 2 };
 
-/** The fields by their tags, each there once and with one value. */
+/** Returns the fields by tag. Tags must be in ascending order, and each field must have exactly one value. */
 function pssFields(parameters: DerNode | undefined): ReadonlyMap<number, DerNode> {
-  const { children } = expectNode(parameters, tags.sequence, 'what RSA-PSS is used with', { min: 0, max: 4 });
+  const { children } = expectNode(parameters, tags.sequence, 'the RSA-PSS parameter list', {
+    min: 0,
+    max: 4,
+  });
   const fields = new Map<number, DerNode>();
   let last = 0x9f;
   for (const { tag, children: values } of children) {
     const [value] = values;
     if (tag <= last || tag > 0xa3 || value === undefined || values.length > 1) {
-      throw unsupported('RSA-PSS with fields of its own');
+      throw unsupported('RSA-PSS with unexpected parameters');
     }
     fields.set(tag, value);
     last = tag;
@@ -138,25 +137,25 @@ function pssFields(parameters: DerNode | undefined): ReadonlyMap<number, DerNode
 }
 
 function digestOf(identifier: DerNode): string {
-  const what = 'the digest of RSA-PSS';
-  const [type, parameters] = expectNode(identifier, tags.sequence, what, { min: 1, max: 2 }).children;
-  const oid = oidOf(type, what);
+  const label = 'the digest of RSA-PSS';
+  const [type, parameters] = expectNode(identifier, tags.sequence, label, { min: 1, max: 2 }).children;
+  const oid = oidOf(type, label);
   const digest = pssDigests.get(oid);
   if (digest === undefined) throw unsupported(`RSA-PSS with the digest ${oid}`);
-  if (parameters !== undefined) expectNode(parameters, tags.null, `what ${what} is used with`);
+  if (parameters !== undefined) expectNode(parameters, tags.null, `the parameter of ${label}`);
   return digest;
 }
 
 function saltBytes(node: DerNode): number {
   const { content } = expectNode(node, tags.integer, 'the salt length of RSA-PSS');
   const [first = 0] = content;
-  if (content.length > 2 || first >= 0x80) throw unsupported('RSA-PSS with a strange salt length');
+  if (content.length > 2 || first >= 0x80) throw unsupported('RSA-PSS with an invalid salt length');
   return content.readUIntBE(0, content.length);
 }
 
-function unsupported(what: string): CsrError {
+function unsupported(label: string): CsrError {
   return new CsrError(
     'SIGNATURE_ALGORITHM',
-    `the signature algorithm is not allowed: expected SHA-2, SHA-3 or ed25519, got ${what}`,
+    `the signature algorithm is not allowed: expected SHA-2, SHA-3 or ed25519, got ${label}`,
   );
 }

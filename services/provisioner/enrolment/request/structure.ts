@@ -1,10 +1,10 @@
-// The parts of a certificate request (PKCS#10, RFC 2986), as they are encoded. What they say is for others to judge.
+// Splits a certificate request (PKCS#10, RFC 2986) into its DER-encoded parts.
 
 import { CsrError } from './csr-error.js';
 import { DerError, type DerNode, DerTrailingError, expectNode, oidOf, readDer, tags } from './der.js';
 
 export interface RequestParts {
-  /** What is signed. */
+  /** CertificationRequestInfo: the signed part. */
   readonly info: DerNode;
   readonly subject: DerNode;
   /** SubjectPublicKeyInfo. */
@@ -20,11 +20,11 @@ export interface RequestAttribute {
   readonly values: readonly DerNode[];
 }
 
-/** [0], implicitly a SET OF. */
+/** [0] IMPLICIT SET OF. */
 const attributesTag = 0xa0;
 
 /**
- * Reads the parts of a request. Its attributes may be left out, which old tools do.
+ * Parses the top-level structure. The attributes are optional because old tools omit them.
  *
  * @throws CsrError MALFORMED, TRAILING_DATA
  */
@@ -32,13 +32,13 @@ export function readRequest(der: Buffer): RequestParts {
   return asMalformed(() => {
     const request = expectNode(readWhole(der), tags.sequence, 'the request', { min: 3, max: 3 });
     const [info, signatureAlgorithm, signature] = request.children;
-    const { children } = expectNode(info, tags.sequence, 'what is signed', { min: 3, max: 4 });
+    const { children } = expectNode(info, tags.sequence, 'the signed part', { min: 3, max: 4 });
     const [version, subject, publicKey, attributes] = children;
     if (!expectNode(version, tags.integer, 'the version').content.equals(Buffer.of(0))) {
       throw new DerError('the version is not 1');
     }
     return {
-      info: expectNode(info, tags.sequence, 'what is signed'),
+      info: expectNode(info, tags.sequence, 'the signed part'),
       subject: expectNode(subject, tags.sequence, 'the subject'),
       publicKey: expectNode(publicKey, tags.sequence, 'the public key', { min: 2, max: 2 }),
       attributes: attributes === undefined ? [] : readAttributes(attributes),
@@ -56,19 +56,19 @@ function readWhole(der: Buffer): DerNode {
     return readDer(der);
   } catch (error) {
     if (!(error instanceof DerTrailingError)) throw error;
-    throw new CsrError('TRAILING_DATA', `in the PEM block, after the request, ${error.message}`, {
+    throw new CsrError('TRAILING_DATA', `the PEM block has data after the request: ${error.message}`, {
       cause: error,
     });
   }
 }
 
-/** Runs what reads DER and gives its complaints the form of a refusal. @throws CsrError */
+/** Calls `read` and converts a DerError into a CsrError with the fault MALFORMED. */
 export function asMalformed<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {
     if (!(error instanceof DerError)) throw error;
-    throw new CsrError('MALFORMED', `it is no certificate request in DER: ${error.message}`, {
+    throw new CsrError('MALFORMED', `the request is not valid PKCS#10 DER: ${error.message}`, {
       cause: error,
     });
   }

@@ -1,4 +1,4 @@
-// The common name of a certificate request's subject.
+// Validates the common name in a certificate request's subject.
 
 import { CsrError, quoted } from './csr-error.js';
 import { type DerNode, expectNode, oidOf, tags } from './der.js';
@@ -7,8 +7,8 @@ import { asMalformed } from './structure.js';
 const commonNameType = '2.5.4.3';
 
 /**
- * Checks that the subject has one common name, whichever of its relative names holds it, and that it is the
- * identity to the letter.
+ * Checks that the subject has exactly one common name across all its relative names, and that it equals the identity
+ * exactly.
  *
  * @throws CsrError MALFORMED, COMMON_NAME_COUNT, COMMON_NAME
  */
@@ -26,7 +26,7 @@ export function checkCommonName(subject: DerNode, identity: string): void {
   if (name !== identity) {
     throw new CsrError(
       'COMMON_NAME',
-      `the common name is ${quoted(name)}, and the node is ${quoted(identity)}`,
+      `the common name is ${quoted(name)}; expected the node's identity ${quoted(identity)}`,
     );
   }
 }
@@ -43,7 +43,7 @@ function commonNames(subject: DerNode): DerNode[] {
   return names;
 }
 
-/** The text of a directory string; undefined where it is no text. */
+/** Decodes a directory string. Returns undefined if the value is not valid text. */
 function decode({ tag, content }: DerNode): string | undefined {
   switch (tag) {
     case tags.utf8String:
@@ -55,7 +55,7 @@ function decode({ tag, content }: DerNode): string | undefined {
     case tags.printableString:
     case tags.ia5String:
     case tags.teletexString:
-      // What is not ASCII differs from the identity in either case.
+      // Identities are ASCII, so other bytes cause a mismatch in any character set.
       return content.toString('latin1');
     default:
       return undefined;

@@ -1,20 +1,20 @@
-// Collects a program's output in one growing buffer. A list of pieces would cost far more than the bytes
-// themselves where a program writes them one at a time.
+// Collects a program's output in one growing buffer. A list of chunks would use far more memory than the data itself if
+// a program wrote one byte at a time.
 
-const firstCapacity = 4_096;
+const initialCapacity = 4_096;
 
 export class Bytes {
   #buffer: Buffer = Buffer.alloc(0);
   #length = 0;
 
-  push(piece: Buffer): void {
-    const needed = this.#length + piece.length;
+  push(chunk: Buffer): void {
+    const needed = this.#length + chunk.length;
     if (needed > this.#buffer.length) {
-      const grown = Buffer.allocUnsafe(Math.max(needed, this.#buffer.length * 2, firstCapacity));
+      const grown = Buffer.allocUnsafe(Math.max(needed, this.#buffer.length * 2, initialCapacity));
       this.#buffer.copy(grown, 0, 0, this.#length);
       this.#buffer = grown;
     }
-    piece.copy(this.#buffer, this.#length);
+    chunk.copy(this.#buffer, this.#length);
     this.#length = needed;
   }
 

@@ -1,37 +1,36 @@
-// Runs programs through a spawner process and keeps one at hand: when it dies, the next run starts
-// another.
+// Runs programs through a spawner process. If the spawner dies, the next call starts a new one.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import { type ProgramResult, SpawnerConnection, SpawnerLostError } from './connection.js';
 import type { ProcessLoss, Setup } from './protocol.js';
 
-/** Runs the same program again and again, with another input each time. */
+/** Runs one configured program on each input. */
 export interface ProgramRunner {
   /**
-   * Has the program work on an input. When the signal is aborted the program is killed with its process group, and
-   * the end is KILLED once nothing is left of it.
+   * Runs the program on an input. Aborting the signal kills its process group, and the result is KILLED once the group
+   * has exited.
    *
-   * @throws SpawnerLostError where the spawner ended first; the program was killed
+   * @throws SpawnerLostError if the spawner exited first, in which case the program was killed
    */
   run(input: Buffer, signal: AbortSignal): Promise<ProgramResult>;
-  /** Kills what runs, and resolves when nothing is left. */
+  /** Kills all running programs and resolves when they have exited. */
   close(): Promise<void>;
 }
 
-/** How much longer than a program's time limit the spawner may take to say how it ended. */
-const patienceMs = 10_000;
-const closePatienceMs = 2_000;
+/** The time that the spawner has to report a result after the program's own timeout. */
+const reportGraceMs = 10_000;
+const closeTimeoutMs = 2_000;
 
 export interface SpawnerOptions {
   readonly setup: Setup;
   readonly clock: Clock;
-  /** Called when a spawner died without being told to. */
+  /** Called when the spawner exits unexpectedly. */
   readonly onLost: (error: SpawnerLostError) => void;
-  /** Called when a long-lived program is gone that no run was failed by. */
+  /** Called when a persistent process ends without failing a run. */
   readonly onGone: (loss: ProcessLoss) => void;
 }
 
-/** Starts a spawner at once, while the service is still small. */
+/** Starts the spawner immediately, while the service's memory is still small and forking is cheap. */
 export class Spawner implements ProgramRunner {
   readonly #options: SpawnerOptions;
   #connection: SpawnerConnection | undefined;
@@ -45,9 +44,9 @@ export class Spawner implements ProgramRunner {
   async run(input: Buffer, signal: AbortSignal): Promise<ProgramResult> {
     if (this.#closed) throw new SpawnerLostError('the service is stopping');
     const connection = this.#connection ?? this.#connect();
-    // A spawner that says nothing, such as one that somebody stopped, is as good as dead.
+    // Kill an unresponsive spawner, such as one that received SIGSTOP.
     const { setup, clock } = this.#options;
-    const timer = clock.setTimer(setup.timeoutMs + patienceMs, () => connection.kill());
+    const timer = clock.setTimer(setup.timeoutMs + reportGraceMs, () => connection.kill());
     try {
       return await connection.run(input, signal);
     } finally {
@@ -60,7 +59,7 @@ export class Spawner implements ProgramRunner {
     const connection = this.#connection;
     if (connection === undefined) return;
     connection.end();
-    const timer = this.#options.clock.setTimer(closePatienceMs, () => connection.kill());
+    const timer = this.#options.clock.setTimer(closeTimeoutMs, () => connection.kill());
     await connection.ended;
     timer.cancel();
   }

@@ -1,5 +1,4 @@
-// The service's side of one spawner process: starts it, asks it to run programs, and cleans up after it
-// when it dies. client.ts starts another one then.
+// The service's connection to one spawner process: starts it, sends it inputs, and kills its programs if it dies.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Duplex } from 'node:stream';
@@ -17,17 +16,17 @@ import {
   type ToSpawner,
 } from './protocol.js';
 
-/** What became of a program. */
+/** A program's report and output. */
 export interface ProgramResult extends ProgramReport {
   readonly stdout: Bytes;
   /**
-   * To be called once, where it is there: nothing else is asked of a long-lived program that has answered before it is
-   * said whether the answer may be one to what it was asked. Where it may not, the program is killed.
+   * Set if a persistent process answered, and must be called once. The process gets no further input until then. Pass
+   * true to reuse the process or false to kill it.
    */
-  readonly release?: (fits: boolean) => void;
+  readonly release?: (reusable: boolean) => void;
 }
 
-/** The spawner ended before the program did. The program was killed. */
+/** The spawner exited before the program finished. The program was killed. */
 export class SpawnerLostError extends Error {
   override readonly name = 'SpawnerLostError';
 }
@@ -43,32 +42,32 @@ export class SpawnerConnection {
   readonly #channel: Duplex;
   readonly #onGone: (loss: ProcessLoss) => void;
   readonly #running = new Map<number, Running>();
-  /** The leaders of what the spawner has running. */
+  /** The leader PIDs of the spawner's running process groups. */
   readonly #groups = new Set<number>();
   #lastId = 0;
   #isEnding = false;
   #gone: SpawnerLostError | undefined;
-  /** Resolves when the process has ended and everything that it ran was told to. */
+  /** Resolves when the spawner has exited and its remaining process groups have been sent SIGKILL. */
   readonly ended: Promise<SpawnerLostError>;
 
-  /** @param onGone called when a long-lived program is gone that no run was failed by */
+  /** @param onGone called when a persistent process ends without failing a run */
   constructor(setup: Setup, onGone: (loss: ProcessLoss) => void) {
     this.#onGone = onGone;
     this.#child = launch(setup.env);
-    // The fourth of stdio is a pipe both ways; see launch().
+    // File descriptor 3 is a duplex pipe; see launch().
     this.#channel = this.#child.stdio[3] as Duplex;
     const reader = new FrameReader();
-    this.#channel.on('data', (piece: Buffer) => {
-      for (const frame of reader.push(piece)) this.#handle(decodeFromSpawner(frame));
+    this.#channel.on('data', (chunk: Buffer) => {
+      for (const frame of reader.push(chunk)) this.#handle(decodeFromSpawner(frame));
     });
-    // Without a channel a spawner is of no use; one that was told to end does so by itself.
+    // A spawner is useless without its channel. After end(), it exits on its own.
     this.#channel.on('end', () => {
       if (!this.#isEnding) this.kill();
     });
     this.#channel.on('error', () => this.kill());
     this.#channel.write(encodeMessage({ type: 'SETUP', setup }));
     this.ended = new Promise((resolve) => {
-      const end = (how: string) => resolve(this.#lose(how));
+      const end = (how: string) => resolve(this.#handleExit(how));
       this.#child.on('close', (code, signal) => end(signal ?? `exit code ${code}`));
       this.#child.on('error', (error) => {
         if (this.#child.pid === undefined) end(error.message);
@@ -77,8 +76,7 @@ export class SpawnerConnection {
   }
 
   /**
-   * Runs the program once. When the signal is aborted the program is killed, and reported as KILLED once
-   * nothing is left of it.
+   * Runs the program once. Aborting the signal kills the program, and the result is KILLED once it has exited.
    *
    * @throws SpawnerLostError
    */
@@ -96,7 +94,7 @@ export class SpawnerConnection {
     return result.finally(() => signal.removeEventListener('abort', onAbort));
   }
 
-  /** Lets the spawner end what it runs, and itself. */
+  /** Closes the channel, which makes the spawner stop its programs and exit. */
   end(): void {
     this.#isEnding = true;
     this.#channel.end();
@@ -129,7 +127,7 @@ export class SpawnerConnection {
           stdout: running.stdout,
           ...message.report,
           ...(message.report.end.how === 'ANSWERED' && {
-            release: (fits) => this.#send({ type: 'RELEASE', id: message.id, fits }),
+            release: (reusable) => this.#send({ type: 'RELEASE', id: message.id, reusable }),
           }),
         });
         break;
@@ -137,8 +135,8 @@ export class SpawnerConnection {
     }
   }
 
-  #lose(how: string): SpawnerLostError {
-    const error = new SpawnerLostError(`the process that starts helpers ended (${how})`);
+  #handleExit(how: string): SpawnerLostError {
+    const error = new SpawnerLostError(`the helper spawner process exited (${how})`);
     this.#gone = error;
     for (const pid of this.#groups) killGroup(pid, false);
     this.#groups.clear();
@@ -148,11 +146,11 @@ export class SpawnerConnection {
   }
 }
 
-/** What the spawner makes is short-lived: a small nursery keeps 20 MB of it from piling up. */
+/** The spawner's allocations are short-lived, so a small young generation saves about 20 MB. */
 const smallHeap = ['--max-semi-space-size=1'];
 
 function launch(env: Readonly<Record<string, string>>): ChildProcess {
-  // What NODE_OPTIONS asks of the service, such as instrumentation, would only make the spawner large.
+  // The service's NODE_OPTIONS, such as instrumentation, would only increase the spawner's memory.
   const { NODE_OPTIONS: _, ...rest } = env;
   return spawn(process.execPath, [...smallHeap, ...nodeArgsFor(import.meta.url, './main')], {
     env: rest,

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeFrame, FrameReader } from './frames.js';
 
-test('frames come out as they went in, however the stream is cut', () => {
+test('reassembles frames from chunks of any size', () => {
   const frame = fc.record({
     kind: fc.integer({ min: 0, max: 255 }),
     id: fc.integer({ min: 0, max: 2 ** 32 - 1 }),
@@ -22,7 +22,7 @@ test('frames come out as they went in, however the stream is cut', () => {
   );
 });
 
-test('a frame is given out as soon as its last byte is there', () => {
+test('returns a frame as soon as its last byte arrives', () => {
   const reader = new FrameReader();
   const bytes = encodeFrame(1, 7, Buffer.from('abc'));
   expect(reader.push(bytes.subarray(0, -1))).toEqual([]);

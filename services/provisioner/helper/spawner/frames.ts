@@ -1,5 +1,5 @@
-// Cuts the byte stream between the service and the spawner into frames. What they mean is protocol.ts's
-// matter. A frame is one byte of kind, four of id, four of length (big-endian), and that many bytes.
+// Framing for the byte stream between the service and the spawner. A frame has a 1-byte kind, a 4-byte ID, a 4-byte
+// length (both big-endian) and the payload.
 
 export interface Frame {
   readonly kind: number;
@@ -18,16 +18,16 @@ export function encodeFrame(kind: number, id: number, payload: Buffer): Buffer {
   return frame;
 }
 
-/** Puts frames together from whatever pieces the stream brings. */
+/** Reassembles frames from stream chunks of any size. */
 export class FrameReader {
-  #pieces: Buffer[] = [];
+  #chunks: Buffer[] = [];
   #buffered = 0;
   #header: Buffer | undefined;
 
-  /** Takes the next piece of the stream and returns the frames that it completes. */
-  push(piece: Buffer): Frame[] {
-    this.#pieces.push(piece);
-    this.#buffered += piece.length;
+  /** Appends a chunk and returns the frames that it completes. */
+  push(chunk: Buffer): Frame[] {
+    this.#chunks.push(chunk);
+    this.#buffered += chunk.length;
     const frames: Frame[] = [];
     for (;;) {
       this.#header ??= this.#take(headerBytes);
@@ -41,11 +41,11 @@ export class FrameReader {
 
   #take(length: number): Buffer | undefined {
     if (this.#buffered < length) return undefined;
-    const first = this.#pieces[0];
-    // Pieces are joined once there are enough of them, so that a large payload is copied only once.
-    const joined = first !== undefined && first.length >= length ? first : Buffer.concat(this.#pieces);
-    const others = joined === first ? this.#pieces.slice(1) : [];
-    this.#pieces = joined.length > length ? [joined.subarray(length), ...others] : others;
+    const first = this.#chunks[0];
+    // Concatenate only when enough bytes have arrived, so that a large payload is copied once.
+    const joined = first !== undefined && first.length >= length ? first : Buffer.concat(this.#chunks);
+    const others = joined === first ? this.#chunks.slice(1) : [];
+    this.#chunks = joined.length > length ? [joined.subarray(length), ...others] : others;
     this.#buffered -= length;
     return joined.subarray(0, length);
   }

@@ -1,4 +1,4 @@
-// Starts the program in a process group of its own, between pipes.
+// Starts a program in its own process group and connects its standard streams.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,24 +8,24 @@ import type { ProgramReport, Setup } from './protocol.js';
 
 export interface Launched {
   readonly child: ChildProcess;
-  /** Also the number of its group. */
+  /** Also the process group ID. */
   readonly pid: number;
   readonly stdin: Writable;
   readonly stdout: Readable;
   readonly stderr: Readable;
-  /** Lets go of process and pipes, whether they are done or not. */
+  /** Destroys the streams, releases the pipes and unrefs the process, even if it is still running. */
   release(): void;
 }
 
 /**
  * Starts the program.
  *
- * @param pipes what it is connected with; undefined for what Node makes itself
- * @throws the system's error where it cannot be started
+ * @param pipes the pipes for its standard streams; undefined to use Node's socket pairs
+ * @throws the system error if the program cannot be started
  */
 export async function launch(setup: Setup, pipes: ProgramPipes | undefined): Promise<Launched> {
   try {
-    const child = spawnBetween(setup, pipes);
+    const child = spawnWithPipes(setup, pipes);
     const streams = pipes ?? streamsOf(child);
     if (child.pid === undefined || streams === undefined) throw (await once(child, 'error'))[0];
     const { stdin, stdout, stderr } = streams;
@@ -43,19 +43,19 @@ export async function launch(setup: Setup, pipes: ProgramPipes | undefined): Pro
   }
 }
 
-/** @returns what is reported of a program that could not be started */
+/** Returns the report for a program that could not be started. */
 export function notStarted(error: unknown): ProgramReport {
   const code = error instanceof Error && 'code' in error ? String(error.code) : String(error);
   return { end: { how: 'NOT_STARTED', code }, stderr: '', stderrBytes: 0 };
 }
 
-function spawnBetween({ command, env }: Setup, pipes: ProgramPipes | undefined): ChildProcess {
+function spawnWithPipes({ command, env }: Setup, pipes: ProgramPipes | undefined): ChildProcess {
   const [file, ...args] = command;
   try {
-    const stdio = pipes === undefined ? 'pipe' : [...pipes.theirs];
+    const stdio = pipes === undefined ? 'pipe' : [...pipes.childFds];
     return spawn(file, args, { env, detached: true, stdio });
   } finally {
-    pipes?.closeTheirs();
+    pipes?.closeChildFds();
   }
 }
 

@@ -1,51 +1,51 @@
-// Real pipes for helpers. Node gives its children sockets instead, which /dev/stdin and /dev/stderr cannot
-// be opened on and which some shells take for a remote login; helpers are written for pipes.
+// Provides real pipes for helpers. Node gives child processes sockets, on which /dev/stdin and /dev/stderr cannot be
+// opened and which some shells mistake for a remote login.
 
 import { spawn } from 'node:child_process';
 import { closeSync, constants, openSync, readlinkSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 
 const { O_RDONLY, O_WRONLY, O_NONBLOCK } = constants;
-/** Names a file without opening it; Node has no constant for it. Linux only. */
+/** References a file without opening it. Linux only; Node has no constant for it. */
 const O_PATH = 0o10000000;
-const batch = 12;
-/** So many failures in a row mean that this system has no such pipes. */
-const patience = 3;
+const batchSize = 12;
+/** After this many consecutive failures, pipes are treated as unavailable on this system. */
+const maxFailures = 3;
 
-/** The spawner's ends of a program's pipes. */
+/** The pipes for one program. The sockets are the spawner's ends. */
 export interface ProgramPipes {
-  /** The program's own ends, for spawn(); close them with {@link closeTheirs} after it. */
-  readonly theirs: readonly [stdin: number, stdout: number, stderr: number];
+  /** The child's ends, for spawn(). Call {@link closeChildFds} afterwards. */
+  readonly childFds: readonly [stdin: number, stdout: number, stderr: number];
   readonly stdin: Socket;
   readonly stdout: Socket;
   readonly stderr: Socket;
-  closeTheirs(): void;
-  /** Hands the pipes on to the next program, but for those that somebody may still hold. */
+  closeChildFds(): void;
+  /** Returns the pipes to the pool, except those that another process may still have open. */
   release(how: 'used' | 'unused'): void;
 }
 
 /**
- * Node can neither make a pipe nor pass one on, but Linux opens both ends of one that it is shown. So a
- * shell makes a few, and they are opened anew for each program; between programs a pipe is empty, since
- * nobody has it open.
+ * Pool of reusable pipes. Node cannot create a pipe, but Linux can open both ends of an existing one through /proc. A
+ * shell creates them in batches, and they are reopened for each program. A pipe is empty between programs because no
+ * process has it open.
  */
 export class PipePool {
   readonly #onUnavailable: (why: string) => void;
   readonly #free: number[] = [];
   #failures = 0;
 
-  /** @param onUnavailable called once, where this system has no such pipes */
+  /** @param onUnavailable called once if pipes are unavailable on this system */
   constructor(onUnavailable: (why: string) => void) {
     this.#onUnavailable = onUnavailable;
   }
 
   /**
-   * Pipes for one program; undefined where this system has none to give.
+   * Returns the pipes for one program, or undefined if pipes are unavailable.
    *
-   * @throws the system's error where too many files are open
+   * @throws the system error if too many files are open
    */
   async take(): Promise<ProgramPipes | undefined> {
-    if (this.#free.length < 3 && this.#failures < patience) await this.#grow();
+    if (this.#free.length < 3 && this.#failures < maxFailures) await this.#grow();
     const [input, output, errors] = this.#free.splice(-3);
     if (input === undefined || output === undefined || errors === undefined) return undefined;
     return this.#open(input, output, errors);
@@ -59,41 +59,41 @@ export class PipePool {
       return fd;
     };
     try {
-      const theirs = [open(input, O_RDONLY), open(output, O_WRONLY), open(errors, O_WRONLY)] as const;
-      const ours = [
+      const childFds = [open(input, O_RDONLY), open(output, O_WRONLY), open(errors, O_WRONLY)] as const;
+      const parentFds = [
         open(input, O_WRONLY | O_NONBLOCK),
         open(output, O_RDONLY | O_NONBLOCK),
         open(errors, O_RDONLY | O_NONBLOCK),
       ] as const;
-      const stdin = new Socket({ fd: ours[0], readable: false, writable: true });
-      const stdout = new Socket({ fd: ours[1], readable: true, writable: false });
-      const stderr = new Socket({ fd: ours[2], readable: true, writable: false });
+      const stdin = new Socket({ fd: parentFds[0], readable: false, writable: true });
+      const stdout = new Socket({ fd: parentFds[1], readable: true, writable: false });
+      const stderr = new Socket({ fd: parentFds[2], readable: true, writable: false });
       const release = (how: 'used' | 'unused') => {
         for (const stream of [stdin, stdout, stderr]) stream.destroy();
-        this.#giveBack(input, how === 'unused' || !hasReader(input));
-        // Whoever still has an end open for writing could write to the next program's reader.
-        this.#giveBack(output, how === 'unused' || stdout.readableEnded);
-        this.#giveBack(errors, how === 'unused' || stderr.readableEnded);
+        this.#recycle(input, how === 'unused' || !hasReader(input));
+        // A leftover process with an open write end could inject data into the next program's output.
+        this.#recycle(output, how === 'unused' || stdout.readableEnded);
+        this.#recycle(errors, how === 'unused' || stderr.readableEnded);
       };
-      return { theirs, stdin, stdout, stderr, closeTheirs: () => closeAll(theirs), release };
+      return { childFds, stdin, stdout, stderr, closeChildFds: () => closeAll(childFds), release };
     } catch (error) {
       closeAll([...ends, input, output, errors]);
       throw error;
     }
   }
 
-  #giveBack(pipe: number, isClean: boolean): void {
+  #recycle(pipe: number, isClean: boolean): void {
     if (isClean) this.#free.push(pipe);
     else closeSync(pipe);
   }
 
   async #grow(): Promise<void> {
     try {
-      this.#free.push(...(await makePipes(batch)));
+      this.#free.push(...(await makePipes(batchSize)));
       this.#failures = 0;
     } catch (error) {
       this.#failures += 1;
-      if (this.#failures === patience)
+      if (this.#failures === maxFailures)
         this.#onUnavailable(error instanceof Error ? error.message : String(error));
     }
   }
@@ -107,7 +107,7 @@ function openEnd(pipe: number, flags: number): number {
   return openSync(`/proc/self/fd/${pipe}`, flags);
 }
 
-/** Whether a process that ran before still has the pipe as its standard input. */
+/** Returns true if a leftover process still has the pipe open as its stdin. */
 function hasReader(pipe: number): boolean {
   const fd = openEnd(pipe, O_WRONLY | O_NONBLOCK);
   try {
@@ -120,10 +120,10 @@ function hasReader(pipe: number): boolean {
   }
 }
 
-/** Makes pipes and returns a descriptor for each that names it and holds neither of its ends. */
+/** Creates pipes and returns an O_PATH descriptor for each, which holds neither end open. */
 async function makePipes(count: number): Promise<number[]> {
-  // In each pipeline both sides wait for a line that never comes. The right one says its process id once
-  // the pipe is its standard input.
+  // Both sides of each pipeline block on a read that never gets a line. The right side prints its PID once the pipe is
+  // its stdin.
   const pipeline = '(read -r x <&3) | (read -r pid x </proc/self/stat; echo "$pid"; read -r x) &';
   const script = `exec 3<&0; i=0; while [ $i -lt ${count} ]; do ${pipeline} i=$((i + 1)); done; wait`;
   const shell = spawn('/bin/sh', ['-c', script], {
@@ -140,7 +140,8 @@ async function makePipes(count: number): Promise<number[]> {
       const path = `/proc/${pid}/fd/0`;
       const pipe = openSync(path, O_PATH);
       pipes.push(pipe);
-      if (!readlinkSync(`/proc/self/fd/${pipe}`).startsWith('pipe:')) throw new Error(`${path} is no pipe`);
+      if (!readlinkSync(`/proc/self/fd/${pipe}`).startsWith('pipe:'))
+        throw new Error(`${path} is not a pipe`);
     }
     return pipes;
   } catch (error) {
@@ -159,5 +160,5 @@ async function firstLines(stream: AsyncIterable<Buffer>, count: number): Promise
     const lines = text.split('\n');
     if (lines.length > count) return lines.slice(0, count);
   }
-  throw new Error('the shell made no pipes');
+  throw new Error('the shell exited before it created the pipes');
 }

@@ -1,17 +1,17 @@
-// Ends a helper with everything that it started.
+// Kills a helper and the processes that it started.
 
 /**
- * Kills a process group at once. A group that is gone, or that belongs to another user, is left alone.
+ * Sends SIGKILL to a process group. Does nothing if the group is gone or belongs to another user.
  *
- * @param leaderIsGone whether the leader is known to have been reaped: a process that has its id now is
- * another one, so the group is gone too and its number was given to somebody else
+ * @param leaderIsGone true if the leader has been reaped. If its PID exists anyway, the PID has been reused and the
+ * original group is gone.
  */
 export function killGroup(leader: number, leaderIsGone: boolean): void {
   if (leaderIsGone && exists(leader)) return;
   try {
     process.kill(-leader, 'SIGKILL');
   } catch {
-    // ESRCH: nobody is left. EPERM: the helper changed its user; its pipes are closed all the same.
+    // ESRCH: the group is empty. EPERM: the helper changed its user; its pipes are closed regardless.
   }
 }
 

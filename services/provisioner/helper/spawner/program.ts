@@ -1,5 +1,4 @@
-// A program that has its input to itself, from its start to the end of its process group: feeds it, watches its
-// limits, and sees to it that nothing is left of it. What its output means is not known here.
+// Exec mode: runs one process per input, enforces the timeout and output limit, and kills its process group at the end.
 
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import { type Launched, launch } from './launch.js';
@@ -9,10 +8,10 @@ import { maxStderrBytes, type ProgramEnd, type Setup } from './protocol.js';
 import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from './source.js';
 import { Tail } from './tail.js';
 
-/** How long the pipes of a killed group may stay open, in the hands of a process that left the group. */
-const closeMs = 500;
+/** How long to wait for the pipes of a killed group to close. A process that left the group may hold them open. */
+const closeTimeoutMs = 500;
 
-/** A process for each input. */
+/** Starts a new process for each input. */
 export class ExecProgramSource implements ProgramSource {
   readonly #setup: Setup;
   readonly #pipes: PipePool;
@@ -30,15 +29,15 @@ export class ExecProgramSource implements ProgramSource {
     return startProgram(this.#setup, input, await this.#pipes.take(), this.#clock, this.#groups, events);
   }
 
-  /** None works on no input. */
+  /** Exec mode has no idle processes to stop. */
   async close(): Promise<void> {}
 }
 
 /**
- * Starts the program in a process group of its own.
+ * Starts the program in its own process group.
  *
- * @param pipes what it is connected with; undefined for what Node makes itself
- * @throws the system's error where it cannot be started
+ * @param pipes the pipes for its standard streams; undefined to use Node's socket pairs
+ * @throws the system error if the program cannot be started
  */
 export async function startProgram(
   setup: Setup,
@@ -59,11 +58,11 @@ class Running implements Program {
   readonly #groups: ProcessGroupListener;
   readonly #events: ProgramEvents;
   readonly #stderr = new Tail(maxStderrBytes);
-  /** Ends the program at its time limit, and later the wait for its pipes. */
+  /** Enforces the program's timeout, and afterwards limits the wait for its pipes to close. */
   #timer: Timer;
   #outputBytes = 0;
   #exit: { readonly code: number | null; readonly signal: string | null } | undefined;
-  /** How it ended, once that is settled; what comes after changes nothing. */
+  /** The first cause wins; later events do not change it. */
   #end: ProgramEnd | undefined;
   #reported = false;
 
@@ -88,7 +87,7 @@ class Running implements Program {
     stdout.on('data', (chunk: Buffer) => this.#output(chunk, setup.maxOutputBytes));
     stderr.on('data', (chunk: Buffer) => this.#stderr.push(chunk));
     for (const stream of [stdout, stderr]) stream.on('close', () => this.#settleIfDone());
-    // A program that does not read all of it, or closes stdin, is within its rights.
+    // The program may close stdin or leave the input unread; that is not an error.
     stdin.end(input);
   }
 
@@ -112,8 +111,8 @@ class Running implements Program {
   }
 
   /**
-   * A program that failed is done when it exits. One that succeeded is done when nobody can add to its
-   * output any more: whoever holds stdout open may still be writing for it.
+   * A failed program is finished when it exits. A successful one is finished only when stdout has closed too, because a
+   * child process may still be writing the reply.
    */
   #settleIfDone(): void {
     const { stdout, stderr } = this.#launched;
@@ -127,9 +126,9 @@ class Running implements Program {
     this.#end = end;
     this.#timer.cancel();
     killGroup(this.#launched.pid, this.#exit !== undefined);
-    // What it still writes is not wanted, but only its end shows that nobody writes any more.
+    // Drain and discard further output: only EOF shows that all writers are gone.
     this.#launched.stdout.resume();
-    this.#timer = this.#clock.setTimer(closeMs, () => this.#report());
+    this.#timer = this.#clock.setTimer(closeTimeoutMs, () => this.#report());
   }
 
   #report(): void {

@@ -1,71 +1,71 @@
-// What the service and the spawner say to one another. Both are the same release of the same code, so
-// nothing here is versioned or checked against malice.
+// Messages between the service and the spawner. Both run the same build, so messages are neither versioned nor
+// validated.
 
 import { encodeFrame, type Frame } from './frames.js';
 
-/** A process for each input, or long-lived ones that are given a line each time and answer with one. */
+/** `exec` starts a process for each input. `persistent` reuses processes that read and answer one line at a time. */
 export type HelperMode = 'exec' | 'persistent';
 
-/** Bytes of stderr that are kept, from its end. */
+/** The size of the stderr tail that is kept. */
 export const maxStderrBytes = 2_048;
 
-/** What stays the same for every helper that the spawner starts. */
+/** Settings shared by all helpers that the spawner starts. */
 export interface Setup {
   readonly mode: HelperMode;
   readonly command: readonly [program: string, ...args: string[]];
   readonly env: Readonly<Record<string, string>>;
-  /** Milliseconds from a helper's start, or from when it was asked, until its process group is killed. */
+  /** The time from a helper's start, or from a persistent request, until the process group is killed. */
   readonly timeoutMs: number;
   readonly maxOutputBytes: number;
 }
 
-/** How a process came to its end by itself. */
+/** A process's exit status. */
 export interface Exit {
   readonly how: 'EXITED';
   readonly code: number | null;
   readonly signal: string | null;
 }
 
-/** A long-lived program that can be asked or heard no more, though it goes on. */
+/** A persistent process closed its stdin or stdout but kept running. */
 export interface Closed {
   readonly how: 'CLOSED';
   readonly stream: 'stdin' | 'stdout';
 }
 
 /**
- * What became of one input. The first cause counts: a program killed at its time limit TIMED_OUT. `answered`
- * is there for long-lived programs: how many inputs the process had answered before.
+ * The result for one input. The first cause wins, so a program that is killed at its timeout is TIMED_OUT. `answered`
+ * is the number of earlier inputs that a persistent process answered.
  */
 export type ProgramEnd =
   | Exit
   | { readonly how: 'TIMED_OUT'; readonly answered?: number }
   | { readonly how: 'TOO_LARGE' }
-  /** `code` is the system's error code, such as ENOENT. */
+  /** `code` is the system error code, such as ENOENT. */
   | { readonly how: 'NOT_STARTED'; readonly code: string }
   | { readonly how: 'KILLED' }
-  /** A long-lived program wrote a line; it is the output. */
+  /** A persistent process answered with one line. */
   | { readonly how: 'ANSWERED' }
-  /** A long-lived program is gone and has not answered. */
+  /** A persistent process ended without answering. */
   | { readonly how: 'UNANSWERED'; readonly cause: Exit | Closed; readonly answered: number }
-  /** What a long-lived program wrote cannot be taken for the answer to this input. */
+  /** A persistent process wrote output that cannot be attributed to this input. */
   | { readonly how: 'PROTOCOL_ERROR'; readonly fault: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' };
 
 export interface ProgramReport {
   readonly end: ProgramEnd;
-  /** The last 2 KiB at most. */
+  /** At most the last 2 KiB. */
   readonly stderr: string;
   readonly stderrBytes: number;
 }
 
-/** Why a long-lived program is gone, where no run failed by it. */
+/** Describes a persistent process that ended without failing a run. */
 export interface ProcessLoss {
-  /** PROTOCOL_ERROR: it wrote when it was not asked. */
+  /** PROTOCOL_ERROR means that it wrote to stdout while idle. */
   readonly cause: Exit | Closed | { readonly how: 'PROTOCOL_ERROR' };
-  /** It had been given an input, which another process is given now. */
+  /** True if it had a request, which is retried on another process. */
   readonly asked: boolean;
-  /** How many inputs it had answered. */
+  /** The number of inputs that it answered. */
   readonly answered: number;
-  /** The last 2 KiB at most of what it wrote since its last answer. */
+  /** At most the last 2 KiB since its last answer. */
   readonly stderr: string;
 }
 
@@ -73,11 +73,11 @@ export type ToSpawner =
   | { readonly type: 'SETUP'; readonly setup: Setup }
   | { readonly type: 'RUN'; readonly id: number; readonly input: Buffer }
   | { readonly type: 'KILL'; readonly id: number }
-  /** Of a long-lived program that has answered: whether it may be asked again, or is to be killed. */
-  | { readonly type: 'RELEASE'; readonly id: number; readonly fits: boolean };
+  /** Follows a persistent process's answer: reuse the process, or kill it. */
+  | { readonly type: 'RELEASE'; readonly id: number; readonly reusable: boolean };
 
 export type FromSpawner =
-  /** There is a process group that nobody but the spawner would end. */
+  /** Reports a process group that the service must kill if the spawner dies. */
   | { readonly type: 'STARTED'; readonly pid: number }
   | { readonly type: 'GONE'; readonly pid: number; readonly loss: ProcessLoss | undefined }
   | { readonly type: 'OUTPUT'; readonly id: number; readonly chunk: Buffer }
@@ -95,7 +95,7 @@ export function encodeMessage(message: ToSpawner | FromSpawner): Buffer {
     case 'KILL':
       return encodeFrame(kind, message.id, Buffer.alloc(0));
     case 'RELEASE':
-      return encodeFrame(kind, message.id, Buffer.of(message.fits ? 1 : 0));
+      return encodeFrame(kind, message.id, Buffer.of(message.reusable ? 1 : 0));
     case 'STARTED':
       return encodeFrame(kind, message.pid, Buffer.alloc(0));
     case 'GONE':
@@ -111,7 +111,7 @@ export function encodeMessage(message: ToSpawner | FromSpawner): Buffer {
   }
 }
 
-/** @throws Error where the frame is none that the service sends */
+/** @throws Error if the frame is not a service-to-spawner message */
 export function decodeToSpawner({ kind, id, payload }: Frame): ToSpawner {
   switch (kind) {
     case kinds.SETUP:
@@ -121,13 +121,13 @@ export function decodeToSpawner({ kind, id, payload }: Frame): ToSpawner {
     case kinds.KILL:
       return { type: 'KILL', id };
     case kinds.RELEASE:
-      return { type: 'RELEASE', id, fits: payload[0] === 1 };
+      return { type: 'RELEASE', id, reusable: payload[0] === 1 };
     default:
       throw new Error(`unknown frame ${kind}`);
   }
 }
 
-/** @throws Error where the frame is none that the spawner sends */
+/** @throws Error if the frame is not a spawner-to-service message */
 export function decodeFromSpawner({ kind, id, payload }: Frame): FromSpawner {
   switch (kind) {
     case kinds.STARTED:

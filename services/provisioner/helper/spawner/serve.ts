@@ -1,5 +1,5 @@
-// The spawner's work: starts programs as the service asks and passes on what becomes of them. When the
-// service is gone, however it went, everything that runs is killed.
+// The spawner's main loop: starts programs on request and reports their results. Kills all programs when the service
+// disconnects.
 
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../../shared/async/clock.js';
@@ -16,11 +16,11 @@ export async function serve(channel: Duplex, pool: PipePool, clock: Clock): Prom
   const programs = new Programs(channel, pool, clock);
   const reader = new FrameReader();
   try {
-    for await (const piece of channel) {
-      for (const frame of reader.push(piece)) await programs.handle(decodeToSpawner(frame));
+    for await (const chunk of channel) {
+      for (const frame of reader.push(chunk)) await programs.handle(decodeToSpawner(frame));
     }
   } catch {
-    // A channel that breaks is a service that is gone.
+    // A broken channel means that the service is gone.
   }
   await programs.close();
 }
@@ -30,8 +30,8 @@ class Programs {
   readonly #pool: PipePool;
   readonly #clock: Clock;
   readonly #running = new Map<number, Program>();
-  /** Of long-lived programs whose answer is being looked at, by the input that they answered. */
-  readonly #releases = new Map<number, (fits: boolean) => void>();
+  /** Release callbacks, by request ID, of persistent processes whose answer the service is validating. */
+  readonly #releases = new Map<number, (reusable: boolean) => void>();
   #source: ProgramSource | undefined;
   #closed: (() => void) | undefined;
 
@@ -44,7 +44,7 @@ class Programs {
     });
   }
 
-  /** Takes one message; they are taken in the order in which they came. */
+  /** Handles one message. Await each call before the next to preserve message order. */
   async handle(message: ToSpawner): Promise<void> {
     switch (message.type) {
       case 'SETUP':
@@ -57,13 +57,13 @@ class Programs {
         this.#running.get(message.id)?.kill();
         break;
       case 'RELEASE':
-        this.#releases.get(message.id)?.(message.fits);
+        this.#releases.get(message.id)?.(message.reusable);
         this.#releases.delete(message.id);
         break;
     }
   }
 
-  /** Kills everything and resolves when it has ended. */
+  /** Kills all programs and resolves when they have exited. */
   async close(): Promise<void> {
     const ended = new Promise<void>((resolve) => {
       this.#closed = resolve;
@@ -107,7 +107,7 @@ class Programs {
   #send(message: FromSpawner): void {
     if (!this.#channel.writable) return;
     const taken = this.#channel.write(encodeMessage(message));
-    // What the service does not read yet stays with the programs and not in memory here.
+    // Backpressure: stop reading the programs' output until the service catches up.
     if (!taken) for (const program of this.#running.values()) program.pause();
   }
 }

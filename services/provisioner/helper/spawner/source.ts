@@ -1,42 +1,42 @@
-// What the spawner runs and how it is told of it, whether each input has a process of its own or not.
+// Interfaces that the exec and persistent modes share.
 
 import type { ProcessLoss, ProgramReport } from './protocol.js';
 
 export interface ProgramEvents {
   output(chunk: Buffer): void;
   /**
-   * Called once; nothing follows.
+   * Called once, as the last event.
    *
-   * @param release given where a long-lived program has answered, which waits for it to be called: with true it may be
-   * asked again, with false it is killed
+   * @param release set if a persistent process answered. The process waits for this call: true reuses it, and false
+   * kills it.
    */
-  ended(report: ProgramReport, release?: (fits: boolean) => void): void;
+  ended(report: ProgramReport, release?: (reusable: boolean) => void): void;
 }
 
-/** The program at work on one input. */
+/** A program that is processing one input. */
 export interface Program {
-  /** Kills the process group; the end is reported as KILLED. */
+  /** Kills the process group. The result is reported as KILLED. */
   kill(): void;
-  /** Stops and goes on reading stdout. */
+  /** Stops reading stdout until resume() is called. */
   pause(): void;
   resume(): void;
 }
 
-/** Learns which process groups there are, so that none outlives the spawner. */
+/** Tracks process groups so that none outlives the spawner. */
 export interface ProcessGroupListener {
   started(leader: number): void;
-  /** @param loss why a long-lived program is gone that no run was failed by */
+  /** @param loss set if a persistent process ended without failing a run */
   gone(leader: number, loss?: ProcessLoss): void;
 }
 
-/** Puts the program to work. */
+/** Runs the program in one helper mode. */
 export interface ProgramSource {
   /**
-   * Gives the program an input.
+   * Sends an input to a process.
    *
-   * @throws the system's error where it cannot be started
+   * @throws the system error if the program cannot be started
    */
   start(input: Buffer, events: ProgramEvents): Promise<Program>;
-  /** Ends the processes that work on no input, and resolves when nothing is left of them. */
+  /** Stops the idle processes and resolves when they have exited. */
   close(): Promise<void>;
 }

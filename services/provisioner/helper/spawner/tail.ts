@@ -1,4 +1,4 @@
-// Keeps the end of a stream and forgets the rest, so that a flood costs no memory.
+// Keeps the last bytes of a stream in bounded memory.
 
 export class Tail {
   readonly #limit: number;
@@ -9,7 +9,7 @@ export class Tail {
     this.#limit = limit;
   }
 
-  /** Bytes seen, kept or not. */
+  /** The number of bytes pushed, including discarded ones. */
   get total(): number {
     return this.#total;
   }
@@ -17,11 +17,11 @@ export class Tail {
   push(chunk: Buffer): void {
     this.#total += chunk.length;
     const joined = chunk.length >= this.#limit ? chunk : Buffer.concat([this.#kept, chunk]);
-    // A copy, because a slice would hold on to the whole chunk.
+    // Copy, because a slice would retain the whole chunk.
     this.#kept = Buffer.from(joined.subarray(Math.max(joined.length - this.#limit, 0)));
   }
 
-  /** What was kept, without a character that was cut in half. */
+  /** Returns the kept bytes as text, skipping a UTF-8 character that truncation split. */
   toString(): string {
     let start = 0;
     if (this.#total > this.#kept.length) {

@@ -1,39 +1,38 @@
-// Bounds what dry runs hold. One goes on at a time and an input may have 4 MB: without a bound, those that wait would
-// take as much memory as anybody likes.
+// Limits the memory held by pending dry runs. They execute one at a time and each input can be 4 MB, so the queue would
+// otherwise grow without bound.
 
 import { ControlError } from '../control-error.js';
 
-/** The most bytes of inputs at a time, unless a single one has more. */
-const mostBytes = 16 << 20;
+/** The limit on the total size of pending inputs. A single larger input is allowed if no other is pending. */
+const defaultMaxBytes = 16 << 20;
 
-/** What a dry run takes beside its input: bytes. */
-const eachBytes = 1 << 10;
+/** The estimated memory of a dry run beyond its input. */
+const overheadBytes = 1 << 10;
 
 export class ByteBudget {
-  readonly #most: number;
-  #taken = 0;
+  readonly #maxBytes: number;
+  #reservedBytes = 0;
 
-  constructor(most: number = mostBytes) {
-    this.#most = most;
+  constructor(maxBytes: number = defaultMaxBytes) {
+    this.#maxBytes = maxBytes;
   }
 
   /**
-   * Does the work, if there is room for its input.
+   * Reserves `bytes` of the budget while `work` runs.
    *
-   * @param bytes of the input
-   * @throws ControlError where there is none; what the work throws
+   * @throws ControlError TRIALS_LIMIT if the budget is exhausted
    */
   async reserve<T>(bytes: number, work: () => Promise<T>): Promise<T> {
-    const size = bytes + eachBytes;
-    if (this.#taken > 0 && this.#taken + size > this.#most) {
-      const message = 'too many trials of the helper wait for their turn: try again when some are done';
+    const size = bytes + overheadBytes;
+    if (this.#reservedBytes > 0 && this.#reservedBytes + size > this.#maxBytes) {
+      const message = 'too many helper dry runs are pending; retry when some have finished';
       throw new ControlError('QUEUE_FULL', 'TRIALS_LIMIT', message);
     }
-    this.#taken += size;
+    this.#reservedBytes += size;
     try {
       return await work();
     } finally {
-      this.#taken -= size;
+      this.#reservedBytes -= size;
     }
   }
 }

@@ -29,7 +29,7 @@ const known: HelperInput = {
   },
 };
 
-class Bench {
+class Harness {
   readonly clock = new FakeClock();
   readonly given: string[] = [];
   upgradedFrom: readonly string[] = [];
@@ -37,7 +37,7 @@ class Bench {
   async run(
     reply: object | HelperDryRun['verdict'],
     input: DryRunInput = { kind: 'HOST', identity },
-    over: Partial<DryRunOptions> = {},
+    overrides: Partial<DryRunOptions> = {},
   ) {
     const text = JSON.stringify(reply);
     const verdict: HelperDryRun['verdict'] =
@@ -58,44 +58,44 @@ class Bench {
       serverJwtValidityMs: 3_600_000,
       signing: undefined,
       clock: this.clock,
-      ...over,
+      ...overrides,
     };
     return await dryRun(options, input, never);
   }
 }
 
-test('what was last asked about a host is asked again, word for word', async () => {
-  const bench = new Bench();
-  const run = await bench.run({ configuration: { a: 'b' } });
-  expect(bench.given).toEqual([encodeInput(known)]);
+test('replays the last input of a host verbatim', async () => {
+  const harness = new Harness();
+  const run = await harness.run({ configuration: { a: 'b' } });
+  expect(harness.given).toEqual([encodeInput(known)]);
   expect(run).toMatchObject({ inputJson: encodeInput(known), currentVersion: '1.0.0', warnings: [] });
 });
 
-test('an input is passed on as it is given', async () => {
-  const bench = new Bench();
+test('passes a supplied input verbatim', async () => {
+  const harness = new Harness();
   const json = '{ "identity" : "other", "big": 12345678901234567890 }';
-  await bench.run({ configuration: { a: 'b' } }, { kind: 'GIVEN', json });
-  expect(bench.given).toEqual([json]);
+  await harness.run({ configuration: { a: 'b' } }, { kind: 'GIVEN', json });
+  expect(harness.given).toEqual([json]);
 });
 
-test('an input that is no object runs nothing, and neither does a host of which nothing is known', async () => {
-  const bench = new Bench();
-  await expect(bench.run({}, { kind: 'GIVEN', json: '[]' })).rejects.toThrow(InputError);
+test('does not run the helper for an invalid input or a host without a cached input', async () => {
+  const harness = new Harness();
+  await expect(harness.run({}, { kind: 'GIVEN', json: '[]' })).rejects.toThrow(InputError);
   const unknown: DryRunInput = { kind: 'HOST', identity: 'other' as Identity };
-  await expect(bench.run({}, unknown)).rejects.toMatchObject(
+  await expect(harness.run({}, unknown)).rejects.toMatchObject(
     new ControlError(
       'NOT_NOW',
       'NOTHING_FETCHED',
-      'the helper was not asked about other of late: give an input (slipway helper test --input FILE)',
+      'no recent helper input is cached for other; pass one with slipway helper test --input FILE',
     ),
   );
-  expect(bench.given).toEqual([]);
+  expect(harness.given).toEqual([]);
 });
 
-test('a configuration tells the claims that the node’s token would have, signed by nobody', async () => {
-  const bench = new Bench();
-  const now = Math.floor(bench.clock.now() / 1000);
-  const run = await bench.run({ configuration: { a: 'b', collectives: 'x,y' }, msg: 'web' });
+test('returns the unsigned claims of the server token', async () => {
+  const harness = new Harness();
+  const now = Math.floor(harness.clock.now() / 1000);
+  const run = await harness.run({ configuration: { a: 'b', collectives: 'x,y' }, msg: 'web' });
   expect(run).toMatchObject({
     outcome: 'PROVISIONED',
     reason: '',
@@ -113,27 +113,27 @@ test('a configuration tells the claims that the node’s token would have, signe
   });
 });
 
-test('the token would expire with what signs it; where nothing can sign, a run would wait', async () => {
-  const bench = new Bench();
-  const soon = bench.clock.now() / 1000 + 100;
+test('caps the expiry at that of the signing token, and warns if signing is unavailable', async () => {
+  const harness = new Harness();
+  const soon = harness.clock.now() / 1000 + 100;
   const usable = { kind: 'USABLE', issuer: { expiresAt: soon, mint: () => Promise.reject() } } as const;
   const reply = { configuration: { a: 'b' } };
-  const clipped = await bench.run(reply, undefined, { signing: { current: async () => usable } });
+  const clipped = await harness.run(reply, undefined, { signing: { current: async () => usable } });
   expect(JSON.parse(clipped.serverClaimsJson)).toMatchObject({ exp: soon, issexp: soon });
   const unusable = { kind: 'UNUSABLE', setting: 'jwt_signing_key', why: '/k: is not there' } as const;
-  const waiting = await bench.run(reply, undefined, { signing: { current: async () => unusable } });
+  const waiting = await harness.run(reply, undefined, { signing: { current: async () => unusable } });
   expect(waiting.warnings).toEqual([
     'a run would wait for signing credentials: jwt_signing_key /k: is not there',
   ]);
 });
 
-test('an input without a key has claims without one, and says so', async () => {
-  const run = await new Bench().run(
+test('omits public_key from the claims and warns if the input has no key', async () => {
+  const run = await new Harness().run(
     { configuration: { a: 'b' } },
     { kind: 'GIVEN', json: '{"identity":"x"}' },
   );
   expect(JSON.parse(run.serverClaimsJson)).not.toHaveProperty('public_key');
-  expect(run.warnings).toEqual(['the input has no ed25519_pubkey, which the server token names']);
+  expect(run.warnings).toEqual(['the input has no ed25519_pubkey, so the server token has no public key']);
 });
 
 test.each([
@@ -144,24 +144,28 @@ test.each([
   [{}, 'FAILED', 'EMPTY_CONFIGURATION', /no configuration/],
   [{ configuration: { a: 'b' }, key: 'x' }, 'FAILED', 'KEY_INVALID', /key cannot be used/],
   [{ configuration: { a: 'b' }, server_claims: { exp: 5 } }, 'FAILED', 'SERVER_CLAIMS_EXPIRED', /exp is 5/],
-] as const)('%o ends %s %s', async (reply, outcome, reason, message) => {
-  const run = await new Bench().run(reply);
+] as const)('for %o, predicts %s %s', async (reply, outcome, reason, message) => {
+  const run = await new Harness().run(reply);
   expect(run).toMatchObject({ outcome, reason });
   expect(run.message).toMatch(message);
 });
 
-test('an upgrade that has led nowhere three times is a loop here, too', async () => {
-  const bench = new Bench();
-  bench.upgradedFrom = ['1.0.0', '1.0.0', '1.0.0'];
+test('predicts UPGRADE_LOOP after three upgrades that did not change the version', async () => {
+  const harness = new Harness();
+  harness.upgradedFrom = ['1.0.0', '1.0.0', '1.0.0'];
   const reply = { upgrade: '2.0.0', configuration: { a: 'b' } };
-  expect(await bench.run(reply)).toMatchObject({ outcome: 'UPGRADE_FAILED', reason: 'UPGRADE_LOOP' });
-  const optional = await bench.run(reply, undefined, { upgradesOptional: true });
+  expect(await harness.run(reply)).toMatchObject({ outcome: 'UPGRADE_FAILED', reason: 'UPGRADE_LOOP' });
+  const optional = await harness.run(reply, undefined, { upgradesOptional: true });
   expect(optional.outcome).toBe('PROVISIONED');
-  expect(optional.warnings.join()).toMatch(/^upgrade: would be left out: .*1\.0\.0 again/);
+  expect(optional.warnings.join()).toMatch(/^upgrade: would be skipped: .*1\.0\.0 again/);
 });
 
-test('a helper that fails is a run that fails', async () => {
-  const run = await new Bench().run({ kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exited with code 3' });
+test('predicts FAILED if the helper fails', async () => {
+  const run = await new Harness().run({
+    kind: 'FAILED',
+    reason: 'HELPER_EXIT',
+    message: 'exited with code 3',
+  });
   expect(run).toMatchObject({
     outcome: 'FAILED',
     reason: 'HELPER_EXIT',
@@ -172,8 +176,8 @@ test('a helper that fails is a run that fails', async () => {
   });
 });
 
-test('there is room for so many inputs that wait; the next one runs nothing and is refused', async () => {
-  const bench = new Bench();
+test('rejects an input that exceeds the byte budget without running the helper', async () => {
+  const harness = new Harness();
   const ends: (() => void)[] = [];
   const helper: DryRunOptions['helper'] = {
     dryRun: async () => {
@@ -182,17 +186,17 @@ test('there is room for so many inputs that wait; the next one runs nothing and 
       return { verdict, exitCode: 0, stderr: '', durationMs: 1 };
     },
   };
-  const over = { helper, budget: new ByteBudget(10_000) };
+  const overrides = { helper, budget: new ByteBudget(10_000) };
   const large: DryRunInput = { kind: 'GIVEN', json: `{"x":"${'x'.repeat(6_000)}"}` };
-  const first = bench.run({}, large, over);
-  // Not even read: to read many of them takes its time, too.
+  const first = harness.run({}, large, overrides);
+  // The input is rejected before it is parsed, because parsing is expensive too.
   const broken: DryRunInput = { kind: 'GIVEN', json: 'x'.repeat(6_000) };
-  await expect(bench.run({}, broken, over)).rejects.toMatchObject({ reason: 'TRIALS_LIMIT' });
-  const small = bench.run({}, { kind: 'GIVEN', json: '{}' }, over);
+  await expect(harness.run({}, broken, overrides)).rejects.toMatchObject({ reason: 'TRIALS_LIMIT' });
+  const small = harness.run({}, { kind: 'GIVEN', json: '{}' }, overrides);
   expect(ends).toHaveLength(2);
   for (const end of ends) end();
   await Promise.all([first, small]);
-  const next = bench.run({}, large, over);
+  const next = harness.run({}, large, overrides);
   ends.at(-1)?.();
   await next;
 });
@@ -200,13 +204,13 @@ test('there is room for so many inputs that wait; the next one runs nothing and 
 const files = [{ path: '/etc/motd', content: 'hello' }];
 
 test('predicts PROVISIONED for a reply that has only files', async () => {
-  const run = await new Bench().run({ files });
+  const run = await new Harness().run({ files });
   expect(run).toMatchObject({ outcome: 'PROVISIONED', warnings: [] });
   expect(run.message).toContain('with 1 file and restarted');
 });
 
 test('predicts FEATURE_MISSING if the last run showed that the host does not support files', async () => {
   const inputs = { of: () => ({ ...known, nodeSupportsFiles: false }) };
-  const run = await new Bench().run({ files }, { kind: 'HOST', identity }, { inputs });
+  const run = await new Harness().run({ files }, { kind: 'HOST', identity }, { inputs });
   expect(run).toMatchObject({ outcome: 'FAILED', reason: 'FEATURE_MISSING' });
 });

@@ -1,5 +1,5 @@
-// Runs the helper without a node and says what would follow (design, section 10, TestHelper). Nothing is called,
-// counted or changed.
+// Implements TestHelper: runs the helper and predicts the run's outcome, without calling a node or changing state or
+// metrics.
 
 import type { Clock } from '../../../../shared/async/clock.js';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
@@ -21,43 +21,43 @@ import { replyWarnings } from './reply-warnings.js';
 
 export interface DryRunOptions {
   readonly helper: HelperDryRunner;
-  /** For what is given to the helper. */
+  /** Limits the total size of pending inputs. */
   readonly budget: ByteBudget;
   readonly inputs: Pick<LastInputs, 'of'>;
-  /** The versions from which the last upgrades in a row of a node started. */
+  /** Returns the starting versions of a node's recent consecutive upgrades. */
   readonly upgradedFrom: (identity: Identity) => readonly string[];
   readonly features: RunFeatures;
   readonly upgradesRepository: string | undefined;
   readonly upgradesOptional: boolean;
-  /** Milliseconds. */
   readonly serverJwtValidityMs: number;
-  /** undefined where the site signs nothing. */
+  /** Undefined if the site does not issue server tokens. */
   readonly signing: SigningSource | undefined;
   readonly clock: Clock;
 }
 
-/** What the helper is given. */
+/** The source of the helper's input. */
 export type DryRunInput =
-  /** What it was last asked about this node. */
+  /** Replays the last input for this node. */
   { readonly kind: 'HOST'; readonly identity: Identity } | { readonly kind: 'GIVEN'; readonly json: string };
 
 export interface DryRun extends Pick<PredictedOutcome, 'outcome' | 'reason' | 'message'> {
   readonly inputJson: string;
   readonly helperRun: HelperDryRun;
-  /** undefined where it was not usable. */
+  /** Undefined if the helper failed. */
   readonly reply: HelperReply | undefined;
-  /** JSON; empty where no server token would be made. */
+  /** Empty if no server token would be issued. */
   readonly serverClaimsJson: string;
   readonly currentVersion: string;
-  /** Sentences for people. */
+  /** Human-readable. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Runs the helper as it would be run for a node.
+ * Runs the helper as a provisioning run would.
  *
- * @throws ControlError where nothing is known of the host, or too many wait for their turn; InputError where the input
- * is no JSON object; the signal's reason
+ * @throws ControlError if there is no cached input for the host, or too many dry runs are pending
+ * @throws InputError if the input is not a JSON object
+ * @throws the signal's reason if it is aborted
  */
 export async function dryRun(
   options: DryRunOptions,
@@ -105,13 +105,13 @@ async function dryRunOn(
     nodeSupportsFiles,
   });
   const warnings = replyWarnings(text, reply, { ...options, ...node });
-  if (upgradeRefused !== undefined) warnings.push(`upgrade: would be left out: ${upgradeRefused}`);
+  if (upgradeRefused !== undefined) warnings.push(`upgrade: would be skipped: ${upgradeRefused}`);
   let serverClaimsJson = '';
   if (serverClaims !== undefined) {
     const issuer = await issuerOf(options.signing);
     if (issuer.why !== undefined) warnings.push(`a run would wait for signing credentials: ${issuer.why}`);
     if (node.publicKey === undefined)
-      warnings.push('the input has no ed25519_pubkey, which the server token names');
+      warnings.push('the input has no ed25519_pubkey, so the server token has no public key');
     const now = options.clock.now() / 1000;
     serverClaimsJson = JSON.stringify(unsignedServerClaims(serverClaims, now, issuer.expiresAt));
   }
@@ -121,7 +121,7 @@ async function dryRunOn(
 function inputOf(inputs: DryRunOptions['inputs'], identity: Identity): ResolvedInput {
   const last = inputs.of(identity);
   if (last !== undefined) return { inputJson: encodeInput(last), nodeSupportsFiles: last.nodeSupportsFiles };
-  const message = `the helper was not asked about ${identity} of late: give an input (slipway helper test --input FILE)`;
+  const message = `no recent helper input is cached for ${identity}; pass one with slipway helper test --input FILE`;
   throw new ControlError('NOT_NOW', 'NOTHING_FETCHED', message);
 }
 
@@ -132,14 +132,14 @@ function contextOf(options: DryRunOptions, node: DescribedNode): DecisionContext
     identity: node.identity,
     node,
     publicKey: node.publicKey ?? '',
-    // Whom it is encrypted for makes no difference to what follows.
+    // A throwaway key is enough, because the recipient does not affect the outcome.
     encryptKey: options.features.jwt ? encryptFor(newX25519Pair().publicKey) : undefined,
     now: Math.floor(options.clock.now() / 1000),
     upgradedFrom: identity === undefined ? [] : options.upgradedFrom(identity),
   };
 }
 
-/** What would sign: until when, or why nothing could. */
+/** Returns the signing token's expiry, or the reason that signing is unavailable. */
 async function issuerOf(signing: SigningSource | undefined): Promise<{ expiresAt?: number; why?: string }> {
   const state = await signing?.current();
   if (state === undefined) return {};

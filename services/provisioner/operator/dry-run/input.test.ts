@@ -16,8 +16,8 @@ const inventory: Inventory = {
   factsJson: '{}',
 };
 
-describe('what a dry run reads from an input', () => {
-  test('is what the helper of a node is told', () => {
+describe('readInput', () => {
+  test('extracts the node details from an encoded helper input', () => {
     const key = { publicKey: Buffer.alloc(32, 0xab), signature: Buffer.alloc(64), directory: '/etc' };
     const input = encodeInput({
       identity: 'n1.example.net' as Identity,
@@ -40,7 +40,7 @@ describe('what a dry run reads from an input', () => {
     '{"identity":1,"ed25519_pubkey":"x","inventory":"{","jwt":[]}',
     '{"inventory":"[]"}',
     '{"inventory":{"version":"1.0"}}',
-  ])('may be missing or odd: %s', (input) => {
+  ])('uses defaults for missing or invalid fields: %s', (input) => {
     expect(readInput(input)).toEqual({
       identity: '',
       publicKey: undefined,
@@ -59,7 +59,7 @@ describe('what a dry run reads from an input', () => {
     ['true', 'expected an object, got true or false'],
     ['1', 'expected an object, got a number'],
     ['\ufeff{}', 'line 1, column 1: a byte order mark is not allowed'],
-  ])('must be an object: %o', (input, message) => {
+  ])('rejects an input that is not a JSON object: %o', (input, message) => {
     expect(() => readInput(input)).toThrow(new InputError(message));
   });
 });

@@ -1,23 +1,23 @@
-// What a dry run has to know of the node beside the helper's reply: it is read from the helper's own input, which says
-// all of it. What is missing or odd there limits what can be told and stops nothing.
+// Extracts the node details that a dry run needs from the helper's input. Missing or invalid fields get defaults
+// instead of failing the dry run.
 
 import { z } from 'zod';
 import { parseJson } from '../../helper/json.js';
 
-/** Of a node, as the helper's input describes it. */
+/** A node as described by the helper's input. */
 export interface DescribedNode {
-  /** As it stands there; empty where it does not. */
+  /** Not validated; empty if absent. */
   readonly identity: string;
-  /** Hex ed25519 public key; undefined where there is none. */
+  /** Hex ed25519 public key; undefined if absent. */
   readonly publicKey: string | undefined;
-  /** Release; empty where the inventory does not say. */
+  /** The node's release; empty if the inventory has none. */
   readonly version: string;
   readonly upgradable: boolean;
-  /** Whether it is in provisioning mode unless its configuration says otherwise: `chpd` of its token. */
+  /** The token's `chpd` claim: the node is in provisioning mode unless its configuration disables it. */
   readonly provisioningByDefault: boolean;
 }
 
-/** The input is no JSON object. The message says where and what was expected. */
+/** The input is not a JSON object. The message gives the position or the expected type. */
 export class InputError extends Error {
   override readonly name = 'InputError';
 }
@@ -26,11 +26,11 @@ const text = z.string().catch('');
 const flag = z.boolean().catch(false);
 const release = z.object({ version: text, upgradable: flag });
 
-/** Whatever else there is is not looked at, and there may be much of it. */
+/** Other keys, which can be large, are not validated. */
 const shape = z.object({
   identity: text,
   ed25519_pubkey: z.object({ public_key: text }).catch({ public_key: '' }),
-  // Helpers of Choria Provisioner get it as a text that holds JSON.
+  // A string that contains JSON, as Choria Provisioner helpers expect.
   inventory: z.string().transform(parsed).pipe(release).catch({ version: '', upgradable: false }),
   jwt: z.object({ chpd: flag }).catch({ chpd: false }),
 });
@@ -55,7 +55,7 @@ function objectOf(input: string): object {
   return value;
 }
 
-/** Told by a reader that is slow, and knows the place. */
+/** Parses the input again with the slower parser, which reports the error's position. */
 function problemOf(input: string): string {
   try {
     parseJson(input);
@@ -71,7 +71,7 @@ function nameOf(value: unknown): string {
   return typeof value === 'boolean' ? 'true or false' : `a ${typeof value}`;
 }
 
-/** @returns undefined where it is not JSON */
+/** Returns undefined if the text is not valid JSON. */
 function parsed(json: string): unknown {
   try {
     return JSON.parse(json);

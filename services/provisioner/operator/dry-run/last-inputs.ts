@@ -1,5 +1,5 @@
-// What the helper was last asked about each of the last nodes, so that it can be asked again without them. It outlives
-// the host: whoever mends a helper wants to know about a node that was released or backs off. Bounded in number and size.
+// LRU cache of the last helper input for each node, which dry runs replay. Entries outlive their hosts, so that a
+// helper can be debugged against a node that was already released.
 
 import { LRUCache } from 'lru-cache';
 import type { Identity } from '../../../../shared/model/identity.js';
@@ -7,13 +7,12 @@ import type { Helper, HelperInput } from '../../model/helper.js';
 
 export interface LastInputsLimits {
   readonly entries: number;
-  /** Characters, altogether. */
+  /** The total size in characters. */
   readonly size: number;
 }
 
 const lastInputsLimits: LastInputsLimits = { entries: 1_000, size: 16 << 20 };
 
-/** Remembers by watching the helper that runs ask. */
 export class LastInputs {
   readonly #inputs: LRUCache<Identity, HelperInput>;
 
@@ -21,12 +20,12 @@ export class LastInputs {
     this.#inputs = new LRUCache({ max: limits.entries, maxSize: limits.size, sizeCalculation: sizeOf });
   }
 
-  /** @returns what the helper was last asked about a node; undefined where that is not known, or not any more */
+  /** Returns the last input for a node, or undefined if it is not cached. */
   of(identity: Identity): HelperInput | undefined {
     return this.#inputs.peek(identity);
   }
 
-  /** @returns the helper, of which each question is remembered */
+  /** Wraps a helper so that each input is cached. */
   recording(helper: Helper): Helper {
     return {
       ask: (input, signal, options) => {
@@ -37,7 +36,7 @@ export class LastInputs {
   }
 }
 
-/** Of the texts that a node can make as long as it likes. */
+/** Estimates the size from the fields whose length the node controls. */
 function sizeOf({ identity, inventory, csr, claimsJson = '' }: HelperInput): number {
   const { factsJson, machinesJson, agents, classes, collectives, dataPlugins } = inventory;
   const texts = [identity, factsJson, machinesJson, claimsJson, csr?.csrPem ?? '', csr?.publicKeyPem ?? ''];

@@ -1,5 +1,5 @@
-// How a run would end with a reply of the helper, if the node did all that it is asked: the run's own decision, in
-// words. Pure.
+// Predicts a run's outcome from a helper reply, using the same decision function as a real run and assuming that every
+// call to the node succeeds.
 
 import { formatDuration } from '../../../../shared/config/durations.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
@@ -9,17 +9,16 @@ import { type DecisionContext, decide } from '../../run/decision.js';
 
 export interface PredictedOutcome {
   readonly outcome: OutcomeKind;
-  /** Empty but for FAILED and UPGRADE_FAILED. */
+  /** Empty unless the outcome is FAILED or UPGRADE_FAILED. */
   readonly reason: FailureReason | UpgradeFailureReason | '';
-  /** A sentence for people. */
+  /** Human-readable. */
   readonly message: string;
-  /** Of the server token that would be made; undefined where none would. */
+  /** Undefined if no server token would be issued. */
   readonly serverClaims?: ServerTokenClaims | undefined;
-  /** Why an upgrade that the helper wants would be left out. */
+  /** The reason that a requested upgrade would be skipped. */
   readonly upgradeRefused?: string | undefined;
 }
 
-/** Says what would follow. */
 export function predictOutcome(reply: HelperReply, context: DecisionContext): PredictedOutcome {
   const decision = decide(reply, context);
   switch (decision.kind) {
@@ -34,7 +33,7 @@ export function predictOutcome(reply: HelperReply, context: DecisionContext): Pr
     }
     case 'UPGRADE': {
       const { target, credentials } = decision;
-      const message = `the node would change from release ${context.node.version} to ${target}, and be asked about again`;
+      const message = `the node would change from release ${context.node.version} to ${target}, and the helper would then run again`;
       return { outcome: 'UPGRADED', reason: '', message, serverClaims: credentials.server?.claims };
     }
     case 'CONFIGURE': {

@@ -1,14 +1,15 @@
-// What an agent refuses of a configuration, told before one is asked (design, section 3: ARGUMENT_INVALID and
-// PROVISIONING_ENABLED). An agent may refuse more: only it knows its own folders and keys.
+// Predicts the parts of a reply that an agent would reject with ARGUMENT_INVALID or PROVISIONING_ENABLED. An agent may
+// reject more, depending on its own directories and keys.
 
 import type { HelperReply } from '../../model/helper.js';
 
 const provisionKey = 'plugin.choria.server.provision';
-const truths = new Set(['1', 'true', 'yes', 'y', 'on', 't']);
+const trueValues = new Set(['1', 'true', 'yes', 'y', 'on', 't']);
 
 /**
- * @param provisioningByDefault whether the node is in provisioning mode unless its configuration says otherwise
- * @returns sentences for people, each beginning with the path of a key
+ * Returns human-readable warnings, each starting with a key's path.
+ *
+ * @param provisioningByDefault true if the node is in provisioning mode unless its configuration disables it
  */
 export function refusedByAgents(
   { configuration, actionPolicies, opaPolicies, files }: HelperReply,
@@ -17,7 +18,7 @@ export function refusedByAgents(
   return [
     ...[...configuration].flatMap(([key, value]) => {
       const problem = settingProblem(key, value);
-      return problem === undefined ? [] : [`configuration: ${quote(key)} ${problem}, and agents refuse that`];
+      return problem === undefined ? [] : [`configuration: ${quote(key)} ${problem}; agents reject this`];
     }),
     ...policyProblems('action_policies', actionPolicies, '.policy'),
     ...policyProblems('opa_policies', opaPolicies, '.rego'),
@@ -27,15 +28,15 @@ export function refusedByAgents(
 }
 
 function settingProblem(key: string, value: string): string | undefined {
-  if (/[\r\n]/.test(key) || /[\r\n]/.test(value)) return 'holds a line break';
-  return /^[^=#\s](?:[^=]*[^=\s])?$/.test(key) ? undefined : 'is no key of a settings file';
+  if (/[\r\n]/.test(key) || /[\r\n]/.test(value)) return 'contains a line break';
+  return /^[^=#\s](?:[^=]*[^=\s])?$/.test(key) ? undefined : 'is not a valid setting name';
 }
 
 function policyProblems(path: string, policies: ReadonlyMap<string, string>, suffix: string): string[] {
   return [...policies.keys()].flatMap((name) => {
-    const fits = name.endsWith(suffix) && name.length > suffix.length && !/[/\\]/.test(name);
-    if (fits) return [];
-    return [`${path}: ${quote(name)} is no file name that ends in ${suffix}, and agents refuse that`];
+    const isValid = name.endsWith(suffix) && name.length > suffix.length && !/[/\\]/.test(name);
+    if (isValid) return [];
+    return [`${path}: ${quote(name)} is not a file name that ends in ${suffix}; agents reject this`];
   });
 }
 
@@ -44,12 +45,12 @@ function provisioningProblems(
   provisioningByDefault: boolean,
 ): string[] {
   if (configuration.size === 0) return [];
-  const said = configuration.get(provisionKey);
-  const enables = said === undefined ? provisioningByDefault : truths.has(said.toLowerCase());
+  const setting = configuration.get(provisionKey);
+  const enables = setting === undefined ? provisioningByDefault : trueValues.has(setting.toLowerCase());
   if (!enables) return [];
   const why =
-    said === undefined
-      ? 'is not there, and the node’s token leaves provisioning on'
+    setting === undefined
+      ? 'is not set, and the node’s token leaves provisioning on'
       : 'leaves provisioning on';
   return [`configuration.${provisionKey}: ${why}: the node would refuse to restart (PROVISIONING_ENABLED)`];
 }

@@ -4,12 +4,15 @@ import { replyWarnings } from './reply-warnings.js';
 
 const features = { jwt: true, ed25519: true, pki: true, upgrades: true };
 
-function odd(reply: object | string, over: Partial<Parameters<typeof replyWarnings>[2]> = {}): string[] {
+function warningsFor(
+  reply: object | string,
+  overrides: Partial<Parameters<typeof replyWarnings>[2]> = {},
+): string[] {
   const text = typeof reply === 'string' ? reply : JSON.stringify(reply);
-  return replyWarnings(text, parseReply(text), { features, provisioningByDefault: false, ...over });
+  return replyWarnings(text, parseReply(text), { features, provisioningByDefault: false, ...overrides });
 }
 
-test('a reply with every key there is has nothing odd about it', () => {
+test('has no warnings for a reply that uses the known keys', () => {
   const permissions = { submission: true, streams: true, governor: true, service_host: true };
   const reply = {
     identity: 'n1',
@@ -26,69 +29,69 @@ test('a reply with every key there is has nothing odd about it', () => {
     opa_policies: { 'a.rego': '' },
     server_claims: { ou: 'x', exp: 9_000, collectives: [], pub_subjects: [], permissions },
   };
-  expect(odd(reply)).toEqual([]);
-  expect(odd({ defer: true, retry_after: '5m' })).toEqual([]);
+  expect(warningsFor(reply)).toEqual([]);
+  expect(warningsFor({ defer: true, retry_after: '5m' })).toEqual([]);
 });
 
 test.each([
-  ['{"configuratoin":{}}', 'configuratoin: is not known and counts for nothing; did you mean configuration?'],
-  ['{"whatever":1}', 'whatever: is not known and counts for nothing'],
+  ['{"configuratoin":{}}', 'configuratoin: is unknown and is ignored; did you mean configuration?'],
+  ['{"whatever":1}', 'whatever: is unknown and is ignored'],
   ['{"Msg":"x"}', 'Msg: is read as msg'],
-  ['{"msg":"x","msg":"y"}', 'msg: is given more than once; the last counts'],
-  ['{"server_claims":{"org":"x"}}', 'server_claims.org: is not known and counts for nothing'],
+  ['{"msg":"x","msg":"y"}', 'msg: is given more than once; the last value is used'],
+  ['{"server_claims":{"org":"x"}}', 'server_claims.org: is unknown and is ignored'],
   [
     '{"Server_Claims":{"permissions":{"stream":true}}}',
-    'Server_Claims.permissions.stream: is not known and counts for nothing; did you mean streams?',
+    'Server_Claims.permissions.stream: is unknown and is ignored; did you mean streams?',
   ],
-  ['{"defer":true,"shutdown":true}', 'shutdown: counts for nothing, for defer beats it'],
-  ['{"retry_after":"5m"}', 'retry_after: counts only with defer'],
+  ['{"defer":true,"shutdown":true}', 'shutdown: is ignored because defer takes precedence'],
+  ['{"retry_after":"5m"}', 'retry_after: is ignored without defer'],
   ['{"shutdown":true}', 'msg: gives no reason for the shutdown'],
 ])('%s: %s', (reply, warning) => {
-  expect(odd(reply)).toContain(warning);
+  expect(warningsFor(reply)).toContain(warning);
 });
 
-test('null counts as absent, whatever it is called', () => {
-  expect(odd('{"msg":"x","msg":null,"other":null}')).toEqual([]);
+test('ignores null values under any key', () => {
+  expect(warningsFor('{"msg":"x","msg":null,"other":null}')).toEqual([]);
 });
 
-test('wishes for what is turned off count for nothing', () => {
+test('warns about keys for disabled features', () => {
   const off = { features: { jwt: false, ed25519: false, pki: false, upgrades: false } };
-  expect(odd({ upgrade: '2', server_claims: { ou: 'x' } }, off)).toEqual([
-    'upgrade: counts for nothing, for features.upgrades is off',
-    'server_claims: counts for nothing, for features.ed25519 is off',
+  expect(warningsFor({ upgrade: '2', server_claims: { ou: 'x' } }, off)).toEqual([
+    'upgrade: is ignored because features.upgrades is off',
+    'server_claims: is ignored because features.ed25519 is off',
   ]);
 });
 
-test('what agents refuse is told by key and file name, never by value', () => {
+test('warns about entries that agents reject, without quoting values', () => {
   const reply = {
     configuration: { a: 's3cret\nline', 'b=c': '1' },
     action_policies: { '../x.policy': '', 'x.txt': '' },
     opa_policies: { '.rego': '' },
   };
-  const found = odd(reply);
+  const found = warningsFor(reply);
   expect(found).toEqual([
-    'configuration: "a" holds a line break, and agents refuse that',
-    'configuration: "b=c" is no key of a settings file, and agents refuse that',
-    'action_policies: "../x.policy" is no file name that ends in .policy, and agents refuse that',
-    'action_policies: "x.txt" is no file name that ends in .policy, and agents refuse that',
-    'opa_policies: ".rego" is no file name that ends in .rego, and agents refuse that',
+    'configuration: "a" contains a line break; agents reject this',
+    'configuration: "b=c" is not a valid setting name; agents reject this',
+    'action_policies: "../x.policy" is not a file name that ends in .policy; agents reject this',
+    'action_policies: "x.txt" is not a file name that ends in .policy; agents reject this',
+    'opa_policies: ".rego" is not a file name that ends in .rego; agents reject this',
   ]);
   expect(found.join()).not.toContain('s3cret');
 });
 
-test('a configuration that leaves provisioning on is told, also where only the node’s token does', () => {
+test('warns if the configuration or the default in the token leaves provisioning on', () => {
   const path = 'configuration.plugin.choria.server.provision';
-  expect(odd({ configuration: { 'plugin.choria.server.provision': 'Yes' } })).toEqual([
+  expect(warningsFor({ configuration: { 'plugin.choria.server.provision': 'Yes' } })).toEqual([
     `${path}: leaves provisioning on: the node would refuse to restart (PROVISIONING_ENABLED)`,
   ]);
-  expect(odd({ configuration: { a: 'b' } })).toEqual([]);
-  expect(odd({ configuration: { a: 'b' } }, { provisioningByDefault: true })).toHaveLength(1);
-  expect(odd({ defer: true }, { provisioningByDefault: true })).toEqual([]);
+  expect(warningsFor({ configuration: { a: 'b' } })).toEqual([]);
+  expect(warningsFor({ configuration: { a: 'b' } }, { provisioningByDefault: true })).toHaveLength(1);
+  expect(warningsFor({ defer: true }, { provisioningByDefault: true })).toEqual([]);
 });
 
-test('there is an end to what is told', () => {
+test('limits the number of warnings', () => {
   const many = Object.fromEntries(Array.from({ length: 70 }, (_, index) => [`unknown_${index}`, 1]));
-  const found = odd(many);
+  const found = warningsFor(many);
   expect(found).toHaveLength(51);
   expect(found.at(-1)).toBe('and 20 more');
 });

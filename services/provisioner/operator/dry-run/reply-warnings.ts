@@ -1,5 +1,5 @@
-// What is odd about a helper's reply and would stop no run by itself: keys that are not known, that are spelled otherwise
-// or given twice, wishes that count for nothing, and what an agent would refuse. Pure.
+// Finds likely mistakes in a valid helper reply: unknown, miscased or duplicate keys, keys that have no effect, and
+// values that an agent would reject.
 
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { pathOf } from '../../helper/fields.js';
@@ -8,7 +8,7 @@ import type { HelperReply } from '../../model/helper.js';
 import type { RunFeatures } from '../../run/run-context.js';
 import { refusedByAgents } from './refused-by-agents.js';
 
-const mostShown = 50;
+const maxWarnings = 50;
 
 const replyKeys = [
   'identity',
@@ -28,7 +28,7 @@ const replyKeys = [
   'retry_after',
 ];
 
-/** The objects of the reply whose keys are fixed, by their path. */
+/** The known keys of each fixed-key object in the reply, by path. */
 const fixedObjects: ReadonlyMap<string, readonly string[]> = new Map([
   ['', replyKeys],
   ['server_claims', ['ou', 'exp', 'collectives', 'pub_subjects', 'permissions']],
@@ -37,25 +37,30 @@ const fixedObjects: ReadonlyMap<string, readonly string[]> = new Map([
 
 export interface WarningContext {
   readonly features: RunFeatures;
-  /** Whether the node is in provisioning mode unless its configuration says otherwise. */
+  /** True if the node is in provisioning mode unless its configuration disables it. */
   readonly provisioningByDefault: boolean;
 }
 
 /**
- * @param text what the helper wrote
- * @param reply what was understood
- * @returns sentences for people, each beginning with the path of a key; never values
+ * Returns human-readable warnings. Each starts with a key's path and never contains a value.
+ *
+ * @param text the helper's raw output
+ * @param reply the parsed output
  */
-export function replyWarnings(text: string, reply: HelperReply, circumstances: WarningContext): string[] {
+export function replyWarnings(text: string, reply: HelperReply, context: WarningContext): string[] {
   const root = parseJson(text);
-  const keys = root.type === 'object' ? oddKeys('', '', root.members) : [];
-  const found = [...keys, ...idleWishes(reply, circumstances.features), ...refusals(reply, circumstances)];
-  const more = found.length - mostShown;
-  return more > 0 ? [...found.slice(0, mostShown), `and ${more} more`] : found;
+  const keys = root.type === 'object' ? keyWarnings('', '', root.members) : [];
+  const found = [
+    ...keys,
+    ...ineffectiveKeyWarnings(reply, context.features),
+    ...agentWarnings(reply, context),
+  ];
+  const more = found.length - maxWarnings;
+  return more > 0 ? [...found.slice(0, maxWarnings), `and ${more} more`] : found;
 }
 
-/** @param path in lower case @param shown as the helper spelled it */
-function oddKeys(path: string, shown: string, members: readonly JsonMember[]): string[] {
+/** `path` is in lower case; `shown` is the same path as the helper spelled it. */
+function keyWarnings(path: string, shown: string, members: readonly JsonMember[]): string[] {
   const known = fixedObjects.get(path);
   if (known === undefined) return [];
   const seen = new Set<string>();
@@ -63,34 +68,35 @@ function oddKeys(path: string, shown: string, members: readonly JsonMember[]): s
     if (value.type === 'null') return [];
     const name = key.toLowerCase();
     const shownKey = pathOf(shown, key);
-    if (!known.includes(name))
-      return [`${shownKey}: is not known and counts for nothing${suggestion(key, known)}`];
-    const odd: string[] = [];
-    if (key !== name) odd.push(`${shownKey}: is read as ${name}`);
-    if (seen.has(name)) odd.push(`${shownKey}: is given more than once; the last counts`);
+    if (!known.includes(name)) return [`${shownKey}: is unknown and is ignored${suggestion(key, known)}`];
+    const warnings: string[] = [];
+    if (key !== name) warnings.push(`${shownKey}: is read as ${name}`);
+    if (seen.has(name)) warnings.push(`${shownKey}: is given more than once; the last value is used`);
     seen.add(name);
     const nested = path === '' ? name : `${path}.${name}`;
-    return value.type === 'object' ? [...odd, ...oddKeys(nested, shownKey, value.members)] : odd;
+    return value.type === 'object'
+      ? [...warnings, ...keyWarnings(nested, shownKey, value.members)]
+      : warnings;
   });
 }
 
-function idleWishes(reply: HelperReply, features: RunFeatures): string[] {
+function ineffectiveKeyWarnings(reply: HelperReply, features: RunFeatures): string[] {
   const { defer, shutdown, msg, retryAfterMs, upgrade, serverClaims } = reply;
-  const odd: string[] = [];
-  if (defer && shutdown) odd.push('shutdown: counts for nothing, for defer beats it');
-  if (!defer && retryAfterMs !== undefined) odd.push('retry_after: counts only with defer');
-  if (!defer && shutdown && msg === '') odd.push('msg: gives no reason for the shutdown');
+  const warnings: string[] = [];
+  if (defer && shutdown) warnings.push('shutdown: is ignored because defer takes precedence');
+  if (!defer && retryAfterMs !== undefined) warnings.push('retry_after: is ignored without defer');
+  if (!defer && shutdown && msg === '') warnings.push('msg: gives no reason for the shutdown');
   if (upgrade !== '' && !features.upgrades) {
-    odd.push('upgrade: counts for nothing, for features.upgrades is off');
+    warnings.push('upgrade: is ignored because features.upgrades is off');
   }
   if (serverClaims !== undefined && !features.ed25519) {
-    odd.push('server_claims: counts for nothing, for features.ed25519 is off');
+    warnings.push('server_claims: is ignored because features.ed25519 is off');
   }
-  if (reply.filesIgnored) odd.push('files: is ignored because features.files is off');
-  return odd;
+  if (reply.filesIgnored) warnings.push('files: is ignored because features.files is off');
+  return warnings;
 }
 
-/** Of a reply with which the node would be configured. */
-function refusals(reply: HelperReply, { provisioningByDefault }: WarningContext): string[] {
+/** Applies only to replies that would configure the node. */
+function agentWarnings(reply: HelperReply, { provisioningByDefault }: WarningContext): string[] {
   return reply.defer || reply.shutdown ? [] : refusedByAgents(reply, provisioningByDefault);
 }

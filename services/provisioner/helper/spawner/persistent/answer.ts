@@ -1,26 +1,26 @@
-// Finds the end of an answer in what a long-lived program writes: the first line end.
+// Finds the end of an answer, which is the first newline, in a persistent helper's output.
 
 const lineEnd = 0x0a;
 
-/** One answer as it comes in. It keeps none of it. */
+/** Tracks one answer as it arrives, without buffering it. */
 export class Answer {
   readonly #limit: number;
   #bytes = 0;
   #isComplete = false;
   #isAlone = true;
-  #mayBeTwo = false;
+  #isAmbiguous = false;
 
-  /** @param limit how many bytes the line may have */
+  /** @param limit the maximum line length in bytes */
   constructor(limit: number) {
     this.#limit = limit;
   }
 
-  /** Whether any byte of it has come. */
+  /** True once any byte has arrived. */
   get hasBegun(): boolean {
     return this.#bytes > 0 || this.#isComplete;
   }
 
-  /** Whether its line end has come. */
+  /** True once the newline has arrived. */
   get isComplete(): boolean {
     return this.#isComplete;
   }
@@ -29,17 +29,17 @@ export class Answer {
     return this.#bytes > this.#limit;
   }
 
-  /** Whether nothing at all came after its line end. */
+  /** True if no bytes followed the newline. */
   get isAlone(): boolean {
     return this.#isAlone;
   }
 
-  /** Whether what came after its line end is more than white space, so that nobody can say which is the answer. */
-  get mayBeTwo(): boolean {
-    return this.#mayBeTwo;
+  /** True if anything other than whitespace followed the newline, which makes the answer ambiguous. */
+  get isAmbiguous(): boolean {
+    return this.#isAmbiguous;
   }
 
-  /** Takes the next piece of what the program wrote, and returns the part of it that belongs to the line. */
+  /** Consumes a chunk of output and returns the part that belongs to the line. */
   push(chunk: Buffer): Buffer {
     if (this.#isComplete) {
       this.#pushExcess(chunk);
@@ -58,11 +58,11 @@ export class Answer {
   #pushExcess(chunk: Buffer): void {
     if (chunk.length === 0) return;
     this.#isAlone = false;
-    this.#mayBeTwo ||= !chunk.every(isWhiteSpace);
+    this.#isAmbiguous ||= !chunk.every(isWhiteSpace);
   }
 }
 
-/** As JSON has it. */
+/** Whitespace as defined by JSON. */
 function isWhiteSpace(byte: number): boolean {
   return byte === 0x20 || byte === 0x09 || byte === lineEnd || byte === 0x0d;
 }

@@ -1,5 +1,5 @@
-// One long-lived program: is given a line, is heard until it has answered with a line, and waits for the next. Whatever
-// else it does is its end: it is killed with its process group. Who is asked, and what is done then, is not known here.
+// One persistent helper process, which reads a line and answers with a line. Any protocol violation kills its process
+// group.
 
 import type { Clock, Timer } from '../../../../../shared/async/clock.js';
 import type { Launched } from '../launch.js';
@@ -15,28 +15,31 @@ import {
 } from '../protocol.js';
 import { Tail } from '../tail.js';
 import { Answer } from './answer.js';
-import { turn } from './turn.js';
+import { flushIo } from './flush-io.js';
 
-/** How long pipes may stay open without their process, and a process may go on without its pipes. */
-const closeMs = 500;
-/** How long a program that is not asked any more may take to end by itself. */
-const leaveMs = 1_000;
+/** How long the pipes may stay open after the process exits, or the process may run after a pipe closes. */
+const closeTimeoutMs = 500;
+/** How long an idle process has to exit after its stdin is closed. */
+const exitGraceMs = 1_000;
 
-/** Why it ends or is ended. */
+/** The reason that the process ended or was killed. */
 type Cause =
   | Exit
   | Closed
   | { readonly how: 'PROTOCOL_ERROR'; readonly fault?: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' }
   | { readonly how: 'TOO_LARGE' | 'TIMED_OUT' | 'KILLED' };
 
-/** What came of one question. */
+/** The result of one request. */
 export interface Outcome {
   readonly report: ProgramReport;
-  /** It may have ended before it was asked: it had answered others, and of this answer there is no byte. */
-  readonly mayNotHaveHeard: boolean;
+  /**
+   * True if the process may have ended before it read the request: it answered earlier ones and wrote nothing for this
+   * one.
+   */
+  readonly isRetryable: boolean;
 }
 
-interface Question {
+interface PendingRequest {
   readonly answer: Answer;
   output(chunk: Buffer): void;
   resolve(outcome: Outcome): void;
@@ -49,18 +52,18 @@ export class Coprocess {
   readonly #onGone: (loss: ProcessLoss | undefined) => void;
   #answered = 0;
   #answeredAt = Number.NEGATIVE_INFINITY;
-  /** Of what it wrote since its last answer. */
+  /** Stderr since the last answer. */
   #stderr = new Tail(maxStderrBytes);
-  #question: Question | undefined;
-  #isLeaving = false;
+  #request: PendingRequest | undefined;
+  #isStopping = false;
   #exit: Exit | undefined;
-  /** Why it ends, once that is settled; what comes after changes nothing. */
+  /** The first cause wins; later events do not change it. */
   #cause: Cause | undefined;
   #isGone = false;
-  /** Ends the wait for its pipes, or for itself. */
+  /** Limits the wait for the pipes to close or for the process to exit. */
   #timer: Timer | undefined;
 
-  /** @param onGone called once, when nothing is left of it */
+  /** @param onGone called once, when the process has ended and its pipes are released */
   constructor(
     launched: Launched,
     setup: Setup,
@@ -72,7 +75,7 @@ export class Coprocess {
     this.#clock = clock;
     this.#onGone = onGone;
     const { child, stdin, stdout, stderr } = launched;
-    stdout.on('data', (chunk: Buffer) => this.#hear(chunk));
+    stdout.on('data', (chunk: Buffer) => this.#onOutput(chunk));
     stderr.on('data', (chunk: Buffer) => this.#stderr.push(chunk));
     child.on('exit', (code, signal) => this.#exited({ how: 'EXITED', code, signal }));
     stdin.on('close', () => this.#closed('stdin'));
@@ -80,43 +83,43 @@ export class Coprocess {
     stderr.on('close', () => this.#goneIfClosed());
   }
 
-  /** Whether it waits for a question. */
+  /** True if the process can accept a request. */
   get isReady(): boolean {
     const { stdin, stdout } = this.#launched;
-    const isOver = this.#cause !== undefined || this.#exit !== undefined || this.#isLeaving;
-    return !isOver && this.#question === undefined && !stdout.closed && stdin.writable;
+    const isOver = this.#cause !== undefined || this.#exit !== undefined || this.#isStopping;
+    return !isOver && this.#request === undefined && !stdout.closed && stdin.writable;
   }
 
-  /** When it answered last: monotonic milliseconds. */
+  /** The time of the last answer, in monotonic milliseconds. */
   get answeredAt(): number {
     return this.#answeredAt;
   }
 
   /**
-   * Gives it a line; only where it is ready. Resolves with its answer, or once nothing is left of it.
+   * Sends a line. Requires `isReady`. Resolves when the process has answered or ended.
    *
-   * @param output called with each piece of the answer, without the line end
+   * @param output called with each chunk of the answer, excluding the newline
    */
   ask(line: Buffer, output: (chunk: Buffer) => void): Promise<Outcome> {
     return new Promise((resolve) => {
-      this.#question = { answer: new Answer(this.#setup.maxOutputBytes), output, resolve };
+      this.#request = { answer: new Answer(this.#setup.maxOutputBytes), output, resolve };
       this.#launched.stdin.write(line);
     });
   }
 
-  /** Kills it with its process group. */
+  /** Kills the process group. */
   kill(how: 'TIMED_OUT' | 'KILLED'): void {
     this.#end({ how });
   }
 
-  /** Lets it end by itself, if it works on nothing, and kills it where it does not. */
-  letGo(): void {
-    if (this.#question !== undefined) {
+  /** Kills a busy process. Closes the stdin of an idle one and kills it if it does not exit in time. */
+  stop(): void {
+    if (this.#request !== undefined) {
       this.kill('KILLED');
     } else {
-      this.#isLeaving = true;
+      this.#isStopping = true;
       this.#launched.stdin.end();
-      this.#wait(leaveMs, { how: 'KILLED' });
+      this.#wait(exitGraceMs, { how: 'KILLED' });
     }
   }
 
@@ -128,14 +131,14 @@ export class Coprocess {
     this.#launched.stdout.resume();
   }
 
-  #hear(chunk: Buffer): void {
+  #onOutput(chunk: Buffer): void {
     if (this.#cause !== undefined) return;
-    const question = this.#question;
-    if (question === undefined) {
+    const request = this.#request;
+    if (request === undefined) {
       this.#end({ how: 'PROTOCOL_ERROR' });
       return;
     }
-    const { answer } = question;
+    const { answer } = request;
     if (answer.isComplete) {
       answer.push(chunk);
       return;
@@ -145,46 +148,46 @@ export class Coprocess {
       this.#end({ how: 'TOO_LARGE' });
       return;
     }
-    if (part.length > 0) question.output(part);
+    if (part.length > 0) request.output(part);
     if (!answer.isComplete) return;
     if (this.#launched.stdin.writableLength > 0) {
-      // The rest of the question would be read as the next one.
+      // The unread part of the request would be taken for the next request.
       this.#end({ how: 'PROTOCOL_ERROR', fault: 'INPUT_NOT_READ' });
     } else {
-      // What it wrote besides, to stdout or stderr, may be there as well and belongs to this answer.
-      void turn().then(() => this.#answer(question));
+      // Read pending stdout and stderr first, because that output belongs to this answer.
+      void flushIo().then(() => this.#answer(request));
     }
   }
 
-  #answer(question: Question): void {
-    if (this.#question !== question || this.#cause !== undefined) return;
-    if (question.answer.mayBeTwo) {
+  #answer(request: PendingRequest): void {
+    if (this.#request !== request || this.#cause !== undefined) return;
+    if (request.answer.isAmbiguous) {
       this.#end({ how: 'PROTOCOL_ERROR', fault: 'MULTIPLE_LINES' });
       return;
     }
-    this.#question = undefined;
+    this.#request = undefined;
     this.#answered += 1;
     this.#answeredAt = this.#clock.monotonic();
     const report = this.#report({ how: 'ANSWERED' });
     this.#stderr = new Tail(maxStderrBytes);
     this.resume();
-    if (!question.answer.isAlone) this.#end({ how: 'PROTOCOL_ERROR' });
-    question.resolve({ report, mayNotHaveHeard: false });
+    if (!request.answer.isAlone) this.#end({ how: 'PROTOCOL_ERROR' });
+    request.resolve({ report, isRetryable: false });
   }
 
   #exited(exit: Exit): void {
     this.#exit = exit;
-    // Whoever is left of its group cannot be asked, and may hold its pipes.
+    // Remaining members of the group cannot serve requests and may hold the pipes open.
     killGroup(this.#launched.pid, true);
     if (this.#launched.stdout.closed) this.#end(exit);
-    else this.#wait(closeMs, exit);
+    else this.#wait(closeTimeoutMs, exit);
     this.#goneIfClosed();
   }
 
-  /** Pipes close a little before their process has exited, most often. */
+  /** Pipes usually close shortly before the exit event, so wait for it. */
   #closed(stream: 'stdin' | 'stdout'): void {
     if (this.#exit === undefined) {
-      if (!this.#isLeaving) this.#wait(closeMs, { how: 'CLOSED', stream });
+      if (!this.#isStopping) this.#wait(closeTimeoutMs, { how: 'CLOSED', stream });
     } else if (stream === 'stdout') {
       this.#end(this.#exit);
     }
@@ -198,17 +201,17 @@ export class Coprocess {
   }
 
   #end(cause: Cause): void {
-    const question = this.#question;
+    const request = this.#request;
     const hasAnswered =
-      question?.answer.isComplete === true && (cause.how === 'EXITED' || cause.how === 'CLOSED');
-    if (hasAnswered) this.#answer(question);
+      request?.answer.isComplete === true && (cause.how === 'EXITED' || cause.how === 'CLOSED');
+    if (hasAnswered) this.#answer(request);
     if (this.#cause !== undefined) return;
     this.#cause = cause;
     killGroup(this.#launched.pid, this.#exit !== undefined);
-    // What it still writes is not wanted, but only its end shows that nobody writes any more.
+    // Drain and discard further output: only EOF shows that all writers are gone.
     this.resume();
     this.#timer?.cancel();
-    this.#timer = this.#clock.setTimer(closeMs, () => this.#gone());
+    this.#timer = this.#clock.setTimer(closeTimeoutMs, () => this.#gone());
     this.#goneIfClosed();
   }
 
@@ -223,17 +226,17 @@ export class Coprocess {
     this.#timer?.cancel();
     this.#launched.release();
     const cause = this.#cause;
-    const isByItself = cause.how === 'EXITED' || cause.how === 'CLOSED';
-    const question = this.#question;
-    this.#question = undefined;
-    const mayNotHaveHeard = isByItself && this.#answered > 0 && question?.answer.hasBegun === false;
-    const isNobodysFailure = question === undefined || mayNotHaveHeard;
-    const isLoss = !this.#isLeaving && (isByItself || cause.how === 'PROTOCOL_ERROR') && isNobodysFailure;
+    const endedOnItsOwn = cause.how === 'EXITED' || cause.how === 'CLOSED';
+    const request = this.#request;
+    this.#request = undefined;
+    const isRetryable = endedOnItsOwn && this.#answered > 0 && request?.answer.hasBegun === false;
+    const failsNoRun = request === undefined || isRetryable;
+    const isLoss = !this.#isStopping && (endedOnItsOwn || cause.how === 'PROTOCOL_ERROR') && failsNoRun;
     const stderr = this.#stderr.toString();
     this.#onGone(
-      isLoss ? { cause, asked: question !== undefined, answered: this.#answered, stderr } : undefined,
+      isLoss ? { cause, asked: request !== undefined, answered: this.#answered, stderr } : undefined,
     );
-    question?.resolve({ report: this.#report(endOf(cause, this.#answered)), mayNotHaveHeard });
+    request?.resolve({ report: this.#report(endOf(cause, this.#answered)), isRetryable });
   }
 
   #report(end: ProgramEnd): ProgramReport {

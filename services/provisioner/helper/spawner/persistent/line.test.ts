@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { asLine } from './line.js';
 
-/** Everything that some reader takes for the end of a line. */
+/** Every character that a line reader might treat as a line ending. */
 const anyLineBreak = /[\n\v\f\r\x85\u2028\u2029]/;
 
-test('an object stays what it is, on one line, however it was written', () => {
+test('encodes JSON with any formatting as one equivalent line', () => {
   const text = fc.string({
     unit: fc.constantFrom('a', '"', '\\', '\n', '\r', '\u0085', '\u2028', '\u2029', '😀'),
   });

@@ -1,13 +1,11 @@
-// Makes one line of an input, for programs that read line by line.
+// Encodes a JSON input as a single line for persistent helpers.
 
-/** White space where they stand in JSON; some readers take a carriage return for the end of a line. */
+/** These are only whitespace in JSON. Some line readers treat a lone carriage return as a line ending. */
 const lineBreaks = /\r\n|[\r\n]/g;
-/** Allowed as they are in JSON's strings, and line ends to some readers, among them Node's readline. */
+/** These may appear unescaped in JSON strings, but some readers, including Node's readline, split lines on them. */
 const lineSeparators = /[\u0085\u2028\u2029]/g;
 
-/**
- * Writes JSON text as one line, with a line end. The text says what it said before; what is no JSON may not.
- */
+/** Returns JSON text as one newline-terminated line. The meaning is preserved only for valid JSON. */
 export function asLine(json: string): string {
   const text = json.trimEnd().replace(lineBreaks, ' ');
   return `${text.replace(lineSeparators, escaped)}\n`;

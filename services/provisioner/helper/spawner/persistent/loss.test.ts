@@ -13,7 +13,12 @@ test.each<[ProcessLoss['cause'], boolean, number, string]>([
     1,
     'a helper process exited with code 0 after 1 answer; another is started when it is needed',
   ],
-  [exited(3), true, 2, 'a helper process exited with code 3 after 2 answers; another is asked the same'],
+  [
+    exited(3),
+    true,
+    2,
+    'a helper process exited with code 3 after 2 answers; the request is retried on a new process',
+  ],
   [
     exited(null, 'SIGSEGV'),
     false,
@@ -24,7 +29,7 @@ test.each<[ProcessLoss['cause'], boolean, number, string]>([
     { how: 'CLOSED', stream: 'stdin' },
     true,
     7,
-    'a helper process closed its standard input after 7 answers; another is asked the same',
+    'a helper process closed its standard input after 7 answers; the request is retried on a new process',
   ],
   [
     outOfTurn,
@@ -32,11 +37,11 @@ test.each<[ProcessLoss['cause'], boolean, number, string]>([
     7,
     'a helper process wrote to standard output without being asked, after 7 answers, and was killed; another is started when it is needed',
   ],
-])('%o is told', (cause, asked, answered, said) => {
-  expect(describeLoss({ cause, asked, answered, stderr: '' })).toBe(said);
+])('describes %o', (cause, asked, answered, logged) => {
+  expect(describeLoss({ cause, asked, answered, stderr: '' })).toBe(logged);
 });
 
-test('only a program that ends with code 0 is in order', () => {
+test('only exit code 0 is a clean exit', () => {
   const isFine = (cause: ProcessLoss['cause']) =>
     isCleanExit({ cause, asked: false, answered: 1, stderr: '' });
   expect([exited(0), exited(1), exited(null, 'SIGTERM'), outOfTurn].map(isFine)).toEqual([

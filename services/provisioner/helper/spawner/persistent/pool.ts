@@ -1,5 +1,5 @@
-// The long-lived programs that there are: as many as were ever asked at once, started when they are needed. Who asks
-// sees to it that they are not too many.
+// Pool of persistent helper processes, started on demand. It grows to the peak number of concurrent requests, which the
+// caller must limit.
 
 import { type Clock, sleep } from '../../../../../shared/async/clock.js';
 import { launch } from '../launch.js';
@@ -7,14 +7,14 @@ import type { PipePool } from '../pipes.js';
 import type { Setup } from '../protocol.js';
 import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from '../source.js';
 import { Coprocess } from './coprocess.js';
+import { flushIo } from './flush-io.js';
 import { type CoprocessProvider, PersistentRequest } from './request.js';
-import { turn } from './turn.js';
 
 /**
- * How long a program is left alone after its answer. What it writes meanwhile is out of turn; once it has been asked
- * again, nobody could tell that from the next answer. It bounds one program to 500 answers a second.
+ * The minimum idle time after an answer. Extra output in this window is detected as a protocol error; later it would be
+ * indistinguishable from the next answer. This limits each process to 500 answers per second.
  */
-const restMs = 2;
+const minIdleMs = 2;
 
 export class CoprocessPool implements ProgramSource, CoprocessProvider {
   readonly #setup: Setup;
@@ -22,9 +22,9 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
   readonly #clock: Clock;
   readonly #groups: ProcessGroupListener;
   readonly #all = new Set<Coprocess>();
-  /** The one that has rested for longest first. */
-  readonly #resting: Coprocess[] = [];
-  /** One is started after the other, so that they share what it takes to make pipes. */
+  /** Ordered by idle time, longest first. */
+  readonly #idle: Coprocess[] = [];
+  /** Starts are serialised so that they share batches of pipes. */
   #lastStart: Promise<unknown> = Promise.resolve();
   #isClosed = false;
   #onEmpty: () => void = () => {};
@@ -42,12 +42,12 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
 
   async take(): Promise<Coprocess> {
     for (;;) {
-      const next = this.#resting.shift();
+      const next = this.#idle.shift();
       if (next === undefined) return this.takeFresh();
-      const left = next.answeredAt + restMs - this.#clock.monotonic();
+      const left = next.answeredAt + minIdleMs - this.#clock.monotonic();
       if (left > 0) await sleep(this.#clock, left);
-      // It may have ended, or spoken, and nobody has looked yet.
-      await turn();
+      // Process pending events first: the process may have exited or written unexpected output.
+      await flushIo();
       if (next.isReady) return next;
     }
   }
@@ -59,7 +59,7 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
   }
 
   putBack(coprocess: Coprocess): void {
-    if (coprocess.isReady) this.#resting.push(coprocess);
+    if (coprocess.isReady) this.#idle.push(coprocess);
   }
 
   async close(): Promise<void> {
@@ -67,13 +67,13 @@ export class CoprocessPool implements ProgramSource, CoprocessProvider {
     await this.#lastStart;
     await new Promise<void>((resolve) => {
       this.#onEmpty = resolve;
-      for (const coprocess of this.#all) coprocess.letGo();
+      for (const coprocess of this.#all) coprocess.stop();
       if (this.#all.size === 0) resolve();
     });
   }
 
   async #launch(): Promise<Coprocess> {
-    if (this.#isClosed) throw new Error('no program is started any more');
+    if (this.#isClosed) throw new Error('the helper pool is closed');
     const launched = await launch(this.#setup, await this.#pipes.take());
     const { pid } = launched;
     const coprocess = new Coprocess(launched, this.#setup, this.#clock, (loss) => {

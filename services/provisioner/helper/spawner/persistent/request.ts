@@ -1,5 +1,5 @@
-// One input on its way to an answer: asks a long-lived program that is ready, and another where that one turns out to
-// have ended before it was asked. The time limit is the input's, over both and over their start.
+// One request to a persistent helper. Retries once on a new process if the first may have ended before reading the
+// request. The timeout covers both attempts, including process startup.
 
 import type { Clock } from '../../../../../shared/async/clock.js';
 import { notStarted } from '../launch.js';
@@ -7,17 +7,17 @@ import type { ProgramReport } from '../protocol.js';
 import type { Program, ProgramEvents } from '../source.js';
 import type { Coprocess } from './coprocess.js';
 
-/** Where long-lived programs come from. */
+/** Lends out persistent processes. */
 export interface CoprocessProvider {
   /**
-   * Gives one that is ready, started where there is none.
+   * Returns an idle process, or starts one if there is none.
    *
-   * @throws the system's error where it cannot be started
+   * @throws the system error if the program cannot be started
    */
   take(): Promise<Coprocess>;
-  /** As take(), and one that has just been started. */
+  /** Like take(), but always starts a new process. */
   takeFresh(): Promise<Coprocess>;
-  /** Takes it back, whether it is of use or not. */
+  /** Returns a process to the pool. A process that is no longer ready is dropped. */
   putBack(coprocess: Coprocess): void;
 }
 
@@ -26,8 +26,8 @@ export class PersistentRequest implements Program {
   readonly #line: Buffer;
   readonly #events: ProgramEvents;
   #coprocess: Coprocess | undefined;
-  #release: ((fits: boolean) => void) | undefined;
-  /** Why no answer is wanted any more. */
+  #release: ((reusable: boolean) => void) | undefined;
+  /** Set once the request has timed out or been cancelled. */
   #stop: 'TIMED_OUT' | 'KILLED' | undefined;
 
   constructor(
@@ -67,7 +67,7 @@ export class PersistentRequest implements Program {
   async #ask(): Promise<ProgramReport> {
     try {
       const first = await this.#askOne(await this.#coprocesses.take());
-      if (!first.mayNotHaveHeard) return first.report;
+      if (!first.isRetryable) return first.report;
       const second = await this.#askOne(await this.#coprocesses.takeFresh());
       return second.report;
     } catch (error) {
@@ -78,14 +78,14 @@ export class PersistentRequest implements Program {
   async #askOne(coprocess: Coprocess) {
     if (this.#stop !== undefined) {
       this.#coprocesses.putBack(coprocess);
-      return { report: stopped(this.#stop), mayNotHaveHeard: false };
+      return { report: stopped(this.#stop), isRetryable: false };
     }
     this.#coprocess = coprocess;
     const outcome = await coprocess.ask(this.#line, (chunk) => this.#events.output(chunk));
     this.#coprocess = undefined;
     if (outcome.report.end.how === 'ANSWERED') {
-      this.#release = (fits) => {
-        if (fits) this.#coprocesses.putBack(coprocess);
+      this.#release = (reusable) => {
+        if (reusable) this.#coprocesses.putBack(coprocess);
         else coprocess.kill('KILLED');
       };
     }
