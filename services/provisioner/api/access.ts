@@ -1,4 +1,4 @@
-// Who may call which RPC of the provisioner (design, section 8, "Transport").
+// Lists the roles that may call each provisioner RPC.
 
 import type { AccessTable } from '../../../shared/grpc/server/access.js';
 

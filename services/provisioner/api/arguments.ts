@@ -1,14 +1,15 @@
-// Checks what callers send before anything is done with it: every field that is wrong is named.
+// Validates requests against a schema and reports every invalid field.
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import { type FieldViolation, RpcError } from '../../../shared/grpc/errors.js';
 
 /**
- * @returns what the request says, checked
- * @throws RpcError INVALID_ARGUMENT with each field that is wrong, in proto spelling
+ * Validates and parses a request.
+ *
+ * @throws RpcError INVALID_ARGUMENT, listing each invalid field by its proto name
  */
-export function checked<T>(schema: z.ZodType<T>, request: unknown): T {
+export function parseRequest<T>(schema: z.ZodType<T>, request: unknown): T {
   const parsed = schema.safeParse(request);
   if (parsed.success) return parsed.data;
   const violations = parsed.error.issues.map(({ path, message }) => ({
@@ -18,21 +19,21 @@ export function checked<T>(schema: z.ZodType<T>, request: unknown): T {
   throw invalid(violations);
 }
 
-/** The most entries of a list that selects something. */
-const mostChoices = 100;
+/** Maximum number of entries in a filter list. */
+const maxChoices = 100;
 
 /**
- * A list of what may be selected. One that is too long is refused as it is: a message has room for millions of entries,
- * and looking at each would keep everybody else waiting.
+ * Returns the schema of a filter list. The length is checked before the entries, because a message can hold
+ * millions of them and validating each would block other requests.
  */
 export function choices<T extends z.ZodType>(item: T) {
-  const isShort = (list: unknown) => Array.isArray(list) && list.length <= mostChoices;
+  const isShort = (list: unknown) => Array.isArray(list) && list.length <= maxChoices;
   return z
-    .custom<readonly z.input<T>[]>(isShort, { error: `expected at most ${mostChoices} entries` })
+    .custom<readonly z.input<T>[]>(isShort, { error: `expected at most ${maxChoices} entries` })
     .pipe(z.array(item));
 }
 
-/** The refusal of arguments that are wrong. */
+/** Builds the INVALID_ARGUMENT error for a list of field violations. */
 export function invalid(violations: readonly FieldViolation[]): RpcError {
   const message = violations.map(({ field, description }) => `${field}: ${description}`).join('; ');
   return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID', violations });

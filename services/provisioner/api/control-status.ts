@@ -1,4 +1,4 @@
-// Why an operator's call is refused, as statuses of gRPC.
+// Maps errors from operator commands to gRPC statuses, and identifies the caller.
 
 import { status } from '@grpc/grpc-js';
 import { RpcError } from '../../../shared/grpc/errors.js';
@@ -16,8 +16,8 @@ const codes: Readonly<Record<ControlErrorKind, status>> = {
   CONTENDED: status.ABORTED,
 };
 
-/** @throws RpcError where the work fails for a reason that its caller is to know; else what it throws */
-export async function toldToCaller<T>(work: () => T | Promise<T>): Promise<T> {
+/** Runs `work` and converts a ControlError or InputError to an RpcError. Other errors pass through. */
+export async function withRpcErrors<T>(work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
@@ -29,7 +29,7 @@ export async function toldToCaller<T>(work: () => T | Promise<T>): Promise<T> {
   }
 }
 
-/** Who calls, as far as is known: the name in their certificate, else where they call from. */
+/** Returns the name in the caller's certificate or, if there is none, the caller's address. */
 export function callerOf({ peerName, peerHost }: Pick<CallContext, 'peerName' | 'peerHost'>): string {
   return peerName || peerHost;
 }

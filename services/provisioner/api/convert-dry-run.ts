@@ -1,4 +1,4 @@
-// Dry runs of the helper as the API shows them: without private keys.
+// Converts the result of a helper dry run to its API form.
 
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
@@ -11,10 +11,10 @@ import type { NodeFile } from '../../../shared/model/node-files.js';
 import type { HelperReply } from '../model/helper.js';
 import type { DryRun } from '../operator/dry-run/dry-run.js';
 
-/** Where there is no exit code. */
+/** Reported if the helper has no exit code. */
 const noExitCode = -1;
 
-/** The answer to TestHelper. What private key the helper gave is left out; that it gave one is said. */
+/** Builds the TestHelper response. It shows whether the helper returned a private key, but never the key. */
 export function toTestHelperResponse(run: DryRun): TestHelperResponse {
   const { helperRun, reply } = run;
   return {

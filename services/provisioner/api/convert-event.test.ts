@@ -8,19 +8,19 @@ import { eventEncoder } from './convert-event.js';
 const encode = eventEncoder({ site: 'lab', provisioner: 'p1' });
 const at = Date.UTC(2030, 0, 1);
 
-/** Whether a field is as it is where nobody has set it. */
+/** Returns true if a field has its protobuf default value. */
 function isEmpty(value: unknown): boolean {
   if (Array.isArray(value) || value instanceof Uint8Array) return value.length === 0;
   return value === undefined || value === '' || value === false || value === 0 || value === 0n;
 }
 
-function told(what: ProvisioningEvent): Event {
-  return Event.decode(encode(what, { sequence: 7, id: 'an-id', at }));
+function roundTrip(sample: ProvisioningEvent): Event {
+  return Event.decode(encode(sample, { sequence: 7, id: 'an-id', at }));
 }
 
-describe('an event as it is told', () => {
+describe('an encoded event', () => {
   it.each(Object.values(sampleEvents()))('says what happened: $type', (sample) => {
-    const { details, type, ...envelope } = told(sample);
+    const { details, type, ...envelope } = roundTrip(sample);
     expect(envelope).toEqual({
       sequence: 7n,
       id: 'an-id',
@@ -35,7 +35,7 @@ describe('an event as it is told', () => {
     expect(details?.$case).toBe(camel);
   });
 
-  /** With a value in each field, whatever sense it makes. */
+  /** Events with every field set, even if the combination is unrealistic. */
   const full: readonly ProvisioningEvent[] = Object.values({
     ...sampleEvents(),
     RUN_STARTED: event('RUN_STARTED', { failuresInRow: 2 }),
@@ -52,37 +52,39 @@ describe('an event as it is told', () => {
   });
 
   it.each(full)('fills every field of its details: $type', (sample) => {
-    const fields = Object.entries(told(sample).details?.value ?? {});
+    const fields = Object.entries(roundTrip(sample).details?.value ?? {});
     expect(fields).not.toEqual([]);
     expect(fields.filter(([, value]) => isEmpty(value))).toEqual([]);
   });
 
-  it('says how a run ended, and until when its host is as it is', () => {
-    expect(told(event('RUN_FINISHED')).details?.value).toMatchObject({
+  it("contains the run's outcome and the end of the host's next state", () => {
+    expect(roundTrip(event('RUN_FINISHED')).details?.value).toMatchObject({
       outcome: Outcome.PROVISIONED,
       nextStateUntil: new Date(at + 60_000),
       failuresInARow: 0,
     });
   });
 
-  it('says when a node that keeps coming back may be tried again', () => {
-    expect(told(event('PROVISION_LOOP')).details?.value).toMatchObject({ until: new Date(at + 120_000) });
+  it('contains the end of the backoff for a provisioning loop', () => {
+    expect(roundTrip(event('PROVISION_LOOP')).details?.value).toMatchObject({
+      until: new Date(at + 120_000),
+    });
   });
 
-  it('is whole after one that could not be told', () => {
+  it('is intact after another event failed to encode', () => {
     const broken = { ...event('STEP_COMPLETED'), tries: 0.5 };
-    expect(() => told(broken)).toThrow();
-    expect(told(event('PAUSED'))).toMatchObject({ type: EventType.PAUSED, id: 'an-id' });
+    expect(() => roundTrip(broken)).toThrow();
+    expect(roundTrip(event('PAUSED'))).toMatchObject({ type: EventType.PAUSED, id: 'an-id' });
   });
 
   it('has the digest as bytes', () => {
-    const { details } = told(event('NODE_CONFIRMED'));
+    const { details } = roundTrip(event('NODE_CONFIRMED'));
     expect(details?.value).toMatchObject({ configurationDigest: Buffer.alloc(32, 0xab) });
   });
 
-  it('cuts texts at 4 KiB, and never within a character', () => {
+  it('truncates text to 4 KiB without splitting a character', () => {
     for (const letter of ['a', 'ö', '語', '🚢']) {
-      const { details } = told(event('STEP_FAILED', { message: letter.repeat(5_000) }));
+      const { details } = roundTrip(event('STEP_FAILED', { message: letter.repeat(5_000) }));
       const value = details?.$case === 'stepFailed' ? details.value : undefined;
       expect(value?.step).toBe(Step.CONFIGURE);
       const message = value?.message ?? '';

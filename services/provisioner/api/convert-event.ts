@@ -1,4 +1,4 @@
-// Events as they are told to other services: the log keeps them in this form, so that nobody makes it twice.
+// Serialises provisioning events. The event log stores them in wire format, so each is encoded only once.
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import {
@@ -12,7 +12,7 @@ import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { EncodeEvent } from '../events/log/event-log.js';
 import type { ProvisioningEvent } from '../model/event.js';
 
-/** Who tells events. */
+/** Identifies the provisioner that emits the events. */
 export interface EventOrigin {
   readonly site: string;
   /** This provisioner's instance id. */
@@ -21,15 +21,15 @@ export interface EventOrigin {
 
 type Details = NonNullable<Event['details']>;
 
-/** The most of a text that is told, in bytes. */
-const mostTextBytes = 4096;
+/** Text fields are truncated to this length. */
+const maxTextBytes = 4096;
 
-/** @returns what makes serialised slipway.provisioner.v1.Event */
+/** Returns a function that serialises an event as slipway.provisioner.v1.Event. */
 export function eventEncoder({ site, provisioner }: EventOrigin): EncodeEvent {
-  // Writes one event after the other into the memory that it has: a new one would grow its own each time.
+  // One writer is reused, because a new one would have to grow its buffer for every event.
   let writer = new BinaryWriter();
   return (event, { sequence, id, at }) => {
-    const told = {
+    const message = {
       sequence: BigInt(sequence),
       id,
       time: toTimestamp(at),
@@ -41,9 +41,9 @@ export function eventEncoder({ site, provisioner }: EventOrigin): EncodeEvent {
       details: detailsOf(event, at),
     };
     try {
-      return Event.encode(told, writer).finish();
+      return Event.encode(message, writer).finish();
     } catch (error) {
-      // It may hold half of an event.
+      // The writer may contain a partial event.
       writer = new BinaryWriter();
       throw error;
     }
@@ -61,7 +61,7 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       return { $case: 'hostDropped', value: { count: BigInt(count), examples: [...examples] } };
     }
     case 'HOST_RELEASED': {
-      const value = { cause: ReleaseCause[event.cause], message: cut(event.message) };
+      const value = { cause: ReleaseCause[event.cause], message: truncate(event.message) };
       return { $case: 'hostReleased', value };
     }
     case 'RUN_STARTED': {
@@ -88,7 +88,10 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
     case 'ACTIVATION_FAILED': {
       const { message, failuresInRow: failuresInARow, backoffMs } = event;
       const nextAttemptAt = backoffMs === undefined ? undefined : toTimestamp(at + backoffMs);
-      return { $case: 'activationFailed', value: { message: cut(message), failuresInARow, nextAttemptAt } };
+      return {
+        $case: 'activationFailed',
+        value: { message: truncate(message), failuresInARow, nextAttemptAt },
+      };
     }
     case 'PROVISION_LOOP': {
       const { times, withinMs, backoffMs } = event;
@@ -100,12 +103,12 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       return { $case: 'nodeConflict', value: { address, bootId, newcomerAddress, newcomerBootId } };
     }
     case 'PAUSED':
-      return { $case: 'paused', value: { by: cut(event.by), message: cut(event.message) } };
+      return { $case: 'paused', value: { by: truncate(event.by), message: truncate(event.message) } };
     case 'RESUMED':
-      return { $case: 'resumed', value: { by: cut(event.by), message: cut(event.message) } };
+      return { $case: 'resumed', value: { by: truncate(event.by), message: truncate(event.message) } };
     case 'BREAKER_OPENED': {
       const { failures, reason, message } = event;
-      return { $case: 'breakerOpened', value: { failures, reason, message: cut(message) } };
+      return { $case: 'breakerOpened', value: { failures, reason, message: truncate(message) } };
     }
     case 'BREAKER_CLOSED':
       return { $case: 'breakerClosed', value: { after: toDuration(event.afterMs) } };
@@ -115,7 +118,15 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
 function stepFailed(event: Extract<ProvisioningEvent, { type: 'STEP_FAILED' }>) {
   const { step, attempt, code, reason, message, willRetry, durationMs } = event;
   const duration = toDuration(durationMs);
-  return { step: Step[step], attempt, code, reason: cut(reason), message: cut(message), willRetry, duration };
+  return {
+    step: Step[step],
+    attempt,
+    code,
+    reason: truncate(reason),
+    message: truncate(message),
+    willRetry,
+    duration,
+  };
 }
 
 function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>, at: number) {
@@ -123,7 +134,7 @@ function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>
   return {
     outcome: Outcome[outcome],
     reason,
-    message: cut(message),
+    message: truncate(message),
     duration: toDuration(durationMs),
     nextState: HostState[nextState],
     nextStateUntil: nextStateMs === undefined ? undefined : toTimestamp(at + nextStateMs),
@@ -132,13 +143,13 @@ function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>
   };
 }
 
-/** What nodes and helpers say has no bound of its own; what is kept of it has. */
-function cut(text: string): string {
-  if (text.length * 3 <= mostTextBytes) return text;
+/** Truncates text to `maxTextBytes`. Messages from nodes and helpers can be of any length. */
+function truncate(text: string): string {
+  if (text.length * 3 <= maxTextBytes) return text;
   const bytes = Buffer.from(text);
-  if (bytes.length <= mostTextBytes) return text;
-  let end = mostTextBytes - Buffer.byteLength('…');
-  // Not within a character.
+  if (bytes.length <= maxTextBytes) return text;
+  let end = maxTextBytes - Buffer.byteLength('…');
+  // Avoid splitting a UTF-8 character.
   while (((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
   return `${bytes.toString('utf8', 0, end)}…`;
 }

@@ -1,4 +1,4 @@
-// Hosts, their runs and their waits as the API shows them.
+// Converts hosts, runs and waits to their API form.
 
 import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import {
@@ -16,21 +16,21 @@ import type { Wait as DomainWait } from '../status/waits/wait.js';
 
 const none = Buffer.alloc(0);
 
-/** A host, and of its last run what tells how it ended. */
+/** Converts a host, including the result of its last run. */
 export function toHost(host: HostSummary): Host {
   const { certificateSha256, lastRun } = host;
   return {
     identity: host.identity,
     state: HostState[host.state],
-    stateSince: moment(host.since),
-    stateUntil: moment(host.until),
+    stateSince: optionalTimestamp(host.since),
+    stateUntil: optionalTimestamp(host.until),
     address: host.address,
     bootId: host.bootId ?? '',
     version: host.version,
     certificateSha256: certificateSha256 === '' ? none : Buffer.from(certificateSha256, 'hex'),
     discovery: host.discovery,
-    admittedAt: moment(host.admittedAt),
-    lastSightedAt: moment(host.lastSightedAt),
+    admittedAt: optionalTimestamp(host.admittedAt),
+    lastSightedAt: optionalTimestamp(host.lastSightedAt),
     queuePlace: host.queuePlace,
     runId: host.runId ?? '',
     step: toStep(host.step),
@@ -42,7 +42,7 @@ export function toHost(host: HostSummary): Host {
   };
 }
 
-/** A run, of which outcome and reason are not set while it goes on. */
+/** Converts a run. Outcome and reason are unset while the run is in progress. */
 export function toRun(run: RunDetails): Run {
   const { confirmed } = run;
   return {
@@ -57,15 +57,15 @@ export function toRun(run: RunDetails): Run {
     lastStep: toStep(run.lastStep),
     unsettled: run.unsettled,
     confirmation: Confirmation[confirmed?.state ?? 'UNSPECIFIED'],
-    confirmationAt: moment(confirmed?.at),
+    confirmationAt: optionalTimestamp(confirmed?.at),
     earlier: run.earlier === true,
     activationMessage: run.activationMessage,
   };
 }
 
-/** What a host waits for, and until when at the latest, where that is known. */
+/** Converts a wait. `until` is its latest end, if known. */
 export function toWait({ cause, until, message }: DomainWait): Wait {
-  return { cause: WaitCause[cause], until: moment(until), message };
+  return { cause: WaitCause[cause], until: optionalTimestamp(until), message };
 }
 
 function toStep(step: StepName | undefined): Step {
@@ -76,6 +76,6 @@ function toOutcome(outcome: OutcomeKind | undefined): Outcome {
   return Outcome[outcome ?? 'UNSPECIFIED'];
 }
 
-function moment(ms: number | undefined): Date | undefined {
+function optionalTimestamp(ms: number | undefined): Date | undefined {
   return ms === undefined ? undefined : toTimestamp(ms);
 }

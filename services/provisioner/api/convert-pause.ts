@@ -1,17 +1,17 @@
-// An operator's pause as the API shows it, in the status and in the answers to Pause and Resume.
+// Converts the pause state to its API form for GetStatus, Pause and Resume.
 
 import type { PauseStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { PauseRecord } from '../store/pause-store.js';
 
-/** @param note undefined where no operator has paused the provisioner */
-export function toPauseStatus(note: PauseRecord | undefined): PauseStatus {
+/** Converts the pause record, which is undefined if no operator has paused the provisioner. */
+export function toPauseStatus(record: PauseRecord | undefined): PauseStatus {
   return {
-    paused: note !== undefined,
-    byOperator: note !== undefined,
+    paused: record !== undefined,
+    byOperator: record !== undefined,
     notLeader: false,
-    since: note === undefined ? undefined : toTimestamp(note.since),
-    by: note?.by ?? '',
-    message: note?.message ?? '',
+    since: record === undefined ? undefined : toTimestamp(record.since),
+    by: record?.by ?? '',
+    message: record?.message ?? '',
   };
 }

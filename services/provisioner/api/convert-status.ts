@@ -1,4 +1,4 @@
-// How the provisioner does, as the API shows it.
+// Converts the provisioner's status to its API form.
 
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
@@ -15,7 +15,9 @@ import type { CredentialState } from '../status/credentials.js';
 import type { EventLogStatus, ProvisionerStatus } from '../status/status.js';
 import { toPauseStatus } from './convert-pause.js';
 
-/** The answer to GetStatus. What it is not set up with, an event log or a deadline, is not set. */
+/**
+ * Builds the GetStatus response. Fields that do not apply, such as a missing event log or expiry, are unset.
+ */
 export function toStatus(status: ProvisionerStatus): GetStatusResponse {
   const { readiness, fleet, bounds, confirmations } = status;
   return {

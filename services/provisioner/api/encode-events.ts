@@ -1,5 +1,5 @@
-// Messages with events in them, from events that are serialised already: nobody decodes them on the way. What the
-// tags below say, events.proto says: WatchEventsResponse.events, EventBatch and ListEventsResponse.
+// Builds responses from events that are already serialised, without decoding them. The field numbers below
+// must match WatchEventsResponse, EventBatch and ListEventsResponse in events.proto.
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import {
@@ -56,7 +56,7 @@ function encodeResponse(response: WatchEventsResponse): Buffer {
   return Buffer.from(WatchEventsResponse.encode(response).finish());
 }
 
-/** @param logId of the log that is served; a replaced one is named by the gap itself */
+/** @param logId ID of the current log; a LOG_REPLACED gap carries the old log's ID instead */
 function toGap(logId: string, gap: Gap | LogReplaced): WireGap {
   return {
     logId: gap.reason === 'LOG_REPLACED' ? gap.logId : logId,

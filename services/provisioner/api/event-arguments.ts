@@ -1,4 +1,4 @@
-// What callers of the event service send, checked and in the words of the log.
+// Schemas for the position and filter arguments of the event service.
 
 import { z } from 'zod';
 import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
@@ -10,7 +10,9 @@ import { identityPrefixArgument, invalidIdentityMessage } from './identity-argum
 
 const uuidPattern = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-/** Where a watch may start after. A sequence that JavaScript does not hold exactly is beyond every log. */
+/**
+ * The position after which a watch starts. Rounding a sequence above 2^53 is harmless: no log is that long.
+ */
 export const positionSchema = z.object({
   logId: z
     .string()
@@ -19,7 +21,7 @@ export const positionSchema = z.object({
   sequence: z.bigint().min(0n, 'expected 0 or more').transform(Number),
 });
 
-/** Which events; nothing means all. */
+/** The event filter. If it is absent, all events match. */
 export const filterSchema = z
   .object({
     types: choices(named(EventType, 'type')).transform((types) => new Set<string>(types)),
@@ -33,13 +35,13 @@ export const filterSchema = z
 
 type Names<E> = Exclude<keyof E, 'UNSPECIFIED' | 'UNRECOGNIZED'>;
 
-/** The name of a number of an enum, other than UNSPECIFIED. */
-function named<const E extends Readonly<Record<string, number>>>(numbers: E, what: string) {
+/** Returns a schema that maps an enum number to its name. Rejects UNSPECIFIED and unknown numbers. */
+function named<const E extends Readonly<Record<string, number>>>(numbers: E, label: string) {
   const names = new Map(Object.entries(numbers).map(([name, number]) => [number, name]));
   return z.number().transform((number, context): Names<E> => {
     const name = number > 0 ? names.get(number) : undefined;
     if (name !== undefined) return name as Names<E>;
-    context.addIssue({ code: 'custom', message: `${number} is no ${what}` });
+    context.addIssue({ code: 'custom', message: `${number} is no ${label}` });
     return z.NEVER;
   });
 }

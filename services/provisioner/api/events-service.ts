@@ -1,4 +1,4 @@
-// What other services ask about what happened (design, section 10): slipway.provisioner.v1.ProvisioningEventService.
+// Implements slipway.provisioner.v1.ProvisioningEventService.
 
 import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
@@ -25,20 +25,20 @@ export interface EventsServiceOptions {
 }
 
 export interface EventsService extends ServedService {
-  /** Watches that are open. */
+  /** Number of open watches. */
   readonly subscribers: number;
   close(): void;
 }
 
-const asItIs = (bytes: Buffer) => bytes;
+const passThrough = (bytes: Buffer) => bytes;
 
-/** The service, but that its answers are written as bytes: events go out as they are in the log. */
+/** The service definition without response serialisation: handlers return the bytes stored in the log. */
 const definition = {
-  watchEvents: { ...ProvisioningEventServiceService.watchEvents, responseSerialize: asItIs },
-  listEvents: { ...ProvisioningEventServiceService.listEvents, responseSerialize: asItIs },
+  watchEvents: { ...ProvisioningEventServiceService.watchEvents, responseSerialize: passThrough },
+  listEvents: { ...ProvisioningEventServiceService.listEvents, responseSerialize: passThrough },
 } as const;
 
-/** Makes the service. */
+/** Creates the event service. */
 export function provisioningEventService(options: EventsServiceOptions): EventsService {
   const { events, clock, log } = options;
   const turns = new TimeSlicer(clock);
@@ -48,11 +48,11 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
     implementation: {
       watchEvents: serverStream<WatchEventsRequest, Buffer>(
         log,
-        (request, { signal }, write) => toldToCaller(() => watches.serve(request, signal, write)),
+        (request, { signal }, write) => withRpcErrors(() => watches.serve(request, signal, write)),
         { buffered: false },
       ),
       listEvents: unary(log, (request: ListEventsRequest, { signal }) =>
-        toldToCaller(() => listEvents({ log: events, turns }, request, signal)),
+        withRpcErrors(() => listEvents({ log: events, turns }, request, signal)),
       ),
     },
     access: eventsAccess,
@@ -65,13 +65,15 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
 
 const unreadable = 'the event log cannot be read at this moment: try again';
 
-/** For a moment nothing can be read: after a write that failed, the log's file is opened anew. */
-async function toldToCaller<T>(work: () => Promise<T>): Promise<T> {
+/**
+ * Maps a StoreError to UNAVAILABLE. The log is briefly unreadable while it is reopened after a failed write.
+ */
+async function withRpcErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    const told = { reason: 'LOG_UNREADABLE', retryAfterMs: 1000, cause: error };
-    throw new RpcError(status.UNAVAILABLE, unreadable, told);
+    const details = { reason: 'LOG_UNREADABLE', retryAfterMs: 1000, cause: error };
+    throw new RpcError(status.UNAVAILABLE, unreadable, details);
   }
 }

@@ -1,4 +1,4 @@
-// GetHost: one host, its runs, and what it waits for.
+// GetHost handler: returns one host with its runs and waits.
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
@@ -10,7 +10,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
 import type { Overview } from '../status/overview.js';
 import type { ProvisionerStatus } from '../status/status.js';
-import { checked } from './arguments.js';
+import { parseRequest } from './arguments.js';
 import { toHost, toRun, toWait } from './convert-host.js';
 import { identityArgument } from './identity-argument.js';
 import type { HistoryLoader } from './load-history.js';
@@ -23,9 +23,9 @@ export function getHost(
   loadHistory: HistoryLoader,
   request: GetHostRequest,
 ): GetHostResponse {
-  const { identity } = checked(requestSchema, request);
+  const { identity } = parseRequest(requestSchema, request);
   const account = overview.hosts.of(identity, loadHistory);
-  if (account === undefined) throw unknown(identity, overview.status());
+  if (account === undefined) throw notFoundError(identity, overview.status());
   const { host, waits, runs } = account;
   return {
     host: toHost(host),
@@ -35,8 +35,8 @@ export function getHost(
   };
 }
 
-/** A node may be there and not be known: whatever keeps nodes out is said. */
-function unknown(identity: string, { pause, readiness, dropped }: ProvisionerStatus): RpcError {
+/** Builds the NOT_FOUND error. The node may exist, so the message lists anything that blocks admission. */
+function notFoundError(identity: string, { pause, readiness, dropped }: ProvisionerStatus): RpcError {
   const reasons = [
     'it was not sighted since the provisioner started, and the event log has nothing of it; ask discovery whether it is there (slipway nodes)',
     ...(pause === undefined ? [] : ['the provisioner is paused and admits no host']),

@@ -1,4 +1,4 @@
-// The past of a node out of its events, as it would be remembered had one provisioner seen them all.
+// Rebuilds a node's history from its events, including those of previous provisioner processes.
 
 import { type Event, QueueCause, ReleaseCause } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
@@ -15,9 +15,11 @@ import {
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 /**
- * @param events oldest first; the oldest may be missing
- * @param instance id of the provisioner that asks: runs of others are earlier ones
- * @returns undefined where they tell nothing of runs or of how its record ended
+ * Replays a node's events into a history.
+ *
+ * @param events oldest first; the oldest ones may have expired
+ * @param instance this provisioner's instance ID; runs of other instances are marked `earlier`
+ * @returns undefined if the events contain no run and no host record
  */
 export function historyFromEvents(
   identity: Identity,
@@ -27,31 +29,31 @@ export function historyFromEvents(
   const runs = new Map<string, Writable<RunRecord>>();
   let released: ReleasedHost | undefined;
   for (const event of events) {
-    if (event.details?.$case === 'runStarted') runs.set(event.runId, begun(event, instance));
+    if (event.details?.$case === 'runStarted') runs.set(event.runId, startedRun(event, instance));
     const run = runs.get(event.runId);
-    if (run !== undefined) go(run, event);
-    released = leftAfter(event, released);
+    if (run !== undefined) applyEvent(run, event);
+    released = hostAfter(event, released);
   }
   if (released === undefined && runs.size === 0) return undefined;
   const newest = [...runs.values()].reverse().slice(0, maxRunsPerHost);
   return { identity, runs: newest, released, loop: undefined, conflict: undefined };
 }
 
-function begun(event: Event, instance: string): RunRecord {
+function startedRun(event: Event, instance: string): RunRecord {
   const { fence = 0n, bootId = '' } = event.details?.$case === 'runStarted' ? event.details.value : {};
   return {
-    // What is in the log was checked when it was written.
+    // The casts are safe: the values were validated before they were logged.
     runId: event.runId as RunId,
     fence,
     bootId: bootId as BootId,
-    startedAt: momentOf(event) ?? 0,
+    startedAt: timeOf(event) ?? 0,
     ...unfinishedRunDefaults,
     ...(event.provisioner !== instance && { earlier: true }),
   };
 }
 
-/** Has the run come as far as the event tells. */
-function go(run: Writable<RunRecord>, event: Event): void {
+/** Updates the run record with one of the run's events. */
+function applyEvent(run: Writable<RunRecord>, event: Event): void {
   const { details } = event;
   switch (details?.$case) {
     case 'stepCompleted':
@@ -68,21 +70,21 @@ function go(run: Writable<RunRecord>, event: Event): void {
     case 'nodeConfirmed':
     case 'confirmationMissed':
       run.confirmation = details.$case === 'nodeConfirmed' ? 'CONFIRMED' : 'MISSED';
-      run.confirmationAt = momentOf(event);
+      run.confirmationAt = timeOf(event);
       return;
     case 'activationFailed':
       run.confirmation = 'ACTIVATION_FAILED';
-      run.confirmationAt = momentOf(event);
+      run.confirmationAt = timeOf(event);
       run.activationMessage = details.value.message;
       return;
     default:
   }
 }
 
-/** The host as it is known after the event; it has left, unless it is told of again. */
-function leftAfter(event: Event, released: ReleasedHost | undefined): ReleasedHost | undefined {
+/** Returns the host's last known details after the event. Queueing or running the host clears its release. */
+function hostAfter(event: Event, released: ReleasedHost | undefined): ReleasedHost | undefined {
   const { details } = event;
-  const known = { ...(released ?? unknown), cause: undefined, at: undefined };
+  const known = { ...(released ?? emptyHost), cause: undefined, at: undefined };
   switch (details?.$case) {
     case 'hostQueued': {
       const { cause, address, bootId } = details.value;
@@ -92,8 +94,8 @@ function leftAfter(event: Event, released: ReleasedHost | undefined): ReleasedHo
         ...known,
         address,
         bootId: bootId as BootId,
-        ...(isNew && { admittedAt: momentOf(event) }),
-        ...(isSighted && { lastSightedAt: momentOf(event) }),
+        ...(isNew && { admittedAt: timeOf(event) }),
+        ...(isSighted && { lastSightedAt: timeOf(event) }),
       };
     }
     case 'runStarted': {
@@ -102,14 +104,14 @@ function leftAfter(event: Event, released: ReleasedHost | undefined): ReleasedHo
     }
     case 'hostReleased': {
       const cause = nameOf(ReleaseCause, details.value.cause) as ReleasedHost['cause'];
-      return { ...(released ?? unknown), cause, at: momentOf(event) };
+      return { ...(released ?? emptyHost), cause, at: timeOf(event) };
     }
     default:
       return released;
   }
 }
 
-const unknown: ReleasedHost = {
+const emptyHost: ReleasedHost = {
   cause: undefined,
   at: undefined,
   address: '',
@@ -121,13 +123,13 @@ const unknown: ReleasedHost = {
   lastSightedAt: undefined,
 };
 
-function momentOf({ time }: Event): number | undefined {
+function timeOf({ time }: Event): number | undefined {
   return time?.getTime();
 }
 
 type Name<Enum> = Exclude<keyof Enum, 'UNSPECIFIED' | 'UNRECOGNIZED'>;
 
-/** @returns undefined for what is not set, or was written by a later version */
+/** @returns undefined if the value is unset or was written by a later version */
 function nameOf<Enum extends Readonly<Record<string, number>>>(
   names: Enum,
   value: number,

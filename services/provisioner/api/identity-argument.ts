@@ -1,13 +1,13 @@
-// The identity that a request names, or how it begins: folded like everywhere else.
+// Schemas for identity and identity prefix arguments. Both convert to lower case.
 
 import { z } from 'zod';
 import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 
-const longestIdentity = 253;
+const maxIdentityLength = 253;
 
-export const invalidIdentityMessage = `is no identity: 1 to ${longestIdentity} of a-z, 0-9, dot, hyphen and underscore`;
+export const invalidIdentityMessage = `is no identity: 1 to ${maxIdentityLength} of a-z, 0-9, dot, hyphen and underscore`;
 
-/** An identity in lower case; what is none is refused with what one looks like. */
+/** A required identity. The error message describes the valid format. */
 export const identityArgument = z.string().transform((text, context): Identity => {
   const identity = parseIdentity(text);
   if (identity !== undefined) return identity;
@@ -16,8 +16,8 @@ export const identityArgument = z.string().transform((text, context): Identity =
   return z.NEVER;
 });
 
-/** How the identities begin that a request selects. A watch holds it as long as it lasts. */
+/** An identity prefix. Its length is limited because a watch keeps it in memory until the watch ends. */
 export const identityPrefixArgument = z
   .string()
-  .max(longestIdentity, `is longer than any identity: at most ${longestIdentity} characters`)
+  .max(maxIdentityLength, `is longer than any identity: at most ${maxIdentityLength} characters`)
   .transform((prefix) => prefix.toLowerCase());

@@ -1,5 +1,5 @@
-// ListEvents: the log page by page. A token names the log and the place in it, so that a page of another log is not
-// taken for the next one.
+// ListEvents handler: pages through the event log. The page token contains the log ID as well as the cursor,
+// so a token from a replaced log is rejected.
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
@@ -8,7 +8,7 @@ import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { type Cursor, firstCursor, list } from '../events/watch/listing.js';
 import type { EventLogReader, Order } from '../model/log-reader.js';
-import { checked, invalid } from './arguments.js';
+import { invalid, parseRequest } from './arguments.js';
 import { encodePage } from './encode-events.js';
 import { filterSchema } from './event-arguments.js';
 import { pageSizeArgument } from './page-size-argument.js';
@@ -29,9 +29,9 @@ export async function listEvents(
   request: ListEventsRequest,
   signal: AbortSignal,
 ): Promise<Buffer> {
-  const { pageSize: size, pageToken, filter, newestFirst: order } = checked(requestSchema, request);
-  const place = pageToken === '' ? firstCursor(log, order) : placeOf(pageToken, log.logId, order);
-  const { events, gaps, next } = await list({ log, timeSlicer: turns, filter, cursor: place, size, signal });
+  const { pageSize: size, pageToken, filter, newestFirst: order } = parseRequest(requestSchema, request);
+  const cursor = pageToken === '' ? firstCursor(log, order) : cursorOf(pageToken, log.logId, order);
+  const { events, gaps, next } = await list({ log, turns, filter, cursor, size, signal });
   const nextPageToken = next === undefined ? '' : tokenOf(log.logId, next);
   return encodePage({ logId: log.logId, events, gaps, nextPageToken });
 }
@@ -42,18 +42,18 @@ function tokenOf(logId: string, { order, at, oldest }: Cursor): string {
   return Buffer.from(`events ${logId} ${order} ${at} ${oldest}`).toString('base64url');
 }
 
-function placeOf(token: string, logId: string, order: Order): Cursor {
+function cursorOf(token: string, logId: string, order: Order): Cursor {
   const parts = tokenPattern.exec(Buffer.from(token, 'base64url').toString())?.groups;
-  if (parts === undefined) throw refused('is none that ListEvents gave');
+  if (parts === undefined) throw invalidToken('is none that ListEvents gave');
   if (parts.logId !== logId) {
     const message = 'page_token: is of a log that is no more: list from the first page';
     throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'LOG_REPLACED' });
   }
   if (parts.order !== order)
-    throw refused('is of a listing in the other order: leave newest_first as it was');
+    throw invalidToken('is of a listing in the other order: leave newest_first as it was');
   return { order, at: Number(parts.at), oldest: Number(parts.oldest) };
 }
 
-function refused(description: string): RpcError {
+function invalidToken(description: string): RpcError {
   return invalid([{ field: 'page_token', description }]);
 }

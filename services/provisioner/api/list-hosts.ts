@@ -1,5 +1,5 @@
-// ListHosts: known hosts page by page, ordered by identity. A token names the host that the next page begins behind, so
-// that it does not matter what comes and goes in between.
+// ListHosts handler: pages through hosts in identity order. The page token contains the last identity
+// returned, so it stays valid when hosts are added or released.
 
 import { z } from 'zod';
 import { HostState as WireState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
@@ -11,7 +11,7 @@ import {
 import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
 import type { HostState } from '../fleet/admission.js';
 import type { HostQueries } from '../status/host-queries.js';
-import { checked, choices } from './arguments.js';
+import { choices, parseRequest } from './arguments.js';
 import { toHost } from './convert-host.js';
 import { identityPrefixArgument } from './identity-argument.js';
 import { pageSizeArgument } from './page-size-argument.js';
@@ -49,12 +49,12 @@ export function listHosts(accounts: HostQueries, request: ListHostsRequest): Lis
     pageToken: after,
     states,
     identityPrefix: prefix,
-  } = checked(requestSchema, request);
+  } = parseRequest(requestSchema, request);
   const { hosts, more } = accounts.page({
     after,
     prefix,
     size,
-    // No known host is released.
+    // RELEASED matches nothing, because released hosts are not listed.
     states: states.length === 0 ? undefined : new Set(states.filter((state) => state !== 'RELEASED')),
   });
   const found = hosts.map(toHost);

@@ -12,8 +12,8 @@ import { createHistoryLoader } from './load-history.js';
 const node = identity('a.example.net');
 const [first, second] = [newRunId(), newRunId()];
 
-/** A second passes between two events; the first is at 1 s. */
-function recalled(events: readonly ProvisioningEvent[], instance = 'this'): HostHistory | undefined {
+/** Loads a history from events that are one second apart, starting at 1 s. */
+function historyOf(events: readonly ProvisioningEvent[], instance = 'this'): HostHistory | undefined {
   const encode = eventEncoder({ site: 'lab', provisioner: 'that' });
   const items = events.map((each, index): LogItem => {
     const sequence = index + 1;
@@ -36,9 +36,9 @@ const finished = (runId = first) =>
     durationMs: 1_500,
   });
 
-describe('of the past of a node the event log tells', () => {
-  it('its runs, newest first, and how each ended', () => {
-    const past = recalled([
+describe('a history loaded from the event log', () => {
+  it('lists runs newest first, with their outcomes', () => {
+    const past = historyOf([
       started(),
       event('STEP_FAILED', { runId: first, step: 'IDENTIFY' }),
       finished(),
@@ -56,35 +56,35 @@ describe('of the past of a node the event log tells', () => {
     expect(past?.runs[1]?.confirmation).toBeUndefined();
   });
 
-  it('a confirmation that was missed', () => {
-    const past = recalled([started(), finished(), event('CONFIRMATION_MISSED', { runId: first })]);
+  it('records a missed confirmation', () => {
+    const past = historyOf([started(), finished(), event('CONFIRMATION_MISSED', { runId: first })]);
     expect(past?.runs[0]).toMatchObject({ confirmation: 'MISSED', confirmationAt: 3_000 });
   });
 
-  it('a run that was broken off, and how far it had come', () => {
-    const past = recalled([started(), event('STEP_COMPLETED', { runId: first, step: 'GET_JWT' })]);
+  it('records the last step of an unfinished run', () => {
+    const past = historyOf([started(), event('STEP_COMPLETED', { runId: first, step: 'GET_JWT' })]);
     expect(past?.runs).toMatchObject([{ earlier: true, outcome: undefined, lastStep: 'GET_JWT' }]);
     expect(past?.runs[0]?.durationMs).toBeUndefined();
   });
 
-  it('which runs were of the provisioner that asks', () => {
-    expect(recalled([started(), finished()], 'that')?.runs[0]?.earlier).toBeUndefined();
-    expect(recalled([started(), finished()], 'this')?.runs[0]?.earlier).toBe(true);
+  it('marks runs of other provisioner instances as earlier', () => {
+    expect(historyOf([started(), finished()], 'that')?.runs[0]?.earlier).toBeUndefined();
+    expect(historyOf([started(), finished()], 'this')?.runs[0]?.earlier).toBe(true);
   });
 
-  it('no run of which the beginning is gone', () => {
-    expect(recalled([finished(), started(second)])?.runs.map(({ runId }) => runId)).toEqual([second]);
+  it('omits a run whose start event has expired', () => {
+    expect(historyOf([finished(), started(second)])?.runs.map(({ runId }) => runId)).toEqual([second]);
   });
 
-  it('no more runs than are told', () => {
+  it('keeps only the eight newest runs', () => {
     const ids = Array.from({ length: 20 }, () => newRunId());
-    const past = recalled(ids.flatMap((runId) => [started(runId), finished(runId)]));
+    const past = historyOf(ids.flatMap((runId) => [started(runId), finished(runId)]));
     expect(past?.runs.map(({ runId }) => runId)).toEqual(ids.reverse().slice(0, 8));
   });
 
-  it('when and why it was released, and where it was', () => {
+  it('records the time and cause of the release, and the last address', () => {
     const place = { address: '192.0.2.7:1', bootId: boot(3) };
-    const past = recalled([
+    const past = historyOf([
       event('HOST_QUEUED', { ...place, cause: 'ADMITTED' }),
       started(),
       event('HOST_QUEUED', { ...place, cause: 'CANCELLED' }),
@@ -94,20 +94,20 @@ describe('of the past of a node the event log tells', () => {
     expect(past?.released?.lastSightedAt).toBe(1_000);
   });
 
-  it('that it was known when the provisioner ended', () => {
-    const past = recalled([
+  it('has no release if the host was queued again afterwards', () => {
+    const past = historyOf([
       event('HOST_RELEASED', { cause: 'GONE' }),
       event('HOST_QUEUED', { cause: 'ADMITTED' }),
     ]);
     expect(past?.released).toMatchObject({ address: '192.0.2.1:7430', cause: undefined, at: undefined });
   });
 
-  it('nothing of a node that it does not know', () => {
-    expect(recalled([])).toBeUndefined();
-    expect(recalled([event('NODE_CONFLICT')])).toBeUndefined();
+  it('is undefined for a node without runs or host events', () => {
+    expect(historyOf([])).toBeUndefined();
+    expect(historyOf([event('NODE_CONFLICT')])).toBeUndefined();
   });
 
-  it('nothing where it cannot be read, which is warned of', () => {
+  it('is undefined, with a warning, if the log cannot be read', () => {
     const warnings: unknown[] = [];
     const error = new Error('damaged');
     const readOf = () => {

@@ -1,5 +1,5 @@
-// What the event log tells of a node whose past this provisioner does not remember: what was before its start, and what
-// it has forgotten.
+// Loads a node's history from the event log if it is not in memory, because it predates this process or was
+// evicted.
 
 import { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import type { Identity } from '../../../shared/model/identity.js';
@@ -8,7 +8,7 @@ import type { EventLogReader } from '../model/log-reader.js';
 import type { HostHistory } from '../status/host-history.js';
 import { historyFromEvents } from './history-from-events.js';
 
-/** @returns undefined where the log has nothing of the node, or cannot be read */
+/** Returns undefined if the log has no history for the node or cannot be read. */
 export type HistoryLoader = (identity: Identity) => HostHistory | undefined;
 
 export interface HistoryLoaderOptions {
@@ -18,17 +18,17 @@ export interface HistoryLoaderOptions {
   readonly log: Pick<Logger, 'warn'>;
 }
 
-/** Events of a node that are looked at, from the newest on: a run has about ten, and many more where it was hard. */
-const mostEvents = 100;
+/** Only this many of a node's newest events are read. A run has about ten, or many more with retries. */
+const maxEvents = 100;
 
 export function createHistoryLoader({ events, instance, log }: HistoryLoaderOptions): HistoryLoader {
   return (identity) => {
     try {
-      const items = events.readOf(identity, { order: 'NEWEST_FIRST', at: events.last, max: mostEvents });
+      const items = events.readOf(identity, { order: 'NEWEST_FIRST', at: events.last, max: maxEvents });
       const found = items.flatMap((item) => (item.kind === 'EVENT' ? [Event.decode(item.bytes)] : []));
       return historyFromEvents(identity, found.reverse(), instance);
     } catch (err) {
-      // Who asks about a host may do so because something is broken: what is remembered is told all the same.
+      // The caller may be investigating this very failure, so GetHost still answers from memory.
       log.warn({ err, identity }, 'the event log cannot be asked for the past of a node');
       return undefined;
     }

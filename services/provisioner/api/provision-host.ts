@@ -1,4 +1,4 @@
-// ProvisionHost: an operator has a host run now.
+// ProvisionHost handler: queues a host for a run at an operator's request.
 
 import { z } from 'zod';
 import type {
@@ -7,8 +7,8 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import type { OperatorControl } from '../operator/operator-control.js';
-import { checked } from './arguments.js';
-import { callerOf, toldToCaller } from './control-status.js';
+import { parseRequest } from './arguments.js';
+import { callerOf, withRpcErrors } from './control-status.js';
 import { toHost } from './convert-host.js';
 import { identityArgument } from './identity-argument.js';
 
@@ -20,9 +20,9 @@ export async function provisionHost(
   request: ProvisionHostRequest,
   context: CallContext,
 ): Promise<ProvisionHostResponse> {
-  const order = checked(requestSchema, request);
-  const { identity, address, force } = order;
-  const host = await toldToCaller(() => control.provision(order, context.signal));
+  const command = parseRequest(requestSchema, request);
+  const { identity, address, force } = command;
+  const host = await withRpcErrors(() => control.provision(command, context.signal));
   const fields = {
     identity,
     by: callerOf(context),

@@ -1,4 +1,4 @@
-// What operators ask of the provisioner, and tell it (design, section 10).
+// Implements slipway.provisioner.v1.ProvisionerService.
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
@@ -24,7 +24,7 @@ import { type OperatorPause, PauseNotKeptError } from '../fleet/pause.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import type { Overview } from '../status/overview.js';
 import { provisionerAccess } from './access.js';
-import { checked } from './arguments.js';
+import { parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
 import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
@@ -36,13 +36,13 @@ import { releaseHost } from './release-host.js';
 import { reprovisionHost } from './reprovision-host.js';
 import { testHelper } from './test-helper.js';
 
-/** Characters that an operator may say about a pause. */
-const longestMessage = 1024;
+/** Maximum length of a pause or resume message, in characters. */
+const maxMessageLength = 1024;
 
 const messageSchema = z.object({
-  message: z.string().refine((message) => [...message].length <= longestMessage, {
+  message: z.string().refine((message) => [...message].length <= maxMessageLength, {
     error: ({ input }) =>
-      `has ${[...String(input)].length} characters; at most ${longestMessage} are allowed`,
+      `has ${[...String(input)].length} characters; at most ${maxMessageLength} are allowed`,
   }),
 });
 
@@ -52,18 +52,18 @@ export interface ProvisionerServiceOptions {
   readonly control: OperatorControl;
   readonly loadHistory: HistoryLoader;
   readonly log: Logger;
-  /** By which callers take turns. */
+  /** Used to time-slice ListHosts calls. */
   readonly clock?: Clock;
 }
 
-/** Serves slipway.provisioner.v1.ProvisionerService. */
+/** Creates the provisioner service. */
 export function provisionerService(options: ProvisionerServiceOptions): ServedService {
   const { pause, overview, control, loadHistory, log, clock = systemClock } = options;
   const turns = new TimeSlicer(clock);
-  const change = (turn: (by: string, message: string) => Promise<void>) =>
+  const pauseHandler = (apply: (by: string, message: string) => Promise<void>) =>
     unary(log, async (request: { message: string }, context: CallContext) => {
-      const { message } = checked(messageSchema, request);
-      await turn(callerOf(context), message).catch(refuse);
+      const { message } = parseRequest(messageSchema, request);
+      await apply(callerOf(context), message).catch(rethrowAsRpcError);
       return { pause: toPauseStatus(pause.record) } satisfies PauseResponse & ResumeResponse;
     });
   const implementation: ProvisionerServiceServer = {
@@ -75,8 +75,8 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
       }),
     ),
     getHost: unary(log, (request: GetHostRequest) => getHost(overview, loadHistory, request)),
-    pause: change((by, message) => pause.pause(by, message)),
-    resume: change((by, message) => pause.resume(by, message)),
+    pause: pauseHandler((by, message) => pause.pause(by, message)),
+    resume: pauseHandler((by, message) => pause.resume(by, message)),
     provisionHost: unary(log, (request: ProvisionHostRequest, context) =>
       provisionHost(control, request, context),
     ),
@@ -89,7 +89,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
   return { definition: ProvisionerServiceService, implementation, access: provisionerAccess };
 }
 
-function refuse(error: unknown): never {
+function rethrowAsRpcError(error: unknown): never {
   if (!(error instanceof PauseNotKeptError)) throw error;
   throw new RpcError(status.DATA_LOSS, error.message, { reason: 'PAUSE_NOT_KEPT', cause: error });
 }

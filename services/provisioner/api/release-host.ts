@@ -1,4 +1,4 @@
-// ReleaseHost: an operator has a host forgotten. The release happens also where nobody waits for it any more.
+// ReleaseHost handler: removes a host record. The release completes even if the caller cancels.
 
 import { z } from 'zod';
 import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
@@ -8,8 +8,8 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import type { OperatorControl } from '../operator/operator-control.js';
-import { checked } from './arguments.js';
-import { callerOf, toldToCaller } from './control-status.js';
+import { parseRequest } from './arguments.js';
+import { callerOf, withRpcErrors } from './control-status.js';
 import { identityArgument } from './identity-argument.js';
 
 const requestSchema = z.object({ identity: identityArgument });
@@ -20,11 +20,11 @@ export async function releaseHost(
   request: ReleaseHostRequest,
   context: CallContext,
 ): Promise<ReleaseHostResponse> {
-  const { identity } = checked(requestSchema, request);
-  const { previous, run } = await toldToCaller(() => control.release(identity));
+  const { identity } = parseRequest(requestSchema, request);
+  const { previous, run } = await withRpcErrors(() => control.release(identity));
   const fields = { identity, state: previous, by: callerOf(context), ...(run && { run_id: run.runId }) };
   context.log.info(fields, 'host is released, as an operator wants');
-  const outcome = run && (await orGivenUp(run.outcome, context.signal));
+  const outcome = run && (await abortable(run.outcome, context.signal));
   return {
     previousState: HostState[previous],
     runId: run?.runId ?? '',
@@ -32,8 +32,8 @@ export async function releaseHost(
   };
 }
 
-/** @throws the signal's reason */
-function orGivenUp<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+/** Waits for `work`, or rejects with the signal's reason if the signal is aborted first. */
+function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);
     if (signal.aborted) onAbort();

@@ -1,4 +1,4 @@
-// ReprovisionHost: an operator has a configured node go back into provisioning mode.
+// ReprovisionHost handler: returns a configured node to provisioning mode.
 
 import { z } from 'zod';
 import type {
@@ -8,8 +8,8 @@ import type {
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { OperatorControl } from '../operator/operator-control.js';
-import { checked } from './arguments.js';
-import { callerOf, toldToCaller } from './control-status.js';
+import { parseRequest } from './arguments.js';
+import { callerOf, withRpcErrors } from './control-status.js';
 import { identityArgument } from './identity-argument.js';
 
 const requestSchema = z.object({ identity: identityArgument, address: z.string() });
@@ -20,8 +20,8 @@ export async function reprovisionHost(
   request: ReprovisionHostRequest,
   context: CallContext,
 ): Promise<ReprovisionHostResponse> {
-  const { identity, address } = checked(requestSchema, request);
-  const { runId, message, restartingInMs } = await toldToCaller(() =>
+  const { identity, address } = parseRequest(requestSchema, request);
+  const { runId, message, restartingInMs } = await withRpcErrors(() =>
     control.reprovision(identity, address, context.signal),
   );
   const fields = { identity, run_id: runId, by: callerOf(context), ...(address !== '' && { address }) };

@@ -1,4 +1,4 @@
-// TestHelper: an operator sees what the helper does and what would follow.
+// TestHelper handler: runs the helper as a dry run and returns its reply and the predicted outcome.
 
 import { z } from 'zod';
 import type {
@@ -8,18 +8,18 @@ import type {
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import type { DryRunInput } from '../operator/dry-run/dry-run.js';
 import type { OperatorControl } from '../operator/operator-control.js';
-import { checked, invalid } from './arguments.js';
-import { callerOf, toldToCaller } from './control-status.js';
+import { invalid, parseRequest } from './arguments.js';
+import { callerOf, withRpcErrors } from './control-status.js';
 import { toTestHelperResponse } from './convert-dry-run.js';
 import { identityArgument } from './identity-argument.js';
 
-/** So that it fits into a message with room to spare: bytes. */
-const longestInput = 4_000_000;
+/** Leaves room for the other fields within gRPC's message size limit. */
+const maxInputBytes = 4_000_000;
 
 const identitySchema = z.object({ identity: identityArgument });
 const inputSchema = z.object({
-  inputJson: z.string().refine((json) => Buffer.byteLength(json) <= longestInput, {
-    error: `is longer than ${longestInput} bytes`,
+  inputJson: z.string().refine((json) => Buffer.byteLength(json) <= maxInputBytes, {
+    error: `is longer than ${maxInputBytes} bytes`,
   }),
 });
 
@@ -30,7 +30,7 @@ export async function testHelper(
   context: CallContext,
 ): Promise<TestHelperResponse> {
   const input = inputOf(request);
-  const run = await toldToCaller(() => control.dryRun(input, context.signal));
+  const run = await withRpcErrors(() => control.dryRun(input, context.signal));
   const { outcome, reason } = run;
   const fields = { by: callerOf(context), outcome, ...(reason !== '' && { reason }) };
   const identity = input.kind === 'HOST' && { identity: input.identity };
@@ -41,9 +41,9 @@ export async function testHelper(
 function inputOf({ input }: TestHelperRequest): DryRunInput {
   switch (input?.$case) {
     case 'identity':
-      return { kind: 'HOST', ...checked(identitySchema, { identity: input.value }) };
+      return { kind: 'HOST', ...parseRequest(identitySchema, { identity: input.value }) };
     case 'inputJson':
-      return { kind: 'GIVEN', json: checked(inputSchema, { inputJson: input.value }).inputJson };
+      return { kind: 'GIVEN', json: parseRequest(inputSchema, { inputJson: input.value }).inputJson };
     case undefined:
       throw invalid([{ field: 'input', description: 'is missing: name a host, or give an input' }]);
   }

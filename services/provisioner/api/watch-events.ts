@@ -1,4 +1,4 @@
-// WatchEvents: any number of consumers of the log, up to a bound, who share what they can.
+// WatchEvents handler: streams the event log to a limited number of subscribers.
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
@@ -18,23 +18,25 @@ import {
 } from '../events/watch/start.js';
 import { type WatchItem, watch } from '../events/watch/watch.js';
 import type { EventLogReader } from '../model/log-reader.js';
-import { checked } from './arguments.js';
+import { parseRequest } from './arguments.js';
 import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.js';
 import { filterSchema, positionSchema } from './event-arguments.js';
 
-/** The most watches at a time. Each costs up to some 100 kB while its consumer does not read. */
+/**
+ * Maximum number of concurrent watches. Each buffers up to about 100 kB while its subscriber is not reading.
+ */
 export const maxWatches = 1000;
 
 const requestSchema = z.object({ after: positionSchema.optional(), filter: filterSchema });
 
-/** The watches that are open: they take turns at reading, and share what they read and how it is written. */
+/** Serves the open watches. They read in time slices and share cached reads and encoded batches. */
 export class EventWatches {
   readonly #log: EventLogReader;
   readonly #clock: Clock;
   readonly #turns: TimeSlicer;
   readonly #passages: SliceCache;
   readonly #commits: CommitNotifier;
-  /** Batches as they go over the wire: those that several watches are given are encoded once. */
+  /** Caches encoded batches, so that a batch sent to several watches is encoded once. */
   readonly #encoded = new WeakMap<Batch, Buffer>();
   #open = 0;
 
@@ -46,7 +48,7 @@ export class EventWatches {
     this.#commits = new CommitNotifier(options.log, options.clock);
   }
 
-  /** How many watches are open. */
+  /** Number of open watches. */
   get open(): number {
     return this.#open;
   }
@@ -54,7 +56,7 @@ export class EventWatches {
   /**
    * Serves one watch until its signal is aborted.
    *
-   * @param write is given serialised messages
+   * @param write receives serialised messages
    * @throws RpcError INVALID_ARGUMENT, OUT_OF_RANGE, RESOURCE_EXHAUSTED; the signal's reason
    */
   async serve(
@@ -64,9 +66,9 @@ export class EventWatches {
   ): Promise<void> {
     const { start } = request;
     const given = { after: start?.$case === 'after' ? start.value : undefined, filter: request.filter };
-    const { after, filter } = checked(requestSchema, given);
+    const { after, filter } = parseRequest(requestSchema, given);
     const beginning = this.#beginningOf(startOf(start?.$case, after));
-    if (this.#open >= maxWatches) throw tooMany();
+    if (this.#open >= maxWatches) throw watchLimitError();
     this.#open += 1;
     try {
       await watch({
@@ -85,7 +87,7 @@ export class EventWatches {
     }
   }
 
-  /** Hears of no commits any more. */
+  /** Stops listening for commits. */
   close(): void {
     this.#commits.close();
   }
@@ -115,13 +117,13 @@ export class EventWatches {
   }
 }
 
-/** Where nothing is said, a watch starts now. */
+/** A watch without a start position receives only new events. */
 function startOf(kind: 'earliest' | 'after' | 'now' | undefined, position: Position | undefined): Start {
   if (position !== undefined) return { kind: 'AFTER', position };
   return { kind: kind === 'earliest' ? 'EARLIEST' : 'NOW' };
 }
 
-function tooMany(): RpcError {
+function watchLimitError(): RpcError {
   const message = `${maxWatches} watches are open, which is as many as are served: end some, or watch later`;
   return new RpcError(status.RESOURCE_EXHAUSTED, message, { reason: 'WATCHES_LIMIT' });
 }

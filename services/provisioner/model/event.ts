@@ -1,10 +1,10 @@
-// What happens in provisioning, as the rest of the service hears of it (design, section 10). Logs and
-// metrics are made from these events; whoever produces them knows nothing of either.
+// Defines the provisioning events. Log lines, metrics and the event log are derived from them. Property names
+// become log field names, so they must not change.
 
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { FailureReason, HelperFailureReason, OutcomeKind, UpgradeFailureReason } from './outcome.js';
 
-/** A step of the sequence (design, section 10). */
+/** The steps of a run. */
 export type StepName =
   | 'IDENTIFY'
   | 'GET_JWT'
@@ -18,10 +18,10 @@ export type StepName =
   | 'CONFIGURE'
   | 'RESTART';
 
-/** Why a host was put into the queue. */
+/** Why a host was queued. */
 export type QueueCause = 'ADMITTED' | 'NEW_BOOT' | 'RETRIED' | 'CANCELLED' | 'SUPERSEDED' | 'OPERATOR';
 
-/** Why a host is no longer known. */
+/** Why a host was released. */
 export type ReleaseCause =
   | 'HOLD_OVER'
   | 'RUN_FINISHED'
@@ -31,15 +31,15 @@ export type ReleaseCause =
   | 'QUEUE_FULL'
   | 'OPERATOR';
 
-/** What becomes of a host when its run has ended. */
+/** A host's state after its run. */
 export type NextState = 'QUEUED' | 'HELD' | 'BACKING_OFF' | 'RELEASED';
 
-/** One attempt of a step that failed. */
+/** A failed attempt of a step. */
 export interface FailedAttempt {
   readonly step: StepName;
-  /** From 1. */
+  /** Starts at 1. */
   readonly attempt: number;
-  /** gRPC status name, or empty where no RPC failed. */
+  /** gRPC status name; empty if no RPC failed. */
   readonly code: string;
   readonly reason: string;
   readonly message: string;
@@ -47,7 +47,7 @@ export interface FailedAttempt {
   readonly durationMs: number;
 }
 
-/** The fleet publishes what concerns hosts, RUN_STARTED and RUN_FINISHED; the run publishes its steps. */
+/** The fleet publishes host events, RUN_STARTED and RUN_FINISHED. The run publishes step events. */
 export type ProvisioningEvent =
   | {
       readonly type: 'HOST_QUEUED';
@@ -61,18 +61,18 @@ export type ProvisioningEvent =
       readonly type: 'HOST_RELEASED';
       readonly identity: Identity;
       readonly cause: ReleaseCause;
-      /** A sentence for people. */
+      /** Human-readable explanation. */
       readonly message: string;
     }
   | {
       readonly type: 'RUN_STARTED';
       readonly identity: Identity;
       readonly runId: RunId;
-      /** 0 where the run makes no call. */
+      /** 0 if the run makes no call. */
       readonly fence: bigint;
       readonly bootId: BootId;
       readonly address: string;
-      /** Runs of this node that failed in a row before this one. */
+      /** Consecutive failed runs of this node before this run. */
       readonly failuresInRow: number;
     }
   | {
@@ -98,15 +98,15 @@ export type ProvisioningEvent =
       readonly message: string;
       readonly durationMs: number;
       readonly nextState: NextState;
-      /** How long the next state lasts by itself; undefined for QUEUED and RELEASED. */
+      /** Time until the next state expires; undefined for QUEUED and RELEASED. */
       readonly nextStateMs: number | undefined;
-      /** The last that it came to; undefined where it came to none. */
+      /** The last step started; undefined if none was. */
       readonly lastStep: StepName | undefined;
-      /** PROVISIONED, but only the node's confirmation will tell. */
+      /** True if the outcome is PROVISIONED but the node did not acknowledge Restart. */
       readonly unsettled: boolean;
-      /** Hex SHA-256 of the configuration that was made for the node; empty where none was. */
+      /** Hex SHA-256 of the configuration built for the node; empty if none was built. */
       readonly configurationDigest: string;
-      /** Runs of this node that failed in a row, with this one. */
+      /** Consecutive failed runs of this node, including this run. */
       readonly failuresInRow: number;
     }
   | {
@@ -115,16 +115,16 @@ export type ProvisioningEvent =
       readonly runId: RunId;
       /** Hex SHA-256. */
       readonly configurationDigest: string;
-      /** True where this process did not run it and takes the node's word. */
+      /** True if the run is unknown to this provisioner, so the node's report could not be verified. */
       readonly onItsOwnWord: boolean;
-      /** Since the end of the run, 0 before it; undefined where that is not known. */
+      /** Time since the run ended; 0 if it is still in progress, undefined if unknown. */
       readonly afterMs: number | undefined;
     }
   | {
       readonly type: 'CONFIRMATION_MISSED';
       readonly identity: Identity;
       readonly runId: RunId;
-      /** How long was waited, from the end of the run. */
+      /** The timeout that expired, measured from the end of the run. */
       readonly timeoutMs: number;
     }
   | {
@@ -142,9 +142,9 @@ export type ProvisioningEvent =
       readonly type: 'PROVISION_LOOP';
       readonly identity: Identity;
       readonly times: number;
-      /** The time in which they were counted. */
+      /** The time window in which `times` was counted. */
       readonly withinMs: number;
-      /** How long it backs off. */
+      /** How long the host backs off. */
       readonly backoffMs: number;
     }
   | {
@@ -153,23 +153,23 @@ export type ProvisioningEvent =
       readonly address: string;
       readonly bootId: BootId;
       readonly newcomerAddress: string;
-      /** Undefined where it is not known. */
+      /** Undefined if unknown. */
       readonly newcomerBootId: BootId | undefined;
     }
-  /** `by` is who asked, as far as is known. */
+  /** `by` identifies the caller. */
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }
   | {
       readonly type: 'BREAKER_OPENED';
-      /** Of the helper, in a row; reason and message are those of the last. */
+      /** Consecutive helper failures. `reason` and `message` describe the last one. */
       readonly failures: number;
       readonly reason: HelperFailureReason;
       readonly message: string;
     }
-  /** `afterMs` is how long it was open. */
+  /** `afterMs` is how long the breaker was open. */
   | { readonly type: 'BREAKER_CLOSED'; readonly afterMs: number };
 
-/** Takes events. It neither throws nor waits. */
+/** Receives events. `publish` never throws or blocks. */
 export interface EventSink {
   publish(event: ProvisioningEvent): void;
 }

@@ -1,4 +1,4 @@
-// The helper as the sequence sees it: JSON in, a decision out (design, section 7).
+// Defines the helper's input, reply and interface.
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { NodeFile } from '../../../shared/model/node-files.js';
@@ -7,26 +7,26 @@ import type { Inventory } from './inventory.js';
 import type { NodeCsr, NodeKey } from './node-agent.js';
 import type { HelperFailureReason } from './outcome.js';
 
-/** What the helper is told of a node. What is missing belongs to a feature that is off. */
+/** The node data passed to the helper. A field is absent if its feature is off. */
 export interface HelperInput {
   readonly identity: Identity;
-  /** Checked. */
+  /** Already validated. */
   readonly csr?: NodeCsr | undefined;
-  /** Checked. */
+  /** Already verified. */
   readonly key?: NodeKey | undefined;
   readonly inventory: Inventory;
-  /** Verified claims of its provisioning token, without secrets: JSON text of an object. */
+  /** The provisioning token's verified claims as a JSON object, without secrets. */
   readonly claimsJson?: string | undefined;
   /** Whether the node announces Features.files. Kept for dry runs; the helper does not receive it. */
   readonly nodeSupportsFiles?: boolean;
 }
 
-/** What the helper decided, checked. An absent string is empty, an absent object has no entries. */
+/** The helper's validated reply. Absent strings and maps are empty. */
 export interface HelperReply {
   readonly defer: boolean;
   readonly shutdown: boolean;
   readonly msg: string;
-  /** A private key for the node, as the helper gave it; undefined where it gave none. */
+  /** An unencrypted private key for the node, if the helper returned one. */
   readonly key: Secret | undefined;
   readonly certificate: string;
   readonly ca: string;
@@ -39,16 +39,16 @@ export interface HelperReply {
   readonly files: readonly NodeFile[];
   /** Set if the reply has a `files` key although features.files is off. */
   readonly filesIgnored?: true;
-  /** Milliseconds, at most 24 h; undefined where the helper did not say. */
+  /** At most 24 h; undefined if the helper did not set it. */
   readonly retryAfterMs: number | undefined;
-  /** Claims for the node's server token; absent where the helper gave none. */
+  /** Claims for the node's server token, if the helper returned any. */
   readonly serverClaims?: ServerClaims;
 }
 
-/** What the helper wants in the node's server token. What is absent is left to the defaults. */
+/** Claims that the helper requests for the server token. Absent claims take their defaults. */
 export interface ServerClaims {
   readonly ou?: string;
-  /** As the helper gave it: a moment in Unix seconds or, under 10⁹, seconds from now. */
+  /** Unix seconds or, if below 10⁹, seconds from now. */
   readonly exp?: number;
   readonly collectives?: readonly string[];
   readonly pubSubjects?: readonly string[];
@@ -62,7 +62,7 @@ export interface ServerPermissions {
   readonly serviceHost?: boolean;
 }
 
-/** The helper gave no usable reply. */
+/** The helper did not return a usable reply. */
 export class HelperError extends Error {
   override readonly name = 'HelperError';
   readonly reason: HelperFailureReason;
@@ -73,19 +73,19 @@ export class HelperError extends Error {
   }
 }
 
-/** What a caller may want to know while it waits. */
+/** Progress callbacks for a helper call. */
 export interface AskOptions {
-  /** Called once, when the wait for a free slot is over and the helper is about to start. */
+  /** Called once, after a helper slot is acquired and just before the helper starts. */
   readonly onStart?: () => void;
 }
 
 /** Runs the site's helper. */
 export interface Helper {
   /**
-   * Asks the helper for one node's configuration. Waits for a free slot first; the time limit starts
-   * when the helper does.
+   * Requests one node's configuration from the helper. Waits for a free slot first; the timeout starts when
+   * the helper does.
    *
-   * @throws HelperError with a stable reason; the signal's reason where it was aborted
+   * @throws HelperError with a stable reason; the signal's reason if aborted
    */
   ask(input: HelperInput, signal: AbortSignal, options?: AskOptions): Promise<HelperReply>;
 }

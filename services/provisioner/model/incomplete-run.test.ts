@@ -12,8 +12,8 @@ const refusal = (reason: string): Fault => ({
   failure: status('FAILED_PRECONDITION', { reason, message: 'no' }),
 });
 
-describe('a run that configured its node and ends without the restart', () => {
-  it('says so, to people and to the next run, where Restart never reached the node', async () => {
+describe('a run that configures its node but does not see it restart', () => {
+  it('is incomplete if Restart never reached the node', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', ...always(unanswered));
     expect(await bench.run()).toMatchObject({
@@ -26,7 +26,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('likewise where the node refuses to restart', async () => {
+  it('is incomplete if the node refuses to restart', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', refusal('PROVISIONING_ENABLED'));
     expect(await bench.run()).toMatchObject({
@@ -38,7 +38,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('likewise where another site locks the node', async () => {
+  it('is incomplete if another site locks the node', async () => {
     const bench = new RunBench();
     const locked = status('ABORTED', { reason: 'LOCKED', retryAfterMs: 110_000 });
     bench.node.fault('restart', ...always({ kind: 'FAIL', failure: locked }));
@@ -49,7 +49,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('likewise where it is about to stop', async () => {
+  it('is incomplete if the node is about to stop', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', refusal('STOPPING'));
     expect(await bench.run()).toMatchObject({
@@ -58,7 +58,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('likewise where another provisioner has taken it over', async () => {
+  it('is incomplete if another provisioner has taken the node over', async () => {
     const bench = new RunBench();
     const result = await bench.runAnd('restart', () => {
       bench.node.fence = { value: 2n ** 60n, runId: undefined, idleSeconds: '60' };
@@ -70,7 +70,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('likewise where it rebooted before', async () => {
+  it('is incomplete if the node rebooted before Restart', async () => {
     const bench = new RunBench();
     const result = await bench.runAnd('restart', () => bench.node.reboot({ configured: false }));
     expect(result).toMatchObject({
@@ -79,7 +79,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('tells the next run where nobody knows of the restart', async () => {
+  it('is incomplete if the result of Restart is unknown', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done);
     bench.node.fault('getRunStatus', ...always(unanswered));
@@ -89,7 +89,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('says perhaps where nobody knows of Configure', async () => {
+  it('is PERHAPS_CONFIGURED if the result of Configure is unknown', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', done);
     bench.node.fault('getRunStatus', ...always(unanswered));
@@ -103,7 +103,7 @@ describe('a run that configured its node and ends without the restart', () => {
     });
   });
 
-  it('says so where a fault of its own ends it', async () => {
+  it('is incomplete after an internal error', async () => {
     const bench = new RunBench();
     const result = await bench.runAnd('restart', () => {
       throw new Error('a bug');
@@ -115,7 +115,7 @@ describe('a run that configured its node and ends without the restart', () => {
   });
 });
 
-describe('a run that leaves nothing behind', () => {
+describe('a run is not incomplete', () => {
   it.each([
     ['is PROVISIONED', () => {}],
     ['cannot send Configure', (bench: RunBench) => bench.node.fault('configure', ...always(unanswered))],
@@ -124,7 +124,7 @@ describe('a run that leaves nothing behind', () => {
       (bench: RunBench) => bench.node.fault('configure', refusal('ARGUMENT_INVALID')),
     ],
     ['fails before', (bench: RunBench) => bench.node.fault('getInventory', ...always(unanswered))],
-  ])('is one that %s', async (_name, prepare) => {
+  ])('if it %s', async (_name, prepare) => {
     const bench = new RunBench();
     prepare(bench);
     const { outcome, incomplete } = await bench.run();
@@ -132,7 +132,7 @@ describe('a run that leaves nothing behind', () => {
     expect('message' in outcome ? outcome.message : '').not.toContain('restarted');
   });
 
-  it('is one whose node restarted, unconfigured', async () => {
+  it('if its node restarted without the configuration', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done);
     bench.node.onCall = ({ rpc }) => {
@@ -145,15 +145,15 @@ describe('a run that leaves nothing behind', () => {
   });
 });
 
-describe('a run after one that was cut off', () => {
-  it('warns of it when it begins', async () => {
+describe('a run after an incomplete run', () => {
+  it("logs a warning with the earlier run's ID", async () => {
     const bench = new RunBench();
     const incompleteRun = newRunId();
     expect((await bench.run({ incompleteRun })).outcome.kind).toBe('PROVISIONED');
     expect(bench.warnings).toEqual([expect.stringContaining(incompleteRun)]);
   });
 
-  it('configures the node again, as a whole, and restarts it', async () => {
+  it('sends the whole configuration again and restarts the node', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', ...Array.from({ length: 3 }, () => unanswered));
     await bench.run();
@@ -163,8 +163,8 @@ describe('a run after one that was cut off', () => {
   });
 });
 
-describe('a node that restarts by itself after its run was cut off', () => {
-  it.each(['configure', 'restart'] as const)('at %s is confirmed', async (rpc) => {
+describe('a node that restarts by itself after an incomplete run', () => {
+  it.each(['configure', 'restart'] as const)('is confirmed if the run failed at %s', async (rpc) => {
     const bench = new RunBench();
     bench.node.fault(rpc, ...(rpc === 'configure' ? [done] : always(unanswered)));
     bench.node.fault('getRunStatus', ...always(unanswered));

@@ -1,29 +1,33 @@
-// A run that configured its node and ends without having seen it restart: which ends those are, and how they are
-// told. That a later run mends it is the fleet's matter.
+// Detects and describes incomplete runs: runs that configured a node but ended without an acknowledged
+// restart.
 
 import type { Outcome } from './outcome.js';
 
-/** What a run left on a node that it did not restart; perhaps, where the reply to Configure was lost for good. */
+/**
+ * The state in which an incomplete run left its node. PERHAPS_CONFIGURED means that Configure's result is
+ * unknown.
+ */
 export type IncompleteState = 'CONFIGURED' | 'PERHAPS_CONFIGURED';
 
 /**
- * @param configured what the run did to its node; undefined where it came to nothing
- * @returns what the run leaves for a later one to mend
+ * Returns the state that a later run has to complete, or undefined if the run is not incomplete.
+ *
+ * @param configured the result of Configure; undefined if it had no effect
  */
 export function incompleteStateOf(
   outcome: Outcome,
   configured: IncompleteState | undefined,
 ): IncompleteState | undefined {
   if (outcome.kind === 'PROVISIONED' && !outcome.unsettled) return undefined;
-  // It did restart.
+  // The node did restart.
   if (outcome.kind === 'FAILED' && outcome.reason === 'RESTARTED_UNCONFIGURED') return undefined;
   return configured;
 }
 
-/** @returns the outcome, with a message that says how the node was left */
+/** Prefixes the outcome's message with the node's state. Operators search logs for these prefixes. */
 export function annotateIncomplete(outcome: Outcome, incomplete: IncompleteState | undefined): Outcome {
   if (incomplete === undefined || !('message' in outcome)) return outcome;
-  // It may have come up with its configuration.
+  // The node may have rebooted with its configuration.
   if (outcome.kind === 'SUPERSEDED' && outcome.by === 'BOOT') return outcome;
   const left =
     incomplete === 'CONFIGURED' ? 'configured, but not restarted' : 'perhaps configured, and not restarted';

@@ -1,6 +1,6 @@
-// What the sequence knows of a node after GetInventory.
+// Defines the node inventory that GetInventory returns.
 
-/** For how many intervals an inventory serves (design, section 6). */
+/** A cached inventory expires after this many discovery intervals. */
 export const inventoryTtlIntervals = 2;
 
 export interface Inventory {
@@ -11,8 +11,8 @@ export interface Inventory {
   readonly collectives: readonly string[];
   readonly mainCollective: string;
   readonly dataPlugins: readonly string[];
-  /** JSON text, passed on as it came so that large integers and key order survive. */
+  /** Raw JSON, passed on unchanged to preserve large integers and key order. */
   readonly machinesJson: string;
-  /** JSON text, passed on as it came. */
+  /** Raw JSON, passed on unchanged. */
   readonly factsJson: string;
 }

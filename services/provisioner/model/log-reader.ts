@@ -1,14 +1,14 @@
-// The log of events as its readers see it. Who writes it, and where, is not their matter.
+// Defines the read interface of the event log.
 
 import type { ProvisioningEvent } from './event.js';
 
-/** What of an event a filter looks at. */
+/** The event fields that can be read without decoding the event, for example by filters. */
 export interface EventHeader {
   readonly type: ProvisioningEvent['type'];
   readonly identity: string;
   readonly runId: string;
   readonly outcome: string;
-  /** Hex digest of the configuration that a run made: of RUN_FINISHED, where it made one. */
+  /** Hex digest of the run's configuration. Set only on RUN_FINISHED, if the run built one. */
   readonly configurationDigest?: string;
 }
 
@@ -32,12 +32,12 @@ export type LogItem = LogEvent | LogGap;
 
 export type Order = 'OLDEST_FIRST' | 'NEWEST_FIRST';
 
-/** A part of the log that is read at once. */
+/** A range of the log to read in one call. */
 export interface ReadRange {
   readonly order: Order;
-  /** Oldest first: number of the event after which it begins. Newest first: that of the first to look at. */
+  /** The starting sequence number: exclusive for OLDEST_FIRST, inclusive for NEWEST_FIRST. */
   readonly at: number;
-  /** The most items. */
+  /** Maximum number of items. */
   readonly max: number;
 }
 
@@ -47,8 +47,8 @@ export interface EventLogReader {
   readonly last: number;
   read(after: number, max: number): LogItem[];
   /**
-   * The events of one node, and all gaps. Oldest first a gap tells what was removed after `at`; newest first it does
-   * not.
+   * Returns one node's events and all gaps. Events removed by retention after `at` appear as a gap only in
+   * OLDEST_FIRST order.
    */
   readOf(identity: string, range: ReadRange): LogItem[];
   onCommitted(listener: () => void): () => void;

@@ -1,9 +1,9 @@
-// What a discovery service tells the fleet, in domain types. sightings/ converts it from the wire.
+// Defines the discovery events that the fleet handles.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 
-/** How discovery knows of a node (design, section 4). */
+/** Whether the node reported to discovery or was found by a probe. */
 export type NodeSource = 'REPORTED' | 'PROBED';
 
 /** A node as a discovery service describes it. */
@@ -12,16 +12,16 @@ export interface SightedNode {
   readonly bootId: BootId;
   /** IP address and port, IPv6 in brackets. */
   readonly address: string;
-  /** Hex SHA-256 of the boot certificate (DER); empty where the node has none. */
+  /** Hex SHA-256 of the boot certificate (DER); empty if the node has none. */
   readonly certificateSha256: string;
   readonly source: NodeSource;
-  /** The discovery service that named it: its address as configured, or `operator`. */
+  /** The configured address of the discovery service that sent the event, or `operator`. */
   readonly discovery: string;
-  /** Of the process that named it: one that was restarted has met nobody. Empty for `operator`. */
+  /** Identifies the discovery process, which loses its leases when it restarts. Empty for `operator`. */
   readonly epoch: string;
 }
 
-/** The node is there and wants provisioning. */
+/** The node is in provisioning mode. */
 export interface Sighting {
   readonly type: 'STARTUP' | 'SIGHTED' | 'UPGRADED';
   readonly node: SightedNode;
@@ -29,29 +29,29 @@ export interface Sighting {
   readonly activationFailure?: ActivationFailure;
 }
 
-/** The node is gone. */
+/** The node shut down or its lease expired. */
 export interface NodeGoneEvent {
   readonly type: 'SHUTDOWN' | 'EXPIRED';
   readonly node: SightedNode;
 }
 
-/** The node came up configured. */
+/** The node started with a configuration. */
 export interface ProvisionedEvent {
   readonly type: 'PROVISIONED';
   readonly node: SightedNode;
-  /** The run whose configuration it came up with; undefined where it named none. */
+  /** The run that sent the configuration; undefined if not reported. */
   readonly runId: RunId | undefined;
-  /** Hex SHA-256 of that configuration; empty where it named none. */
+  /** Hex SHA-256 of the configuration; empty if not reported. */
   readonly configurationDigest: string;
 }
 
-/** Another machine spoke in the name of a node that is there. */
+/** A second machine claimed the identity of a live node. */
 export interface Conflict {
   readonly type: 'CONFLICT';
   readonly node: SightedNode;
-  /** Address of the newcomer, which is not offered. */
+  /** Address of the second machine, which discovery does not offer for provisioning. */
   readonly newcomerAddress: string;
-  /** Undefined where discovery did not name it. */
+  /** Undefined if not reported. */
   readonly newcomerBootId: BootId | undefined;
 }
 

@@ -1,4 +1,4 @@
-// How a run ends. Every run ends with exactly one outcome (design, sections 5 and 6).
+// Defines run outcomes and their reasons. Every run ends with exactly one outcome.
 
 /** The longest deferral that the helper or a node can request. */
 export const maxDeferralMs = 24 * 3_600_000;
@@ -29,10 +29,10 @@ export type FailureReason =
   | 'RESTARTED_UNCONFIGURED'
   | HelperFailureReason;
 
-/** Why a run whose helper wanted another release ended without it (design, section 9). */
+/** Why an upgrade that the helper requested did not happen. */
 export type UpgradeFailureReason = 'UPGRADE_REFUSED' | 'UPGRADE_RPC_FAILED' | 'UPGRADE_LOOP';
 
-/** Why the helper gave no usable reply (design, section 7). */
+/** Why the helper did not return a usable reply. */
 export type HelperFailureReason =
   | 'HELPER_TIMEOUT'
   | 'HELPER_EXIT'
@@ -44,22 +44,22 @@ export type HelperFailureReason =
 /** Why a run was cancelled. */
 export type CancelCause = 'PAUSED' | 'RELEASED' | 'STOPPING' | 'BREAKER';
 
-/** Why a run is told to stop before its point of no return. */
+/** Why a run is interrupted. Interruptions apply only before the point of no return. */
 export type Interruption = CancelCause | 'SUPERSEDED';
 
 export type Outcome =
-  /** Configured and restarted; `unsettled` where the node's word on the restart is missing. */
+  /** The node was configured and restarted. `unsettled` is true if it did not acknowledge the restart. */
   | { readonly kind: 'PROVISIONED'; readonly unsettled: boolean }
-  /** The helper wanted the node shut down. */
+  /** The helper requested a shutdown. */
   | { readonly kind: 'SHUT_DOWN'; readonly message: string }
   /**
-   * The release was replaced, from the version of the inventory to the one that the helper wanted. The node comes back
-   * in provisioning mode. `unsettled` where nobody could say what became of it.
+   * The node was upgraded from the inventory's version to the requested one, and returns in provisioning
+   * mode. `unsettled` is set if the result of UpdateRelease is unknown.
    */
   | { readonly kind: 'UPGRADED'; readonly from: string; readonly to: string; readonly unsettled?: true }
-  /** The release was to be replaced first, and was not. */
+  /** The helper requested an upgrade, which was refused or failed. */
   | { readonly kind: 'UPGRADE_FAILED'; readonly reason: UpgradeFailureReason; readonly message: string }
-  /** The helper, or the node, wants to be asked later; `retryAfterMs` where it said when. */
+  /** The helper or the node requested a later retry, optionally after `retryAfterMs`. */
   | {
       readonly kind: 'DEFERRED';
       readonly by: 'HELPER' | 'NODE';
@@ -69,9 +69,9 @@ export type Outcome =
   | { readonly kind: 'FAILED'; readonly reason: FailureReason; readonly message: string }
   /** The last sighting was too old to act on. */
   | { readonly kind: 'SKIPPED_STALE'; readonly message: string }
-  /** Another boot of the node, or another provisioner's higher fence, took its place. */
+  /** The node rebooted, or another provisioner took it over with a higher fence. */
   | { readonly kind: 'SUPERSEDED'; readonly by: 'BOOT' | 'FENCE'; readonly message: string }
-  /** `probe` is set where the run was to show whether the helper works again, and it does not. */
+  /** `probe` is set if the run was the breaker's probe and the helper failed again. */
   | { readonly kind: 'CANCELLED'; readonly cause: CancelCause; readonly probe?: true };
 
 export type OutcomeKind = Outcome['kind'];

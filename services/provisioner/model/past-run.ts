@@ -1,12 +1,12 @@
 // Defines the result of a run that a previous provisioner process started.
 
-/** What is known of a run of an earlier life of this process. */
+/** A run found in the event log. */
 export type PastRun =
   | { readonly confirmed: true }
   | {
       readonly confirmed: false;
       /** Unix milliseconds. */
       readonly endedAt: number;
-      /** Hex; empty where the run did not come to Configure. */
+      /** Hex; empty if the run did not reach Configure. */
       readonly configurationDigest: string;
     };

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareReleases, isSameRelease } from './release-version.js';
 
-/** Each list from the oldest to the newest. */
+/** Each list is ordered from oldest to newest. */
 const orders: readonly (readonly string[])[] = [
   ['0.29.4', '0.30.0', '0.30.1', '1.0'],
   ['1.0~~', '1.0~', '1.0~rc1', '1.0~rc1^git', '1.0~rc2', '1.0', '1.0^', '1.0^git1', '1.0.1', '1.01'],
@@ -15,7 +15,7 @@ const orders: readonly (readonly string[])[] = [
 ];
 
 describe('releases', () => {
-  it.each(orders)('are in the order of RPM: %s, %s, %s …', (...order) => {
+  it.each(orders)('sort in RPM order: %s, %s, %s …', (...order) => {
     for (const [i, older] of order.entries()) {
       for (const newer of order.slice(i + 1)) {
         expect([older, newer, compareReleases(older, newer)]).toEqual([older, newer, -1]);
@@ -38,7 +38,7 @@ describe('releases', () => {
     ['1.0-1', '1.0-01'],
     ['1:', '1:'],
     ['', '...'],
-  ])('are the same under other names: %s, %s', (a, b) => {
+  ])('are equal despite different spellings: %s, %s', (a, b) => {
     expect(isSameRelease(a, b)).toBe(true);
     expect(isSameRelease(b, a)).toBe(true);
   });
@@ -52,7 +52,7 @@ describe('releases', () => {
     expect(compareReleases(a, b)).toBe(order);
   });
 
-  it('are compared in linear time, however long their names are', () => {
+  it('are compared in linear time', () => {
     const long = `${'1.'.repeat(500_000)}${'0'.repeat(500_000)}${'-'.repeat(500_000)}`;
     expect(compareReleases(`${long}1`, `${long}2`)).toBe(-1);
   });
@@ -63,7 +63,7 @@ describe('releases', () => {
     fc.string({ maxLength: 12 }),
   );
 
-  it('are all in one order', () => {
+  it('have a total order', () => {
     fc.assert(
       fc.property(release, release, release, (a, b, c) => {
         expect(compareReleases(a, a)).toBe(0);

@@ -1,10 +1,11 @@
-// The order of releases, as RPM has it: epoch:version-release, with tilde and caret (design, section 9). It decides
-// whether a node has the release that its helper wants; what follows is decision.ts's matter.
+// Compares release versions by RPM's rules: epoch:version-release, with tilde and caret.
 
 /** Maximum length of a version from a node or the helper. Versions appear in events and lists. */
 export const maxVersionLength = 256;
 
-/** Before 0, after 0, or the same: what RPM (librpm 4.18) says of two releases, in time linear in their lengths. */
+/**
+ * Compares two versions like librpm 4.18, in linear time. Returns -1 if `a` is older and 1 if it is newer.
+ */
 export function compareReleases(a: string, b: string): -1 | 0 | 1 {
   const one = parse(a);
   const other = parse(b);
@@ -15,7 +16,7 @@ export function compareReleases(a: string, b: string): -1 | 0 | 1 {
   );
 }
 
-/** Whether two names are of the same release: `1.0` and `0:1.00` are. */
+/** Returns true if two versions are equivalent, such as `1.0` and `0:1.00`. */
 export function isSameRelease(a: string, b: string): boolean {
   return compareReleases(a, b) === 0;
 }
@@ -23,11 +24,11 @@ export function isSameRelease(a: string, b: string): boolean {
 interface ReleaseVersion {
   readonly epoch: string;
   readonly version: string;
-  /** What RPM calls the release: behind the last hyphen. undefined where there is no hyphen. */
+  /** RPM's "release": the part after the last hyphen. Undefined if there is no hyphen. */
   readonly revision: string | undefined;
 }
 
-/** Only digits, or nothing at all, before the first colon are an epoch; without one it is 0. */
+/** The text before the first colon is an epoch only if it is all digits or empty. The default epoch is 0. */
 function parse(text: string): ReleaseVersion {
   const epoch = /^[0-9]*(?=:)/.exec(text)?.[0];
   const rest = epoch === undefined ? text : text.slice(epoch.length + 1);
@@ -39,22 +40,21 @@ function parse(text: string): ReleaseVersion {
   };
 }
 
-/** None is before any, even an empty one. */
+/** A missing revision sorts before every other, even an empty one. */
 function compareRevisions(a: string | undefined, b: string | undefined): -1 | 0 | 1 {
   if (a === undefined || b === undefined) return compare(Number(a !== undefined), Number(b !== undefined));
   return compareLabels(a, b);
 }
 
 /**
- * What a label is made of; all else in it, other than ASCII too, only separates. The rank is that of the first
- * difference: a tilde is before the end, so that 1.0~rc1 is before 1.0; a caret right behind it, so that 1.0^git1
- * is behind 1.0 and before 1.0.1; and a word is before a number.
+ * Segment kinds in sort order. All other characters, including non-ASCII ones, are separators. A tilde sorts
+ * before the end (1.0~rc1 < 1.0), a caret just after it (1.0 < 1.0^git1 < 1.0.1), and a word before a number.
  */
 const ranks = { TILDE: 0, END: 1, CARET: 2, WORD: 3, NUMBER: 4 } as const;
 
 interface Segment {
   readonly rank: (typeof ranks)[keyof typeof ranks];
-  /** Without leading zeros where it is a number. */
+  /** Numbers have no leading zeros. */
   readonly text: string;
 }
 
@@ -71,14 +71,14 @@ function compareLabels(a: string, b: string): -1 | 0 | 1 {
 
 function compareSegments(one: Segment, other: Segment): -1 | 0 | 1 {
   if (one.rank !== other.rank) return compare(one.rank, other.rank);
-  // However many digits: a number that would be rounded might look like another one.
+  // Numbers are compared as text, because long ones would lose precision if parsed.
   if (one.rank === ranks.NUMBER && one.text.length !== other.text.length) {
     return compare(one.text.length, other.text.length);
   }
   return compare(one.text, other.text);
 }
 
-/** Ends with END for ever. */
+/** Yields the label's segments, then END indefinitely. */
 function* segmentsOf(label: string): Generator<Segment, never, void> {
   for (const [text] of label.matchAll(/~|\^|[A-Za-z]+|[0-9]+/g)) yield toSegment(text);
   for (;;) yield { rank: ranks.END, text: '' };
@@ -92,7 +92,7 @@ function toSegment(text: string): Segment {
     : { rank: ranks.WORD, text };
 }
 
-/** By code unit, whatever the locale. */
+/** Compares strings by code unit, regardless of locale. */
 function compare<T extends number | string>(a: T, b: T): -1 | 0 | 1 {
   if (a === b) return 0;
   return a < b ? -1 : 1;

@@ -22,7 +22,7 @@ function nameOf(text: string) {
   return identity;
 }
 
-function madeAnew({ secret, identity, runId, challenge }: Caller, certificateSha256: string): string {
+function freshProof({ secret, identity, runId, challenge }: Caller, certificateSha256: string): string {
   return proof({ secret: secret?.reveal() ?? '', identity, runId, challenge, certificateSha256 });
 }
 
@@ -36,15 +36,15 @@ test.each<[string, Partial<Caller>, string]>([
   ['the run', { runId: newRunId() }, certificate],
   ['the identity', { identity: nameOf('n2.example.net') }, certificate],
   ['the certificate', {}, 'cd'.repeat(32)],
-])('a proof after another one, in which %s is another, is as one that is made anew', (_, change, seen) => {
+])('the cached proof equals a fresh one after changing %s', (_, change, seen) => {
   const proofs = new CallerProof();
   const next = { ...caller, ...change };
-  expect(proofs.of(caller, certificate)).toBe(madeAnew(caller, certificate));
-  expect(proofs.of(next, seen)).toBe(madeAnew(next, seen));
-  expect(proofs.of(caller, certificate)).toBe(madeAnew(caller, certificate));
+  expect(proofs.of(caller, certificate)).toBe(freshProof(caller, certificate));
+  expect(proofs.of(next, seen)).toBe(freshProof(next, seen));
+  expect(proofs.of(caller, certificate)).toBe(freshProof(caller, certificate));
 });
 
-test('it is made once for the calls of a run', () => {
+test('the proof is computed once for all calls of a run', () => {
   let revealed = 0;
   class Counted extends Secret {
     override reveal(): string {

@@ -1,33 +1,37 @@
-// The proof that goes with the calls of a run. Nothing in it is of one call alone (design, section 3): it is made
-// once, and anew when something of what it is made of has changed.
+// Caches the proof for a run's calls. The proof has no per-call input, so it is recomputed only when the
+// secret, identity, run, challenge or certificate changes.
 
 import { proof } from '../../../shared/trust/proof.js';
 import type { Caller } from '../model/node-agent.js';
 
-interface Made {
+interface CachedProof {
   readonly caller: Caller;
   readonly certificateSha256: string;
   readonly proof: string;
 }
 
 export class CallerProof {
-  #last: Made | undefined;
+  #last: CachedProof | undefined;
 
-  /** @param certificateSha256 of the node's certificate as the caller sees it at this moment; empty without TLS */
+  /** @param certificateSha256 hash of the certificate that the node currently presents; empty without TLS */
   of(caller: Caller, certificateSha256: string): string {
     const last = this.#last;
-    if (last !== undefined && last.certificateSha256 === certificateSha256 && isAlike(last.caller, caller)) {
+    if (
+      last !== undefined &&
+      last.certificateSha256 === certificateSha256 &&
+      hasSameInputs(last.caller, caller)
+    ) {
       return last.proof;
     }
     const { secret, identity, runId, challenge } = caller;
-    const made = proof({ secret: secret?.reveal() ?? '', identity, runId, challenge, certificateSha256 });
-    this.#last = { caller, certificateSha256, proof: made };
-    return made;
+    const computed = proof({ secret: secret?.reveal() ?? '', identity, runId, challenge, certificateSha256 });
+    this.#last = { caller, certificateSha256, proof: computed };
+    return computed;
   }
 }
 
-/** Boot and fence stand beside the proof, and are no part of it. */
-function isAlike(one: Caller, other: Caller): boolean {
+/** Boot ID and fence are not inputs to the proof. */
+function hasSameInputs(one: Caller, other: Caller): boolean {
   return (
     one.secret === other.secret &&
     one.identity === other.identity &&

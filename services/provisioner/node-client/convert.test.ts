@@ -42,7 +42,7 @@ const inventory: GetInventoryResponse = {
 };
 
 describe('a reply to Identify', () => {
-  it('is read, its names folded', () => {
+  it('is converted, with lower-case identity and boot ID', () => {
     expect(toNodeDescription(identified)).toMatchObject({
       identity: 'n1.example.net',
       bootId: '0197f0aa-1111-4111-8111-111111111111',
@@ -58,11 +58,11 @@ describe('a reply to Identify', () => {
     ['a short challenge', { challenge: Buffer.alloc(31) }],
     ['no challenge', { challenge: Buffer.alloc(0) }],
     ['a version that is none', { version: 'v'.repeat(257) }],
-  ])('is refused with %s', (_name, junk) => {
+  ])('is rejected with %s', (_name, junk) => {
     expect(() => toNodeDescription({ ...identified, ...junk })).toThrow(ReplyError);
   });
 
-  it('says what the agent can do; one that says nothing can do nothing', () => {
+  it("lists the agent's features, which default to false", () => {
     expect(toNodeDescription(identified).features).toEqual({
       jwt: false,
       ed25519: false,
@@ -90,7 +90,7 @@ describe('a token', () => {
     ['a key of 33 bytes', { ecdhPublic: Buffer.alloc(33, 9) }],
     ['no key', { ecdhPublic: Buffer.alloc(0) }],
     ['a key of low order', { ecdhPublic: Buffer.alloc(32) }],
-  ])('is refused with %s', (_name, junk) => {
+  ])('is rejected with %s', (_name, junk) => {
     expect(() => toNodeToken({ ...token, ...junk })).toThrow(ReplyError);
   });
 });
@@ -112,9 +112,9 @@ describe('a key', () => {
     signature: Uint8Array.from(key.signature),
   };
 
-  it('is read', () => expect(toNodeKey(key)).toEqual(read));
+  it('is converted', () => expect(toNodeKey(key)).toEqual(read));
 
-  it('keeps no other memory in use where it is kept for long', () => {
+  it('does not retain the receive buffer', () => {
     const pooled = { ...key, publicKey: Buffer.from(key.publicKey), signature: Buffer.from(key.signature) };
     const { publicKey, signature } = toNodeKey(pooled);
     expect([publicKey, signature].map(({ buffer }) => buffer.byteLength)).toEqual([32, 64]);
@@ -127,7 +127,7 @@ describe('a key', () => {
     ['a signature of 63 bytes', { signature: Buffer.alloc(63) }],
     ['no directory', { directory: '' }],
     ...badPaths.map(([name, directory]): [string, object] => [name, { directory }]),
-  ])('is refused with %s', (_name, junk) => {
+  ])('is rejected with %s', (_name, junk) => {
     expect(() => toNodeKey({ ...key, ...junk })).toThrow(ReplyError);
   });
 });
@@ -144,13 +144,13 @@ describe('a certificate signing request', () => {
   it.each<[string, object]>([
     ['nothing in it', { csrPem: '' }],
     ...badPaths.map(([name, sslDir]): [string, object] => [name, { sslDir }]),
-  ])('is refused with %s', (_name, junk) => {
+  ])('is rejected with %s', (_name, junk) => {
     expect(() => toNodeCsr({ ...csr, ...junk })).toThrow(ReplyError);
   });
 });
 
 describe('an inventory', () => {
-  it('is passed on as it came', () => {
+  it('keeps its JSON text unchanged', () => {
     const factsJson = '{ "b": 12345678901234567890, "a": 1.0 }';
     expect(toInventory({ ...inventory, factsJson })).toMatchObject({ factsJson, machinesJson: '' });
   });
@@ -161,11 +161,11 @@ describe('an inventory', () => {
     ['facts that are null', { factsJson: 'null' }],
     ['machines that are no JSON', { machinesJson: '[1,]' }],
     ['JSON with more behind it', { factsJson: '{} {}' }],
-  ])('is refused with %s', (_name, junk) => {
+  ])('is rejected with %s', (_name, junk) => {
     expect(() => toInventory({ ...inventory, ...junk })).toThrow(ReplyError);
   });
 
-  it('as deep as it may be harms nothing', () => {
+  it('does not cause a TypeError with deeply nested JSON', () => {
     const depth = 1_000_000;
     const machinesJson = `${'['.repeat(depth)}${']'.repeat(depth)}`;
     expect(() => toInventory({ ...inventory, machinesJson })).not.toThrow(TypeError);
@@ -173,7 +173,7 @@ describe('an inventory', () => {
 });
 
 describe('a run’s status', () => {
-  it('is read', () => {
+  it('is converted', () => {
     const reply = {
       stage: RunStage.CONFIRMED,
       configurationDigest: Buffer.alloc(32, 0xab),
@@ -182,7 +182,7 @@ describe('a run’s status', () => {
     expect(toRunStatus(reply)).toEqual({ stage: 'CONFIRMED', configurationDigest: 'ab'.repeat(32) });
   });
 
-  it('of an unknown stage is refused', () => {
+  it('is rejected if its stage is unknown', () => {
     for (const stage of [RunStage.UNSPECIFIED, RunStage.UNRECOGNIZED, 99 as RunStage]) {
       const reply = { stage, configurationDigest: Buffer.alloc(0), updatedAt: undefined };
       expect(() => toRunStatus(reply)).toThrow(ReplyError);
@@ -190,11 +190,11 @@ describe('a run’s status', () => {
   });
 });
 
-it('a digest of the wrong length is refused', () => {
+it('a digest of the wrong length is rejected', () => {
   expect(() => toDigest({ message: '', configurationDigest: Buffer.alloc(31) })).toThrow(ReplyError);
 });
 
-it('a policy with a name that objects have already is one policy', () => {
+it('a policy named __proto__ is sent like any other', () => {
   const request = toConfigureRequest({
     configurationJson: '{}',
     keyPem: '',
@@ -212,7 +212,7 @@ it('a policy with a name that objects have already is one policy', () => {
 });
 
 describe('a failed call', () => {
-  it('says which argument was refused', () => {
+  it('names the rejected argument once', () => {
     const error = new RpcError(status.INVALID_ARGUMENT, 'bad argument', {
       reason: 'ARGUMENT_INVALID',
       violations: [{ field: 'configuration_json', description: 'line break in a value' }],
@@ -223,13 +223,13 @@ describe('a failed call', () => {
       reason: 'ARGUMENT_INVALID',
       message: 'bad argument; configuration_json: line break in a value',
     });
-    const said = new RpcError(status.INVALID_ARGUMENT, 'splay: over 1 h', {
+    const repeated = new RpcError(status.INVALID_ARGUMENT, 'splay: over 1 h', {
       violations: [{ field: 'splay', description: 'over 1 h' }],
     });
-    expect(toCallFailure(said)).toMatchObject({ message: 'splay: over 1 h' });
+    expect(toCallFailure(repeated)).toMatchObject({ message: 'splay: over 1 h' });
   });
 
-  it('that came to its deadline says so plainly', () => {
+  it('has a plain message after a timeout', () => {
     const details = 'Deadline exceeded after 2.001s,LB pick: 0.024s,remote_addr=192.0.2.2:7524';
     const message = 'no answer within 2 s';
     expect(toCallFailure(new RpcError(status.DEADLINE_EXCEEDED, details))).toMatchObject({
@@ -238,7 +238,7 @@ describe('a failed call', () => {
     });
   });
 
-  it('that was never sent is known as such', () => {
+  it('is NOT_SENT if the connection was never established', () => {
     const details = 'No connection established. Last error: Error: connect ECONNREFUSED. Resolution note: ';
     const error = new RpcError(status.UNAVAILABLE, details, { neverConnected: true });
     const message = 'connect ECONNREFUSED';
@@ -246,7 +246,7 @@ describe('a failed call', () => {
     expect(toCallFailure(error)).not.toHaveProperty('anotherCertificate');
   });
 
-  it('to a node with another certificate is told from one to a node that is away', () => {
+  it('is flagged if the certificate does not match the pin', () => {
     const message = `No connection established. Last error: Error: ${pinMismatch}`;
     const error = new RpcError(status.UNAVAILABLE, message, { neverConnected: true });
     expect(toCallFailure(error)).toMatchObject({ kind: 'NOT_SENT', anotherCertificate: true });

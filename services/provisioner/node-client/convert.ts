@@ -1,5 +1,4 @@
-// Between the wire and domain types, for calls to nodes. All that a node sends is checked here: nothing past
-// this file doubts it.
+// Converts node requests and replies between wire and domain types. Validates the format of every reply.
 
 import {
   type ConfigureRequest,
@@ -36,7 +35,7 @@ import type {
 } from '../model/node-agent.js';
 import { maxVersionLength } from '../model/release-version.js';
 
-/** A reply that is not what the contract says. The message says what is wrong with it. */
+/** A reply failed validation. The message describes the problem. */
 export class ReplyError extends Error {
   override readonly name = 'ReplyError';
 }
@@ -45,8 +44,8 @@ const challengeBytes = 32;
 const digestBytes = 32;
 const publicKeyBytes = 32;
 const signatureBytes = 64;
-const longestPath = 4_096;
-const longestMessage = 2_048;
+const maxPathLength = 4_096;
+const maxMessageLength = 2_048;
 
 /** @throws ReplyError */
 export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
@@ -106,15 +105,19 @@ export function toInventory(reply: GetInventoryResponse): Inventory {
   };
 }
 
-/** @returns hex digest. @throws ReplyError */
+/**
+ * Returns the hex digest.
+ *
+ * @throws ReplyError
+ */
 export function toDigest(reply: ConfigureResponse): string {
   checkLength(reply.configurationDigest, digestBytes, 'configuration_digest');
   return hex(reply.configurationDigest);
 }
 
-/** Which sentence it is and when it restarts decides nothing: what is odd about them is made plain. */
+/** Both fields are informational, so bad values are sanitised instead of rejected. */
 export function toRestartNotice({ message, restartingIn }: ReprovisionResponse): RestartNotice {
-  const shown = message.slice(0, longestMessage).replaceAll(/\p{C}/gu, '?');
+  const shown = message.slice(0, maxMessageLength).replaceAll(/\p{C}/gu, '?');
   return { message: shown, restartingInMs: Math.max(0, fromDuration(restartingIn)) };
 }
 
@@ -153,12 +156,12 @@ export function toConfigureRequest(configuration: Configuration): ConfigureReque
   };
 }
 
-/** Hex SHA-256 that names a configuration: what the node must say that it committed (design, section 3). */
+/** Returns the hex SHA-256 that the node must report after it commits the configuration. */
 export function configurationDigestOf(configuration: Configuration): string {
   return hex(configurationDigest(toConfigureRequest(configuration)));
 }
 
-/** Reads a failed call; what was wrong with the arguments goes into the message. */
+/** Converts a failed call. Field violations are appended to the message. */
 export function toCallFailure(error: RpcError): CallFailure {
   const code = toCallCode(error.code);
   if (error.neverConnected) {
@@ -179,7 +182,7 @@ export function toCallFailure(error: RpcError): CallFailure {
     reason: error.reason,
     metadata: error.metadata,
     retryAfterMs: error.retryAfterMs === undefined ? undefined : Math.max(0, error.retryAfterMs),
-    message: [describeCallFailure(error.message), ...violations].join('; ').slice(0, longestMessage),
+    message: [describeCallFailure(error.message), ...violations].join('; ').slice(0, maxMessageLength),
   };
 }
 
@@ -198,19 +201,22 @@ function checkLength(bytes: Uint8Array, expected: number, field: string): void {
   throw new ReplyError(`its ${field} has ${bytes.length} bytes, not ${expected}`);
 }
 
-/** @returns a copy: a few bytes that are kept for each host must not keep the memory in use that was read into */
+/** Returns a copy, so that a small value cached per host does not retain the whole receive buffer. */
 function bytesOf(bytes: Uint8Array, expected: number, field: string): Uint8Array {
   checkLength(bytes, expected, field);
   return Uint8Array.from(bytes);
 }
 
-/** Of whatever system the node has. It goes to the helper, into configurations and logs. */
+/**
+ * Accepts absolute Unix and Windows paths without control characters: they reach the helper, configurations
+ * and logs.
+ */
 function checkPath(path: string, field: string): void {
-  if (path.length <= longestPath && /^(?:\/|[A-Za-z]:[\\/])[^\p{Cc}\u2028\u2029]*$/u.test(path)) return;
+  if (path.length <= maxPathLength && /^(?:\/|[A-Za-z]:[\\/])[^\p{Cc}\u2028\u2029]*$/u.test(path)) return;
   throw new ReplyError(path === '' ? `it names no ${field}` : `its ${field} is no absolute path`);
 }
 
-/** Only looks: the text itself is passed on, so that large integers and the order of keys survive. */
+/** Parses only to validate. The original text is passed on, to preserve large integers and key order. */
 function checkJson(text: string, field: string): unknown {
   if (text.trim() === '') return undefined;
   try {

@@ -1,5 +1,4 @@
-// Opens the connection to a node: where it may be dialled, and whom it trusts there. What is called over it is
-// node-client.ts's matter.
+// Opens connections to nodes, enforcing the allowed networks and certificate pinning.
 
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
@@ -19,24 +18,24 @@ import {
   type NodeAgent,
   NodeCallError,
 } from '../model/node-agent.js';
-import { NodeClient, type NodeClientOptions, replyBytes } from './node-client.js';
+import { maxReplyBytes, NodeClient, type NodeClientOptions } from './node-client.js';
 
 export interface DialerOptions extends NodeClientOptions {
-  /** Networks that may be dialled; empty: all but those that never are. */
+  /** Networks that may be dialled. If empty, all except the always-blocked ranges are allowed. */
   readonly networks: readonly Cidr[];
-  /** Whether a node without a certificate is dialled at all. */
+  /** Nodes without a certificate are dialled only in `insecure` mode. */
   readonly tlsMode: 'required' | 'insecure';
   /** Presented to nodes that ask for it. Undefined if tls.mode is insecure. */
   readonly clientCertificate?: ClientCertificateSource | undefined;
 }
 
-/** Whom a connection trusts, and the certificate that proofs over it are bound to. */
+/** A connection's credentials, and the certificate to which its proofs are bound. */
 interface Trust {
   readonly credentials: ChannelCredentials;
   readonly certificateSha256: () => string;
 }
 
-/** @returns what opens a connection to a node: encrypted, to the certificate of its boot, where that is known */
+/** Returns a function that connects to a node, over TLS pinned to its boot certificate if that is known. */
 export function createDialer(options: DialerOptions): Dial {
   const insecure: Trust = {
     credentials: insecureNodeCredentials(options.clock),
@@ -57,13 +56,13 @@ export function createDialer(options: DialerOptions): Dial {
       const credentials = pinnedNodeCredentials(certificateSha256, { clock, clientCertificate });
       return { credentials, certificateSha256: () => certificateSha256 };
     }
-    return learning(options);
+    return trustOnFirstUse(options);
   }
 }
 
 /**
- * @returns what opens a connection to a node of which only the address is known. Where the site does without encryption,
- *   so does this: such an agent may have no certificate
+ * Returns a function that connects to a node of which only the address is known. It uses plaintext if
+ * tls.mode is insecure, because the agent may then have no certificate.
  */
 export function createFirstContact(options: DialerOptions): FirstContact {
   const { clock, networks, tlsMode } = options;
@@ -72,13 +71,13 @@ export function createFirstContact(options: DialerOptions): FirstContact {
     const trust: Trust =
       tlsMode === 'insecure'
         ? { credentials: insecureNodeCredentials(clock), certificateSha256: () => '' }
-        : learning(options);
+        : trustOnFirstUse(options);
     return { agent: open(target, trust, options), certificateSha256: trust.certificateSha256 };
   };
 }
 
-/** Trusts the first certificate that is shown, and then no other. */
-function learning({ clock, clientCertificate }: DialerOptions): Trust {
+/** Accepts the first certificate presented and pins it. */
+function trustOnFirstUse({ clock, clientCertificate }: DialerOptions): Trust {
   let learned = '';
   const learn = (hash: string) => {
     learned = hash;
@@ -92,7 +91,7 @@ function learning({ clock, clientCertificate }: DialerOptions): Trust {
 function open(target: string, { credentials, certificateSha256 }: Trust, options: DialerOptions): NodeAgent {
   const channelOptions: ChannelOptions = {
     ...nodeChannelOptions,
-    'grpc.max_receive_message_length': Math.max(options.maxInventoryBytes, replyBytes),
+    'grpc.max_receive_message_length': Math.max(options.maxInventoryBytes, maxReplyBytes),
   };
   return new NodeClient(
     new DirectConnection(target, credentials, channelOptions),

@@ -1,5 +1,5 @@
-// Calls to a node over gRPC: metadata with proof and fence, and bounds on what comes back. How the connection is made
-// is dialer.ts's matter; tries, and what a failure means, are the callers'.
+// gRPC client for a node's agent. Adds the proof and fence metadata and limits reply sizes. Each call is a
+// single attempt.
 
 import { Metadata } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
@@ -54,7 +54,7 @@ import {
   toRunStatus,
 } from './convert.js';
 
-/** The RPCs that are called here, by their names on the wire. */
+/** The wire names of the agent's RPCs. */
 export type NodeRpc =
   | 'Identify'
   | 'GetJwt'
@@ -68,9 +68,9 @@ export type NodeRpc =
   | 'Reprovision'
   | 'GetRunStatus';
 
-/** Told of every attempt of every call. */
+/** Notified after every call attempt. */
 export interface AttemptObserver {
-  /** @param code empty where the call was cut off by its caller */
+  /** @param code empty if the caller aborted the call */
   observe(rpc: NodeRpc, code: CallCode | 'OK' | '', durationMs: number): void;
 }
 
@@ -78,14 +78,13 @@ export interface NodeClientOptions {
   readonly site: string;
   /** This provisioner's instance id. */
   readonly provisioner: string;
-  /** Greatest inventory that is taken: bytes. */
   readonly maxInventoryBytes: number;
   readonly clock: Clock;
   readonly observer: AttemptObserver;
 }
 
-/** Greatest reply but for an inventory: bytes (design, section 6). */
-export const replyBytes = 1 << 20;
+/** Size limit for all replies except inventories. */
+export const maxReplyBytes = 1 << 20;
 
 interface Method<Req> {
   readonly path: string;
@@ -97,19 +96,21 @@ interface Exchange<Req, T> {
   readonly method: Method<Req>;
   readonly request: Req;
   readonly caller?: Caller;
-  /** Greatest reply that is taken: bytes. */
+  /** Size limit for the reply. */
   readonly maxBytes?: number;
   readonly read: (reply: Buffer) => T;
 }
 
-/** The agent at the other end of a connection. */
+/** Implements NodeAgent over one connection. */
 export class NodeClient implements NodeAgent {
   readonly #connection: DirectConnection;
   readonly #certificateSha256: () => string;
   readonly #options: NodeClientOptions;
   readonly #proof = new CallerProof();
 
-  /** @param certificateSha256 gives the hash of the certificate that the node shows; empty without TLS */
+  /**
+   * @param certificateSha256 returns the hash of the certificate that the node presents; empty without TLS
+   */
   constructor(connection: DirectConnection, certificateSha256: () => string, options: NodeClientOptions) {
     this.#connection = connection;
     this.#certificateSha256 = certificateSha256;
@@ -211,7 +212,7 @@ export class NodeClient implements NodeAgent {
     }
   }
 
-  /** Gives the reply as it came, so that its size is what was received. */
+  /** Returns the undecoded reply, so that the size limit applies to the bytes received. */
   #send<Req, T>({ method, request, caller }: Exchange<Req, T>, limits: CallLimits): Promise<Buffer> {
     const metadata = caller === undefined ? new Metadata() : this.#metadata(caller);
     return this.#connection.call(
@@ -228,13 +229,13 @@ export class NodeClient implements NodeAgent {
   }
 }
 
-/** Reads a reply of which nothing is needed; but bytes that are no such message do not say that the node obeys. */
+/** Decodes a reply whose fields are unused, so that malformed bytes do not count as success. */
 function check(message: { decode(reply: Buffer): unknown }): (reply: Buffer) => void {
   return (reply) => void message.decode(reply);
 }
 
-/** @throws NodeCallError where the reply is too large, or not what the contract says */
-function read<Req, T>({ rpc, maxBytes = replyBytes, read }: Exchange<Req, T>, reply: Buffer): T {
+/** @throws NodeCallError if the reply is too large or invalid */
+function read<Req, T>({ rpc, maxBytes = maxReplyBytes, read }: Exchange<Req, T>, reply: Buffer): T {
   if (reply.length > maxBytes) {
     const message = `the reply to ${rpc} has ${reply.length} bytes, more than ${maxBytes}`;
     throw new NodeCallError({ kind: 'REPLY_TOO_LARGE', message });

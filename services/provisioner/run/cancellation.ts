@@ -1,5 +1,6 @@
-// What reaches into a run from outside: interruption, its time limit, the node's own news, and the hurry of
-// a service that stops; and when each of them counts (design, section 6, "Point of no return").
+// Tracks whether a run must end early: interruptions, the run timeout, the node's confirmation and service
+// shutdown. After the point of no return (the first Configure attempt), interruptions and the timeout are
+// ignored.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { formatDuration } from '../../../shared/config/durations.js';
@@ -7,23 +8,26 @@ import type { StepName } from '../model/event.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
 import { cancelledByBreaker } from './helper-breaker.js';
 
-/** How much of the grace is over when a step has to be. The rest is for the steps after it and for the end. */
-const shareOfGrace = { SHUTDOWN: 0.9, UPDATE_RELEASE: 0.9, CONFIGURE: 0.5, RESTART: 0.9 } as const;
+/**
+ * The fraction of the shutdown grace period by which each step must finish. The rest is for later steps and
+ * cleanup.
+ */
+const graceFraction = { SHUTDOWN: 0.9, UPDATE_RELEASE: 0.9, CONFIGURE: 0.5, RESTART: 0.9 } as const;
 
-/** The steps that a stopping service waits for: what they did to the node has to be known. */
-type AwaitedStep = keyof typeof shareOfGrace;
+/** Steps that change the node. Shutdown waits for them so that their result is known. */
+type AwaitedStep = keyof typeof graceFraction;
 
-export class Control {
+export class RunCancellation {
   readonly #clock: Clock;
   readonly #runTimeoutMs: number;
   readonly #listeners = new Set<() => void>();
   #aborter = new AbortController();
   #closed = false;
-  #stop: Outcome | undefined;
+  #stopOutcome: Outcome | undefined;
   #needsHelper = true;
-  #past = false;
-  #settled = false;
-  #shortenDeadlines: { readonly from: number; readonly graceMs: number } | undefined;
+  #pastPointOfNoReturn = false;
+  #confirmed = false;
+  #shutdown: { readonly from: number; readonly graceMs: number } | undefined;
   #timer: Timer | undefined;
   #timerSince = 0;
   #runTimeLeftMs: number;
@@ -35,28 +39,30 @@ export class Control {
     this.resumeTimeout();
   }
 
-  /** How the run has to end now; undefined where it goes on. */
+  /** The outcome with which the run must end now; undefined if it may continue. */
   get end(): Outcome | undefined {
-    if (!this.#past) return this.#stop;
-    return this.#settled ? { kind: 'PROVISIONED', unsettled: false } : undefined;
+    if (!this.#pastPointOfNoReturn) return this.#stopOutcome;
+    return this.#confirmed ? { kind: 'PROVISIONED', unsettled: false } : undefined;
   }
 
-  /** Cuts off the call that the run waits for. A signal is dear to make: one serves until it is aborted. */
+  /**
+   * Aborts the current call. The controller is reused until it is aborted, because creating one is expensive.
+   */
   get aborter(): AbortController {
     if (this.#aborter.signal.aborted) this.#aborter = new AbortController();
     return this.#aborter;
   }
 
   /**
-   * The first cause counts. Past the point of no return it is kept, and counts only if the run turns back. That the
-   * helper fails is nothing to a run that has its reply.
+   * Interrupts the run; the first cause wins. After the point of no return the cause is stored, and applies
+   * only if the run starts over. BREAKER is ignored once the run has the helper's reply.
    */
   interrupt(cause: Interruption): void {
     if (cause === 'BREAKER' && !this.#needsHelper) return;
-    this.#stopBy(stopped(cause));
+    this.#stopWith(outcomeOf(cause));
   }
 
-  /** A run that starts over needs the helper once more. */
+  /** Called before each helper call, because a run that starts over needs the helper again. */
   markHelperNeeded(): void {
     this.#needsHelper = true;
   }
@@ -65,43 +71,40 @@ export class Control {
     this.#needsHelper = false;
   }
 
-  /** The node came up with this run's configuration. Says nothing before the point of no return. */
+  /** Records that the node started with this run's configuration. Ignored before the point of no return. */
   settle(): void {
-    if (!this.#past) return;
-    this.#settled = true;
-    this.#changed();
+    if (!this.#pastPointOfNoReturn) return;
+    this.#confirmed = true;
+    this.#notify();
   }
 
-  /** The service stops in `graceMs`. The shorter of several counts. */
+  /** Records that the service stops in `graceMs`. If called repeatedly, the earliest deadline wins. */
   shortenDeadlines(graceMs: number): void {
     const from = this.#clock.monotonic();
-    if (
-      this.#shortenDeadlines === undefined ||
-      from + graceMs < this.#shortenDeadlines.from + this.#shortenDeadlines.graceMs
-    ) {
-      this.#shortenDeadlines = { from, graceMs };
+    if (this.#shutdown === undefined || from + graceMs < this.#shutdown.from + this.#shutdown.graceMs) {
+      this.#shutdown = { from, graceMs };
     }
-    this.#changed();
+    this.#notify();
   }
 
-  /** From here on only the node's own news ends the run. */
+  /** From now on, only the node's confirmation ends the run early. */
   passPointOfNoReturn(): void {
-    this.#past = true;
+    this.#pastPointOfNoReturn = true;
   }
 
-  /** The node certainly committed nothing, and the run starts over. */
-  turnBack(): void {
-    this.#past = false;
+  /** Reverts the point of no return, because the node committed nothing and the run starts over. */
+  revertPointOfNoReturn(): void {
+    this.#pastPointOfNoReturn = false;
   }
 
-  /** Milliseconds until a step has to be over; Infinity where nothing presses. */
+  /** Returns the time until the step must finish; Infinity unless shutdown limits the step. */
   timeLeftMs(step: StepName): number {
-    if (this.#shortenDeadlines === undefined || !isAwaited(step)) return Number.POSITIVE_INFINITY;
-    const { from, graceMs } = this.#shortenDeadlines;
-    return Math.max(0, from + graceMs * shareOfGrace[step] - this.#clock.monotonic());
+    if (this.#shutdown === undefined || !isAwaited(step)) return Number.POSITIVE_INFINITY;
+    const { from, graceMs } = this.#shutdown;
+    return Math.max(0, from + graceMs * graceFraction[step] - this.#clock.monotonic());
   }
 
-  /** While the run waits for something that is not the node's or the helper's doing. */
+  /** Pauses the run timeout during a wait that neither the node nor the helper causes. */
   pauseTimeout(): void {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
@@ -114,11 +117,11 @@ export class Control {
     this.#timerSince = this.#clock.monotonic();
     this.#timer = this.#clock.setTimer(this.#runTimeLeftMs, () => {
       const message = `the run took longer than ${formatDuration(this.#runTimeoutMs)}`;
-      this.#stopBy({ kind: 'FAILED', reason: 'RUN_TIMEOUT', message });
+      this.#stopWith({ kind: 'FAILED', reason: 'RUN_TIMEOUT', message });
     });
   }
 
-  /** @returns what takes the listener off again */
+  /** @returns a function that removes the listener */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -130,22 +133,22 @@ export class Control {
     this.#listeners.clear();
   }
 
-  #stopBy(outcome: Outcome): void {
-    if (this.#stop !== undefined) return;
-    this.#stop = outcome;
-    if (!this.#past) this.#changed();
+  #stopWith(outcome: Outcome): void {
+    if (this.#stopOutcome !== undefined) return;
+    this.#stopOutcome = outcome;
+    if (!this.#pastPointOfNoReturn) this.#notify();
   }
 
-  #changed(): void {
+  #notify(): void {
     for (const listener of [...this.#listeners]) listener();
   }
 }
 
 function isAwaited(step: StepName): step is AwaitedStep {
-  return step in shareOfGrace;
+  return step in graceFraction;
 }
 
-function stopped(cause: Interruption): Outcome {
+function outcomeOf(cause: Interruption): Outcome {
   if (cause === 'SUPERSEDED') {
     return { kind: 'SUPERSEDED', by: 'BOOT', message: 'another boot of the node was sighted' };
   }

@@ -1,13 +1,14 @@
-// What Configure sends: made once per pass of the sequence from the helper's reply, never per attempt.
+// Builds the Configure payload from the helper's reply. It is built once per pass, so retries send the same
+// bytes.
 
 import type { Configuration } from '../model/configuration.js';
 import type { HelperReply } from '../model/helper.js';
 
-/** What was minted and encrypted for a node. */
+/** The server token and encrypted key issued to a node. */
 export interface IssuedCredentials {
-  /** Empty where the node gets none. */
+  /** Empty if no token is issued. */
   readonly serverJwt: string;
-  /** undefined where the helper gave no key. */
+  /** Undefined if the helper returned no key. */
   readonly key: EncryptedKey | undefined;
 }
 
@@ -20,21 +21,22 @@ export interface EncryptedKey {
   readonly provisionerEcdhPublic: Uint8Array;
 }
 
-/** What a configuration is made of. */
-export interface Ingredients {
+export interface ConfigurationInput {
   readonly reply: HelperReply;
   readonly credentials: IssuedCredentials | undefined;
-  /** Where the node keeps its keys, by its own account; it comes before what the helper says. */
+  /** The key directory from the node's CSR reply. Takes precedence over the helper's `ssldir`. */
   readonly csrSslDir: string;
-  /** Where the node keeps its ed25519 seed; it counts where nobody says anything else. */
+  /**
+   * The directory of the node's ed25519 seed. Used if neither the CSR reply nor the helper sets a directory.
+   */
   readonly keyDirectory: string;
 }
 
 const nothing = Buffer.alloc(0);
 
-/** @returns what Configure sends; whether that may be sent is not looked at */
-export function configurationFrom(ingredients: Ingredients): Configuration {
-  const { reply, credentials, csrSslDir, keyDirectory } = ingredients;
+/** Builds the Configure payload without validating it. */
+export function configurationFrom(input: ConfigurationInput): Configuration {
+  const { reply, credentials, csrSslDir, keyDirectory } = input;
   return {
     configurationJson: encodeStrings(reply.configuration),
     keyPem: credentials?.key?.pem ?? '',
@@ -50,7 +52,7 @@ export function configurationFrom(ingredients: Ingredients): Configuration {
   };
 }
 
-/** Writes the members one by one: an object in between would move keys that look like numbers to the front. */
+/** Encodes entries one by one, because an intermediate object would move numeric keys to the front. */
 function encodeStrings(strings: ReadonlyMap<string, string>): string {
   const members = [...strings].map(([key, value]) => `${JSON.stringify(key)}:${JSON.stringify(value)}`);
   return `{${members.join(',')}}`;

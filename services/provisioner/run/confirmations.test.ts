@@ -21,13 +21,13 @@ const confirmed = {
 function bench(options: { readonly source?: NodeSource; readonly answer?: Promise<boolean> } = {}) {
   const clock = new FakeClock();
   const sink = new RecordingSink();
-  const asked: { fence: bigint; signal: AbortSignal }[] = [];
+  const polls: { fence: bigint; signal: AbortSignal }[] = [];
   const confirmations = new Confirmations({
     clock,
     events: sink,
     timeoutMs: () => timeoutMs,
     pollConfirmation: (_pending, fence, signal) => {
-      asked.push({ fence, signal });
+      polls.push({ fence, signal });
       return options.answer ?? new Promise(() => {});
     },
   });
@@ -42,13 +42,13 @@ function bench(options: { readonly source?: NodeSource; readonly answer?: Promis
     epoch: 'e1',
   } as const;
   confirmations.expect({ node, runId, configurationDigest: digest });
-  return { clock, sink, asked, confirmations, runId };
+  return { clock, sink, polls, confirmations, runId };
 }
 
 const provisioned = { provisioned: true, fence: 7n };
 
-describe('a node that came up', () => {
-  it('is confirmed once, however often it says so', async () => {
+describe('a node that starts with a configuration', () => {
+  it('is confirmed once despite repeated reports', async () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, provisioned);
     await clock.advance(1_000);
@@ -59,7 +59,7 @@ describe('a node that came up', () => {
     expect(confirmations.pending).toBe(0);
   });
 
-  it('is confirmed also before its run has ended', async () => {
+  it('can be confirmed before its run has ended', async () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.handleReport({ identity, runId, configurationDigest: digest.toUpperCase() });
     confirmations.runEnded(runId, provisioned);
@@ -67,7 +67,7 @@ describe('a node that came up', () => {
     expect(sink.events).toEqual([{ ...confirmed, runId, afterMs: 0 }]);
   });
 
-  it('is not confirmed with another configuration, or as another node', async () => {
+  it('is not confirmed with a different digest or identity', async () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, provisioned);
     confirmations.handleReport({ identity, runId, configurationDigest: 'cd'.repeat(32) });
@@ -78,7 +78,7 @@ describe('a node that came up', () => {
     expect(sink.types).toEqual(['CONFIRMATION_MISSED']);
   });
 
-  it('of a run that nobody here knows is confirmed on its own word, once', () => {
+  it('is confirmed once, as self-reported, if the run is unknown', () => {
     const { confirmations, sink } = bench();
     const runId = newRunId();
     confirmations.handleReport({ identity, runId, configurationDigest: digest });
@@ -86,13 +86,13 @@ describe('a node that came up', () => {
     expect(sink.events).toEqual([{ ...confirmed, runId, onItsOwnWord: true, afterMs: undefined }]);
   });
 
-  it('of a run that nobody here knows is not confirmed where it is not believed', () => {
+  it('is not confirmed if the run is unknown and acceptUnknownRun is false', () => {
     const { confirmations, sink } = bench();
     confirmations.handleReport({ identity, runId: newRunId(), configurationDigest: digest }, false);
     expect(sink.events).toEqual([]);
   });
 
-  it('is confirmed though its run failed', async () => {
+  it('is confirmed even if its run failed', async () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
     await clock.advance(1_000);
@@ -101,8 +101,8 @@ describe('a node that came up', () => {
   });
 });
 
-describe('a node that does not come up', () => {
-  it('is missed when its time, which starts at the end of its run, is over', async () => {
+describe('a node that does not confirm in time', () => {
+  it('causes CONFIRMATION_MISSED one timeout after its run ends', async () => {
     const { confirmations, sink, runId, clock } = bench();
     await clock.advance(500_000);
     confirmations.runEnded(runId, provisioned);
@@ -112,7 +112,7 @@ describe('a node that does not come up', () => {
     expect(sink.events).toEqual([{ type: 'CONFIRMATION_MISSED', identity, runId, timeoutMs }]);
   });
 
-  it('is no news where its run has failed', async () => {
+  it('causes no event if its run failed', async () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
     expect(confirmations.pending).toBe(0);
@@ -121,7 +121,7 @@ describe('a node that does not come up', () => {
     expect(confirmations.pending).toBe(0);
   });
 
-  it('is confirmed as what it is when it is only late', async () => {
+  it('is still verified and confirmed if it reports late', async () => {
     const { confirmations, sink, runId, clock } = bench();
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs + 60_000);
@@ -133,34 +133,34 @@ describe('a node that does not come up', () => {
 });
 
 describe('a node that does not report', () => {
-  it('is asked from the end of its run, and confirmed', async () => {
-    const { confirmations, sink, runId, asked, clock } = bench({
+  it('is polled after its run ends, and confirmed', async () => {
+    const { confirmations, sink, runId, polls, clock } = bench({
       source: 'PROBED',
       answer: Promise.resolve(true),
     });
-    expect(asked).toEqual([]);
+    expect(polls).toEqual([]);
     confirmations.runEnded(runId, provisioned);
     await settle();
-    expect(asked.map(({ fence }) => fence)).toEqual([7n]);
+    expect(polls.map(({ fence }) => fence)).toEqual([7n]);
     await clock.advance(timeoutMs);
     expect(sink.types).toEqual(['NODE_CONFIRMED']);
   });
 
-  it('is asked no more when its time is over', async () => {
-    const { confirmations, sink, runId, asked, clock } = bench({ source: 'PROBED' });
+  it('is no longer polled after the timeout', async () => {
+    const { confirmations, sink, runId, polls, clock } = bench({ source: 'PROBED' });
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs);
-    expect(asked[0]?.signal.aborted).toBe(true);
+    expect(polls[0]?.signal.aborted).toBe(true);
     expect(sink.types).toEqual(['CONFIRMATION_MISSED']);
   });
 
-  it('is not asked after a run that failed before it configured it', () => {
-    const { confirmations, runId, asked } = bench({ source: 'PROBED' });
+  it('is not polled if its run failed before Configure', () => {
+    const { confirmations, runId, polls } = bench({ source: 'PROBED' });
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
-    expect(asked).toEqual([]);
+    expect(polls).toEqual([]);
   });
 
-  it('is asked after a run that configured it, or may have, and failed: it may restart by itself', async () => {
+  it('is polled after an incomplete run, because it may restart by itself', async () => {
     for (const incomplete of ['CONFIGURED', 'PERHAPS_CONFIGURED'] as const) {
       const { confirmations, runId, sink } = bench({ source: 'PROBED', answer: Promise.resolve(true) });
       confirmations.runEnded(runId, { provisioned: false, incomplete, fence: 7n });
@@ -171,23 +171,23 @@ describe('a node that does not report', () => {
 });
 
 describe('a node that reports', () => {
-  it('is not asked', () => {
-    const { confirmations, runId, asked } = bench();
+  it('is not polled', () => {
+    const { confirmations, runId, polls } = bench();
     confirmations.runEnded(runId, provisioned);
-    expect(asked).toEqual([]);
+    expect(polls).toEqual([]);
   });
 });
 
 describe('confirmations', () => {
-  it('stop waiting when they are closed', () => {
-    const { confirmations, runId, clock, asked } = bench({ source: 'PROBED' });
+  it('cancel their timers and polls when closed', () => {
+    const { confirmations, runId, clock, polls } = bench({ source: 'PROBED' });
     confirmations.runEnded(runId, provisioned);
     confirmations.close();
     expect(clock.pendingTimers).toBe(0);
-    expect(asked[0]?.signal.aborted).toBe(true);
+    expect(polls[0]?.signal.aborted).toBe(true);
   });
 
-  it('are expected of a run from before its first Configure', async () => {
+  it("are pending before a run's first Configure call", async () => {
     const run = new RunBench();
     let pending = 0;
     await run.runAnd('configure', () => {
@@ -196,14 +196,14 @@ describe('confirmations', () => {
     expect(pending).toBe(1);
   });
 
-  it('are not expected of a run that never comes to Configure', async () => {
+  it('are not pending for a run that never reaches Configure', async () => {
     const run = new RunBench();
     run.helper.replies({ configuration: new Map() });
     await run.run();
     expect(run.confirmations.pending).toBe(0);
   });
 
-  it('match the digest that the node itself gives', async () => {
+  it('match the digest that the node computes', async () => {
     const run = new RunBench();
     const { runId } = await run.run();
     const configurationDigest = run.node.records.get(runId)?.configurationDigest ?? '';
@@ -211,14 +211,14 @@ describe('confirmations', () => {
     expect(run.sink.of('NODE_CONFIRMED')).toHaveLength(1);
   });
 
-  it('have twice the interval, and at least a minute', () => {
+  it('time out after two intervals, or at least a minute', () => {
     expect(confirmTimeoutMs(1_000)).toBe(60_000);
     expect(confirmTimeoutMs(45_000)).toBe(90_000);
   });
 });
 
-describe('a node of a run of an earlier life', () => {
-  function cameUp(past: PastRun | undefined) {
+describe('a node configured by a previous provisioner process', () => {
+  function reportRepeatedly(past: PastRun | undefined) {
     const clock = new FakeClock();
     const sink = new RecordingSink();
     const confirmations = new Confirmations({
@@ -229,29 +229,29 @@ describe('a node of a run of an earlier life', () => {
       pastRuns: { isUnsettled: () => false, find: () => past },
     });
     const runId = newRunId();
-    const says = { identity, runId, configurationDigest: digest };
-    confirmations.handleReport(says, false);
-    for (let time = 0; time < 3; time += 1) confirmations.handleReport(says);
+    const report = { identity, runId, configurationDigest: digest };
+    confirmations.handleReport(report, false);
+    for (let time = 0; time < 3; time += 1) confirmations.handleReport(report);
     return { sink, runId, now: clock.now() };
   }
 
-  it('is confirmed once, and not on its own word, where the end of the run is remembered', () => {
+  it('is verified and confirmed once if the event log has the run', () => {
     const endedAt = new FakeClock().now() - 5_000;
-    const { sink, runId } = cameUp({ confirmed: false, endedAt, configurationDigest: digest });
+    const { sink, runId } = reportRepeatedly({ confirmed: false, endedAt, configurationDigest: digest });
     expect(sink.events).toEqual([{ ...confirmed, runId, afterMs: 5_000 }]);
   });
 
-  it.each(['cd'.repeat(32), ''])('is not confirmed where that run sent another configuration: %j', (sent) => {
-    const { sink } = cameUp({ confirmed: false, endedAt: 0, configurationDigest: sent });
+  it.each(['cd'.repeat(32), ''])('is not confirmed if that run sent a different digest: %j', (sent) => {
+    const { sink } = reportRepeatedly({ confirmed: false, endedAt: 0, configurationDigest: sent });
     expect(sink.events).toEqual([]);
   });
 
-  it('is not confirmed again', () => {
-    expect(cameUp({ confirmed: true }).sink.events).toEqual([]);
+  it('is not confirmed twice', () => {
+    expect(reportRepeatedly({ confirmed: true }).sink.events).toEqual([]);
   });
 
-  it('is believed where the run is not remembered', () => {
-    const { sink, runId } = cameUp(undefined);
+  it('is confirmed as self-reported if the event log lacks the run', () => {
+    const { sink, runId } = reportRepeatedly(undefined);
     expect(sink.events).toEqual([{ ...confirmed, runId, onItsOwnWord: true, afterMs: undefined }]);
   });
 });

@@ -1,5 +1,4 @@
-// Which runs still wait to hear that their node came up, apart from hosts, holds and workers (design,
-// section 6, "Confirmation").
+// Tracks runs that await their node's confirmation, independently of hosts, holds and workers.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
@@ -9,31 +8,33 @@ import type { IncompleteState } from '../model/incomplete-run.js';
 import type { SightedNode } from '../model/node-event.js';
 import type { PastRun } from '../model/past-run.js';
 
-/** What is needed to recognise, or to ask a node for, the confirmation of a run. */
+/** The data needed to match or poll for a run's confirmation. */
 export interface PendingConfirmation {
   readonly node: SightedNode;
   readonly runId: RunId;
-  /** Hex SHA-256 of what the node was sent. */
+  /** Hex SHA-256 of the configuration sent to the node. */
   readonly configurationDigest: string;
 }
 
-/** A node that says it came up configured. */
+/** A node's report that it started with a configuration. */
 export interface ConfirmationReport {
   readonly identity: Identity;
   readonly runId: RunId;
-  /** Hex; empty where the node named none. */
+  /** Hex; empty if not reported. */
   readonly configurationDigest: string;
 }
 
-/** What the end of a run means for its node. */
+/** The parts of a run's result that affect its confirmation. */
 export interface EndOfRun {
   readonly provisioned: boolean;
-  /** Set where the run configured its node and did not see it restart. */
+  /** Set if the run configured the node but the restart was not acknowledged. */
   readonly incomplete?: IncompleteState | undefined;
   readonly fence: bigint;
 }
 
-/** Asks a node, which does not report, until it confirms or the signal is aborted. Never rejects. */
+/**
+ * Polls a node that does not report to discovery, until it confirms or the signal is aborted. Never rejects.
+ */
 export type PollConfirmation = (
   pending: PendingConfirmation,
   fence: bigint,
@@ -44,29 +45,29 @@ export interface ConfirmationsOptions {
   readonly clock: Clock;
   readonly events: EventSink;
   readonly pollConfirmation: PollConfirmation;
-  /** How long after the end of its run a confirmation may take, milliseconds; see {@link confirmTimeoutMs}. */
+  /** Returns the confirmation timeout, measured from the end of the run. See {@link confirmTimeoutMs}. */
   readonly timeoutMs: () => number;
-  /** Runs that this process did not make. */
+  /** Looks up runs that this process did not start. */
   readonly pastRuns?: {
     find(identity: Identity, runId: RunId): PastRun | undefined;
     isUnsettled(identity: Identity, runId: RunId): boolean;
   };
 }
 
-/** The time that nodes have to come up where nothing else is set: milliseconds. */
+/** Returns the default confirmation timeout. */
 export function confirmTimeoutMs(intervalMs: number): number {
   return Math.max(2 * intervalMs, 60_000);
 }
 
 interface Pending extends PendingConfirmation {
-  /** When its run ended, monotonic milliseconds; undefined before. */
+  /** Monotonic milliseconds; undefined while the run is in progress. */
   endedAt?: number;
-  /** When it is given up, monotonic milliseconds; undefined before its run has ended. */
+  /** The deadline in monotonic milliseconds; undefined while the run is in progress. */
   until?: number;
-  /** False where the end of its run shows that it has nothing to come up with. */
-  mayComeUp?: boolean;
+  /** False if the run ended without leaving a configuration on the node. */
+  canConfirm?: boolean;
   timer?: Timer;
-  asking?: AbortController;
+  polling?: AbortController;
 }
 
 const cacheLimits = { maxEntries: 100_000, ttlMs: 3_600_000 } as const;
@@ -76,7 +77,7 @@ export class Confirmations {
   readonly #pending = new Map<RunId, Pending>();
   /** Runs that were confirmed or rolled back, so that each result is emitted once. */
   readonly #settled: TtlCache<RunId, true>;
-  /** Runs whose time is over: a node that is only late is still known for what it is. */
+  /** Runs whose timeout expired, kept so that a late confirmation can still be verified. */
   readonly #missed: TtlCache<RunId, Pending>;
   /** The rolled-back run that was last looked up for each node, so that repeated reports skip the event log. */
   readonly #lookedUp: TtlCache<Identity, RunId>;
@@ -88,32 +89,31 @@ export class Confirmations {
     this.#lookedUp = new TtlCache(options.clock, cacheLimits);
   }
 
-  /** Confirmations that are waited for, those of runs under way included. Looks at all of them. */
+  /** Number of awaited confirmations, including those of runs in progress. Takes linear time. */
   get pending(): number {
     let awaited = 0;
-    for (const { mayComeUp } of this.#pending.values()) if (mayComeUp !== false) awaited += 1;
+    for (const { canConfirm } of this.#pending.values()) if (canConfirm !== false) awaited += 1;
     return awaited;
   }
 
   /**
-   * Whether the node of a run has still to come up.
-   *
-   * @returns undefined where not; `until` when it is given up, Unix milliseconds, undefined while the run goes on
+   * Returns undefined if the run's confirmation is not awaited. Otherwise `until` is the deadline in Unix
+   * milliseconds, or undefined while the run is in progress.
    */
   waitsFor(runId: RunId): { readonly until: number | undefined } | undefined {
     const pending = this.#pending.get(runId);
-    if (pending === undefined || pending.mayComeUp === false) return undefined;
+    if (pending === undefined || pending.canConfirm === false) return undefined;
     const { clock } = this.#options;
     const { until } = pending;
     return { until: until === undefined ? undefined : clock.now() + until - clock.monotonic() };
   }
 
-  /** A run is about to configure its node. */
+  /** Registers a run that is about to configure its node. */
   expect({ node, runId, configurationDigest }: PendingConfirmation): void {
     this.#pending.set(runId, { node, runId, configurationDigest });
   }
 
-  /** The time of a run starts. That the node of one that failed does not come up will be no news. */
+  /** Starts the run's confirmation timeout, and starts polling if the node does not report to discovery. */
   runEnded(runId: RunId, { provisioned, incomplete, fence }: EndOfRun): void {
     const pending = this.#pending.get(runId);
     if (pending === undefined) return;
@@ -122,33 +122,32 @@ export class Confirmations {
     pending.endedAt = clock.monotonic();
     pending.until = pending.endedAt + waitMs;
     pending.timer = clock.setTimer(waitMs, () => this.#miss(pending, provisioned, waitMs));
-    // One that was configured and not restarted may restart by itself.
-    pending.mayComeUp = provisioned || incomplete !== undefined;
-    if (!pending.mayComeUp || pending.node.source !== 'PROBED') return;
-    const asking = new AbortController();
-    pending.asking = asking;
-    void pollConfirmation(pending, fence, asking.signal).then((confirmed) => {
+    // A node that was configured but not restarted may restart by itself.
+    pending.canConfirm = provisioned || incomplete !== undefined;
+    if (!pending.canConfirm || pending.node.source !== 'PROBED') return;
+    const polling = new AbortController();
+    pending.polling = polling;
+    void pollConfirmation(pending, fence, polling.signal).then((confirmed) => {
       if (confirmed && this.#pending.get(runId) === pending) this.#confirm(pending);
     });
   }
 
   /**
-   * A node reported PROVISIONED. Says what it was not told of only once, however often it is repeated.
+   * Handles a node's PROVISIONED report. Emits NODE_CONFIRMED at most once per run.
    *
-   * @param believed whether the node's word will do, where the run is not known here: it was run by an earlier life of
-   *   this process, or by another
+   * @param acceptUnknownRun whether to accept a report about a run that this process did not start
    */
-  handleReport({ identity, runId, configurationDigest }: ConfirmationReport, believed = true): void {
+  handleReport({ identity, runId, configurationDigest }: ConfirmationReport, acceptUnknownRun = true): void {
     if (this.#settled.get(runId) !== undefined) return;
     const expected = this.#pending.get(runId) ?? this.#missed.get(runId);
     if (expected === undefined) {
-      if (believed) this.#cameUpAfterAll({ identity, runId, configurationDigest });
+      if (acceptUnknownRun) this.#handleUnknownRun({ identity, runId, configurationDigest });
       return;
     }
-    const fits =
+    const matches =
       expected.node.identity === identity &&
       expected.configurationDigest === configurationDigest.toLowerCase();
-    if (fits) this.#confirm(expected);
+    if (matches) this.#confirm(expected);
   }
 
   /**
@@ -169,9 +168,9 @@ export class Confirmations {
     return true;
   }
 
-  /** Stops waiting. */
+  /** Cancels all timers and polls. */
   close(): void {
-    for (const pending of this.#pending.values()) forget(pending);
+    for (const pending of this.#pending.values()) cancelWait(pending);
     this.#pending.clear();
     for (const cache of [this.#settled, this.#missed, this.#lookedUp]) cache.stopPurging();
   }
@@ -182,8 +181,8 @@ export class Confirmations {
     return this.#options.pastRuns?.isUnsettled(identity, runId) ?? false;
   }
 
-  /** A run that this process did not make: by another one, or in an earlier life. */
-  #cameUpAfterAll(node: ConfirmationReport): void {
+  /** Handles a report about a run of a previous process or another provisioner. */
+  #handleUnknownRun(node: ConfirmationReport): void {
     const { clock, pastRuns } = this.#options;
     const past = pastRuns?.find(node.identity, node.runId);
     if (past === undefined) this.#publishConfirmed(node, true);
@@ -208,7 +207,7 @@ export class Confirmations {
     const { runId, node } = pending;
     this.#drop(runId);
     this.#missed.set(runId, pending);
-    // A run that failed has said so; that its node does not come up is no news.
+    // A failed run has already been reported, so its missing confirmation needs no event.
     if (!provisioned) return;
     const { identity } = node;
     this.#options.events.publish({ type: 'CONFIRMATION_MISSED', identity, runId, timeoutMs });
@@ -216,12 +215,12 @@ export class Confirmations {
 
   #drop(runId: RunId): void {
     const pending = this.#pending.get(runId);
-    if (pending !== undefined) forget(pending);
+    if (pending !== undefined) cancelWait(pending);
     this.#pending.delete(runId);
   }
 }
 
-function forget(pending: Pending): void {
+function cancelWait(pending: Pending): void {
   pending.timer?.cancel();
-  pending.asking?.abort();
+  pending.polling?.abort();
 }

@@ -34,7 +34,7 @@ function payloadOf(token: string): { readonly exp: number; readonly iat: number 
 }
 
 describe('a server token', () => {
-  it('says what the helper wants, for the key that the node made, and is signed by the site', async () => {
+  it("contains the helper's claims and the node's key, and is signed by the site", async () => {
     const { bench } = await startBench();
     bench.helper.replies({
       serverClaims: { ou: 'acme', exp: 3600, collectives: ['a'], permissions: { streams: true } },
@@ -53,7 +53,7 @@ describe('a server token', () => {
     expect(exp - iat).toBe(3600);
   });
 
-  it('is minted once in a pass, whatever the number of tries', async () => {
+  it('is signed once per pass, regardless of retries', async () => {
     const { bench, signing } = await startBench();
     bench.node.fault(
       'configure',
@@ -65,7 +65,7 @@ describe('a server token', () => {
     expect(signing.asked).toBe(1);
   });
 
-  it('that would be of no use fails the run: nothing is sent', async () => {
+  it('fails the run before Configure if it would expire too soon', async () => {
     const { bench } = await startBench();
     bench.helper.replies({ serverClaims: { exp: 59 } });
     expect((await bench.run()).outcome).toMatchObject({
@@ -76,7 +76,7 @@ describe('a server token', () => {
     expect(bench.story.at(-1)).toBe('CREDENTIALS SERVER_CLAIMS_EXPIRED');
   });
 
-  it('that cannot be signed, though its credentials are there, fails the run', async () => {
+  it('fails the run if signing throws an error', async () => {
     const { bench, signing } = await startBench();
     const mint = () => Promise.reject(new Error('the key does not sign'));
     signing.state = { kind: 'USABLE', issuer: { expiresAt: undefined, mint } };
@@ -87,7 +87,7 @@ describe('a server token', () => {
     expect(bench.faults).toEqual([]);
   });
 
-  it('is not minted where features.ed25519 is off, nor for a node that is shut down', async () => {
+  it('is not issued if features.ed25519 is off or the node is shut down', async () => {
     const { bench, signing } = await startBench();
     bench.helper.replies({ shutdown: true, msg: 'retired' });
     expect((await bench.run()).outcome.kind).toBe('SHUT_DOWN');
@@ -98,7 +98,7 @@ describe('a server token', () => {
   });
 });
 
-describe('a run that nothing signs for', () => {
+describe('a run without usable signing credentials', () => {
   const why = '/etc/key: cannot be read: ENOENT';
 
   async function waitingRun(options: RunBenchOptions = {}) {
@@ -114,7 +114,7 @@ describe('a run that nothing signs for', () => {
     return { bench, signing, run, ended: () => result };
   }
 
-  it('waits, asks about every second, and says once why', async () => {
+  it('waits, checks about once a second and logs the reason once', async () => {
     const { bench, signing, ended } = await waitingRun();
     expect(ended()).toBeUndefined();
     expect(signing.asked).toBeGreaterThan(8);
@@ -122,7 +122,7 @@ describe('a run that nothing signs for', () => {
     expect(bench.infos).toEqual([`waits for signing credentials: jwt_signing_key ${why}`]);
   });
 
-  it('goes on when something does, with a token of that moment', async () => {
+  it('continues when they become usable, with a token issued at that time', async () => {
     const { bench, signing, run } = await waitingRun();
     bench.helper.replies({});
     const issuer = createServerTokenIssuer(site.seed, undefined, bench.clock.now() / 1000);
@@ -134,7 +134,7 @@ describe('a run that nothing signs for', () => {
     expect(exp - iat).toBe(365 * 24 * 3600);
   });
 
-  it('does not wait at the cost of its run_timeout', async () => {
+  it('does not count the wait towards run_timeout', async () => {
     const { bench, signing, run, ended } = await waitingRun({
       runTimeoutMs: 60_000,
       features: { jwt: true, ed25519: true },
@@ -146,7 +146,7 @@ describe('a run that nothing signs for', () => {
   });
 
   it.each(['PAUSED', 'STOPPING', 'RELEASED'] as const)(
-    'ends at once when it is interrupted: %s',
+    'ends immediately when interrupted: %s',
     async (cause) => {
       const { bench, run, ended } = await waitingRun();
       run.interrupt(cause);
@@ -165,7 +165,7 @@ describe('a run that nothing signs for', () => {
   });
 });
 
-it('a run ends when it is interrupted also while a disk does not answer', async () => {
+it('an interruption ends a run while reading the signing credentials hangs', async () => {
   let asked = false;
   const current = () => {
     asked = true;
@@ -181,7 +181,7 @@ it('a run ends when it is interrupted also while a disk does not answer', async 
 });
 
 describe('a key from the helper', () => {
-  it('is encrypted so that the node can read it, with both public keys beside it', async () => {
+  it('is encrypted for the node and sent with both public keys', async () => {
     const { bench } = await startBench({ features: { jwt: true } });
     bench.helper.replies({ key: pkcs1, certificate: 'CERT', ssldir: '/ssl' });
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -194,7 +194,7 @@ describe('a key from the helper', () => {
     expect(sent).toMatchObject({ sslDir: '/ssl', serverJwt: '' });
   });
 
-  it('is encrypted once in a pass, and anew in another', async () => {
+  it('is encrypted again only if the run starts over', async () => {
     const { bench } = await startBench({ features: { jwt: true } });
     bench.helper.replies({ key: pkcs1 });
     bench.node.fault(
@@ -207,7 +207,7 @@ describe('a key from the helper', () => {
     expect(bench.node.committed).toHaveLength(1);
   });
 
-  it('is not sent by a run that started over, where the helper gives none then', async () => {
+  it('is not sent after starting over if the second reply has no key', async () => {
     const { bench } = await startBench({ features: { jwt: true } });
     bench.helper.replies({ key: pkcs1 });
     bench.node.fault('configure', {
@@ -229,7 +229,7 @@ describe('a key from the helper', () => {
       new Secret(createPrivateKey(pkcs1.reveal()).export({ type: 'pkcs8', format: 'pem' }).toString()),
       /openssl rsa -traditional/,
     ],
-  ])('%s fails the run, and is not quoted', async (_name, key, message) => {
+  ])('%s fails the run without appearing in the message', async (_name, key, message) => {
     const { bench } = await startBench({ features: { jwt: true } });
     bench.helper.replies({ key });
     const { outcome } = await bench.run();
@@ -240,7 +240,7 @@ describe('a key from the helper', () => {
 });
 
 describe('a certificate signing request', () => {
-  it('is made in the name of the node in every run, and shown to the helper with its key', async () => {
+  it("is generated for the node's identity in every run and passed to the helper with its key", async () => {
     const bench = new RunBench({ features: { pki: true } });
     bench.helper.replies({ defer: true });
     const { fetched } = await bench.run();
@@ -255,14 +255,14 @@ describe('a certificate signing request', () => {
     expect(bench.node.committed[0]).toMatchObject({ sslDir: '/etc/node/ssl', certificatePem: 'CERT' });
   });
 
-  it('is asked for once', async () => {
+  it('is requested without retries', async () => {
     const bench = new RunBench({ features: { pki: true } });
     bench.node.fault('generateCsr', { kind: 'FAIL', failure: tooLate });
     expect((await bench.run()).outcome).toMatchObject({ reason: 'RPC_FAILED' });
     expect(bench.node.count('generateCsr')).toBe(1);
   });
 
-  it('in another name fails the run', async () => {
+  it('fails the run if it names another node', async () => {
     const bench = new RunBench({ features: { pki: true } });
     const make = bench.node.keys.generateCsr.bind(bench.node.keys);
     bench.node.keys.generateCsr = () => make('n9.example.net');
@@ -273,13 +273,13 @@ describe('a certificate signing request', () => {
     expect(bench.helper.asked).toEqual([]);
   });
 
-  it('that is none fails the run', async () => {
+  it('fails the run if it is malformed', async () => {
     const bench = new RunBench({ features: { pki: true } });
     bench.node.keys.generateCsr = async () => ({ csrPem: 'garbage', publicKeyPem: '', sslDir: '' });
     expect((await bench.run()).outcome).toMatchObject({ reason: 'CSR_INVALID' });
   });
 
-  it('in a name that is denied fails the run', async () => {
+  it('fails the run if its name is on the deny list', async () => {
     const bench = new RunBench({
       features: { pki: true },
       enrolment: { denyList: { match: (name) => (name.startsWith('n1.') ? '^n1\\.' : undefined) } },
@@ -290,7 +290,7 @@ describe('a certificate signing request', () => {
     });
   });
 
-  it('leaves the directory to the helper where the node names none', async () => {
+  it("uses the helper's directory if the node reports none", async () => {
     const bench = new RunBench({ features: { pki: true } });
     bench.node.keys.sslDir = '';
     bench.helper.answer = async () => helperReply({ ssldir: '/of/the/helper' });

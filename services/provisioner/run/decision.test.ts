@@ -25,15 +25,15 @@ function decided(reply: Partial<HelperReply>, change: Partial<DecisionContext> =
   return decide(helperReply({ configuration, ...reply }), { ...context, ...change });
 }
 
-describe('what ends a run', () => {
-  test('of a reason that is a book only its beginning goes into logs and events', () => {
+describe('decisions that end a run', () => {
+  test('a long helper message is truncated', () => {
     const msg = 'ä'.repeat(100_000);
     const given = 'ä'.repeat(1_024);
     expect(decided({ defer: true, msg })).toMatchObject({ kind: 'DEFER', message: given });
     expect(decided({ shutdown: true, msg })).toMatchObject({ kind: 'SHUT_DOWN', message: given });
   });
 
-  test('defer beats shutdown and all else', () => {
+  test('defer takes precedence over shutdown and upgrade', () => {
     expect(decided({ defer: true, shutdown: true, msg: 'later', retryAfterMs: 5, upgrade: '1' })).toEqual({
       kind: 'DEFER',
       message: 'later',
@@ -48,7 +48,7 @@ describe('what ends a run', () => {
     });
   });
 
-  test('a node is not configured with nothing', () => {
+  test('an empty configuration fails the run', () => {
     expect(decided({ configuration: new Map() })).toMatchObject({ reason: 'EMPTY_CONFIGURATION' });
   });
 });
@@ -64,7 +64,7 @@ describe('credentials', () => {
     });
   });
 
-  test('are none where the features are off and there is no key', () => {
+  test('are empty if the features are off and the helper returns no key', () => {
     const features = { jwt: false, ed25519: false, upgrades: false };
     expect(decided({}, { features, publicKey: undefined, encryptKey: undefined })).toMatchObject({
       kind: 'CONFIGURE',
@@ -72,16 +72,16 @@ describe('credentials', () => {
     });
   });
 
-  test('that would expire at once fail the run', () => {
+  test('fail the run if they would expire immediately', () => {
     expect(decided({ serverClaims: { exp: 5 } })).toMatchObject({ reason: 'SERVER_CLAIMS_EXPIRED' });
   });
 
-  test('an expiry is not looked at where no token is made', () => {
+  test('the expiry is ignored if no token is issued', () => {
     const features = { jwt: true, ed25519: false, upgrades: false };
     expect(decided({ serverClaims: { exp: 5 } }, { features })).toMatchObject({ kind: 'CONFIGURE' });
   });
 
-  test('a key that nothing encrypts fails the run, which says why', () => {
+  test('a key fails the run if there was no key exchange', () => {
     const key = new Secret('k');
     const off = { jwt: false, ed25519: false, upgrades: false };
     expect(decided({ key }, { encryptKey: undefined, features: off })).toMatchObject({
@@ -91,7 +91,7 @@ describe('credentials', () => {
     expect(decided({ key }, { encryptKey: undefined })).toMatchObject({ reason: 'KEY_INVALID' });
   });
 
-  test('a key that cannot be used fails the run', () => {
+  test('an invalid key fails the run', () => {
     const encryptKey = () => {
       throw new TrustError('MALFORMED', 'the key is no PEM');
     };
@@ -103,7 +103,7 @@ describe('credentials', () => {
 });
 
 describe('upgrades', () => {
-  test('another version is an upgrade, with the credentials at hand', () => {
+  test('a different version causes an upgrade, with credentials', () => {
     expect(decided({ upgrade: '0.30.0' })).toMatchObject({
       kind: 'UPGRADE',
       target: '0.30.0',
@@ -112,7 +112,7 @@ describe('upgrades', () => {
     });
   });
 
-  test('needs no configuration: the next run brings it', () => {
+  test('an upgrade needs no configuration', () => {
     expect(decided({ upgrade: '0.30.0', configuration: new Map() })).toMatchObject({ kind: 'UPGRADE' });
   });
 
@@ -121,7 +121,7 @@ describe('upgrades', () => {
     ['the versions are equal', { upgrade: '0.29.4' }, { node: { version: '0.29.4', upgradable: false } }],
     ['the versions are equal by comparison', { upgrade: '0:0.29.4' }, {}],
     ['the feature is off', { upgrade: '9' }, { features: { jwt: true, ed25519: true, upgrades: false } }],
-  ])('%s: on to the configuration', (_what, reply, change) => {
+  ])('the node is configured if %s', (_what, reply, change) => {
     expect(decided(reply, change)).toMatchObject({ kind: 'CONFIGURE', upgradeRefused: undefined });
   });
 
@@ -129,7 +129,7 @@ describe('upgrades', () => {
     ['the node did not say which one it has', { node: { version: '', upgradable: true } }],
     ['the node cannot upgrade itself', { node: { version: '0.29.4', upgradable: false } }],
     ['upgrades_repository is not set', { upgradesRepository: undefined }],
-  ])('%s: refused, or left out where upgrades are optional', (why, change) => {
+  ])('%s: refused, or skipped if upgrades are optional', (why, change) => {
     const message = `the helper wants release 0.30.0, and ${why}`;
     expect(decided({ upgrade: '0.30.0' }, change)).toEqual({
       kind: 'UPGRADE_FAILED',
@@ -146,7 +146,7 @@ describe('upgrades', () => {
     ['a long text', '7'.repeat(257), 'it has 257 characters, more than 256'],
     ['a line break', '2.0\n', 'it has a control character'],
     ['a secret in its place', '-----BEGIN PRIVATE KEY-----\nMC4CAQ', 'it has a control character'],
-  ])('what is no version, such as %s, is not repeated to anybody', (_what, upgrade, why) => {
+  ])('an invalid version, such as %s, is not quoted in the message', (_what, upgrade, why) => {
     const message = `what the helper gives as upgrade is no version: ${why}`;
     expect(decided({ upgrade })).toEqual({ kind: 'UPGRADE_FAILED', reason: 'UPGRADE_REFUSED', message });
     expect(decided({ upgrade }, { upgradesOptional: true })).toMatchObject({
@@ -155,7 +155,7 @@ describe('upgrades', () => {
     });
   });
 
-  test('an older version is an upgrade too', () => {
+  test('an older version also causes an upgrade', () => {
     expect(decided({ upgrade: '0.28.0' })).toMatchObject({ kind: 'UPGRADE', target: '0.28.0' });
   });
 
@@ -163,7 +163,7 @@ describe('upgrades', () => {
     ['three that started where the node is now', ['0.29.4', '0.29.4', '0.29.4']],
     ['under whatever name', ['0.29.4', '0:0.29.4', '0.29.04']],
     ['also with others in between', ['0.29.4', '0.30.0', '0.29.4', '0.30.0', '0.29.4']],
-  ])('%s are a loop, or left out where upgrades are optional', (_what, upgradedFrom) => {
+  ])('%s count as a loop, or are skipped if upgrades are optional', (_what, upgradedFrom) => {
     const message =
       'the helper wants release 0.31.0, and the node is at 0.29.4 again, from which 3 upgrades in a row have started';
     expect(decided({ upgrade: '0.31.0' }, { upgradedFrom })).toEqual({
@@ -177,12 +177,12 @@ describe('upgrades', () => {
     });
   });
 
-  test('two that started where the node is are no loop, nor are many from elsewhere', () => {
+  test('two upgrades from the current version and several from others are not a loop', () => {
     const upgradedFrom = ['0.29.4', '0.1', '0.2', '0.3', '0.3', '0.3', '0.29.4'];
     expect(decided({ upgrade: '0.30.0' }, { upgradedFrom })).toMatchObject({ kind: 'UPGRADE' });
   });
 
-  test('a node that is at another version after each upgrade is in a loop after so many of them', () => {
+  test('16 consecutive upgrades are a loop even if their versions differ', () => {
     const upgradedFrom = Array.from({ length: 16 }, (_, index) => `0.1.${index}`);
     expect(decided({ upgrade: '0.30.0' }, { upgradedFrom: upgradedFrom.slice(1) })).toMatchObject({
       kind: 'UPGRADE',
@@ -194,7 +194,7 @@ describe('upgrades', () => {
     });
   });
 
-  test('a node that has arrived, or that cannot upgrade, is in no loop', () => {
+  test('a node that has the target version or cannot upgrade is not in a loop', () => {
     const upgradedFrom = ['0.29.4', '0.29.4', '0.29.4'];
     expect(decided({ upgrade: '0.29.4' }, { upgradedFrom })).toMatchObject({ kind: 'CONFIGURE' });
     const node = { version: '0.29.4', upgradable: false };

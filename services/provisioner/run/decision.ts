@@ -1,5 +1,4 @@
-// What follows from the helper's reply, without doing any of it (design, section 6, rows 6 to 9, and section 9).
-// The steps do it.
+// Pure functions that decide a run's next action from the helper's reply.
 
 import { clip } from '../../../shared/text.js';
 import type { Secret } from '../../../shared/trust/secret.js';
@@ -14,21 +13,20 @@ import type { EncryptedKey } from './configuration.js';
 export interface CredentialsContext {
   readonly identity: string;
   readonly features: { readonly jwt: boolean; readonly ed25519: boolean };
-  /** Hex ed25519 public key of the node; undefined where it made none. */
+  /** The node's ed25519 public key in hex; undefined if it generated none. */
   readonly publicKey: string | undefined;
-  /** Encrypts a private key for this node, throwing TrustError; undefined where there was no key exchange. */
+  /** Encrypts a private key for this node, or throws TrustError. Undefined if there was no key exchange. */
   readonly encryptKey: ((key: Secret) => EncryptedKey) | undefined;
   /** Unix seconds. */
   readonly now: number;
-  /** Milliseconds. */
   readonly serverJwtValidityMs: number;
 }
 
 export interface UpgradeContext {
-  /** From the inventory; an empty version is an unknown one. */
+  /** From the inventory. An empty version means unknown. */
   readonly node: { readonly version: string; readonly upgradable: boolean };
   readonly upgradesRepository: string | undefined;
-  /** The versions from which the last upgrades in a row of the node started. */
+  /** The starting versions of the node's latest consecutive upgrades. */
   readonly upgradedFrom: readonly string[];
 }
 
@@ -39,23 +37,23 @@ export interface DecisionContext extends CredentialsContext, UpgradeContext {
   readonly nodeSupportsFiles?: boolean | undefined;
 }
 
-/** What the node is to be given beside its configuration. */
+/** The credentials to send with the configuration. */
 export interface Credentials {
-  /** What its server token is to say; undefined where it gets none. */
+  /** Claims for the server token; undefined if no token is issued. */
   readonly server: { readonly claims: ServerTokenClaims; readonly expiryRule: ExpiryRule } | undefined;
-  /** The helper's key; undefined where it gave none. */
+  /** The helper's key, if it returned one. */
   readonly key: EncryptedKey | undefined;
 }
 
 interface Deferral {
   readonly message: string;
-  /** Milliseconds; undefined where the helper did not say. */
+  /** Undefined if the helper did not set it. */
   readonly retryAfterMs: number | undefined;
 }
 
 export type Decision =
   | ({ readonly kind: 'DEFER' } & Deferral)
-  /** An empty message: no reason was given. */
+  /** The message is empty if the helper gave no reason. */
   | { readonly kind: 'SHUT_DOWN'; readonly message: string }
   | {
       readonly kind: 'UPGRADE';
@@ -66,16 +64,16 @@ export type Decision =
   | {
       readonly kind: 'CONFIGURE';
       readonly credentials: Credentials;
-      /** Why the upgrade that the helper wanted is left out, where it may be. */
+      /** Why a requested upgrade is skipped. Set only if upgrades are optional. */
       readonly upgradeRefused: string | undefined;
     }
   | UpgradeFailure
   | { readonly kind: 'FAILED'; readonly reason: DecisionFailure; readonly message: string };
 
-/** Why the node is not asked to change to the release that the helper wants. */
+/** Why a requested upgrade is refused or failed. */
 export type UpgradeFailure = Extract<Outcome, { kind: 'UPGRADE_FAILED' }>;
 
-/** Why credentials cannot be made. */
+/** Why credentials cannot be issued. */
 export interface CredentialsRefusal {
   readonly kind: 'FAILED';
   readonly reason: 'KEY_INVALID' | 'SERVER_CLAIMS_EXPIRED';
@@ -88,11 +86,11 @@ interface ConfigurationRefusal {
   readonly message: string;
 }
 
-const longestReasonBytes = 2_048;
+const maxMessageBytes = 2_048;
 
 export type DecisionFailure = CredentialsRefusal['reason'] | ConfigurationRefusal['reason'];
 
-/** Says what follows, in the order of the sequence: what an earlier step refuses no later one is asked about. */
+/** Decides the next action. Checks run in step order, and the first failure wins. */
 export function decide(reply: HelperReply, context: DecisionContext): Decision {
   const deferral = deferralOf(reply);
   if (deferral !== undefined) return { kind: 'DEFER', ...deferral };
@@ -111,12 +109,12 @@ export function decide(reply: HelperReply, context: DecisionContext): Decision {
   };
 }
 
-/** @returns the helper's own words, of which logs and events need no more than some; empty where it gave none */
+/** Returns the helper's message, truncated for logs and events; empty if there is none. */
 export function helperMessage({ msg }: HelperReply): string {
-  return clip(msg, longestReasonBytes);
+  return clip(msg, maxMessageBytes);
 }
 
-/** What the helper says of asking it later, which beats all else; undefined where it does not want that. */
+/** Returns the helper's deferral, if any. A deferral takes precedence over the rest of the reply. */
 export function deferralOf(reply: HelperReply): Deferral | undefined {
   if (!reply.defer) return undefined;
   const message = helperMessage(reply) || 'the helper deferred the node';
@@ -137,7 +135,7 @@ export function configurationRefusal(
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper gave no configuration' };
 }
 
-/** Says what the node is to be given, or why it cannot be. */
+/** Returns the node's credentials, or the reason why they cannot be issued. */
 export function decideCredentials(
   reply: HelperReply,
   context: CredentialsContext,
@@ -178,17 +176,19 @@ export type UpgradeDecision =
 
 const none: UpgradeDecision = { kind: 'NONE' };
 
-/** So many upgrades in a row that start from one version have changed nothing. */
-const upgradesInLoop = 3;
+/** This many consecutive upgrades from the same version count as a loop. */
+const maxUpgradesFromSameVersion = 3;
 
-/** So many in a row are a loop wherever they started: a node that is never where it should be would go on for ever. */
+/**
+ * This many consecutive upgrades count as a loop whatever their versions, so that upgrades cannot go on
+ * forever.
+ */
 export const maxConsecutiveUpgrades = 16;
 
 /**
- * The table of upgrades, in its order, up to the call to the node (design, section 9). An older release is as good a
- * target as a newer one.
+ * Decides whether to call UpdateRelease. Downgrades are treated like upgrades.
  *
- * @param target empty where the helper wants none
+ * @param target empty if the helper requests no upgrade
  */
 export function decideUpgrade(target: string, context: UpgradeContext): UpgradeDecision {
   const { node, upgradesRepository: repository, upgradedFrom } = context;
@@ -207,9 +207,9 @@ export function decideUpgrade(target: string, context: UpgradeContext): UpgradeD
   if (node.version === '') return failed('UPGRADE_REFUSED', 'the node did not say which one it has');
   if (!node.upgradable) return failed('UPGRADE_REFUSED', 'the node cannot upgrade itself');
   if (repository === undefined) return failed('UPGRADE_REFUSED', 'upgrades_repository is not set');
-  const inVain = upgradedFrom.filter((version) => isSameRelease(version, node.version)).length;
-  if (inVain >= upgradesInLoop) {
-    const why = `the node is at ${node.version} again, from which ${inVain} upgrades in a row have started`;
+  const repeats = upgradedFrom.filter((version) => isSameRelease(version, node.version)).length;
+  if (repeats >= maxUpgradesFromSameVersion) {
+    const why = `the node is at ${node.version} again, from which ${repeats} upgrades in a row have started`;
     return failed('UPGRADE_LOOP', why);
   }
   if (upgradedFrom.length >= maxConsecutiveUpgrades) {
@@ -219,7 +219,7 @@ export function decideUpgrade(target: string, context: UpgradeContext): UpgradeD
   return { kind: 'UPGRADE', target, repository };
 }
 
-/** What is no version may be anything, also a secret in the wrong place: it goes into no message. */
+/** The message never quotes an invalid version, because it could be a misplaced secret. */
 function versionProblem(text: string): string | undefined {
   if (text.length > maxVersionLength)
     return `it has ${text.length} characters, more than ${maxVersionLength}`;

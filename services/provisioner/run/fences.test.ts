@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { status } from '../../../test/support/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/support/harnesses/run-harness.js';
-import { Fences, greatestFence } from './fences.js';
+import { Fences, maxFence } from './fences.js';
 
 const dayMs = 24 * 3_600_000;
 
@@ -14,7 +14,7 @@ function benchWithFence(ahead: number | bigint, idleSeconds: string) {
 }
 
 describe('fences', () => {
-  it('are the clock, or one more than the last where the clock stands or goes back', async () => {
+  it('follow the clock, and still increase if it stalls or goes back', async () => {
     const clock = new FakeClock(1_000);
     const fences = new Fences(clock);
     expect([fences.next(), fences.next()]).toEqual([1_000n, 1_001n]);
@@ -26,7 +26,7 @@ describe('fences', () => {
 });
 
 describe('a node that has seen a higher fence', () => {
-  it('is taken over where it has been idle for 30 s', async () => {
+  it('is taken over if it has been idle for 30 s', async () => {
     const { bench, value } = benchWithFence(5_000, '30');
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
     expect(bench.node.calls.map((call) => call.caller?.fence)).toEqual([
@@ -38,20 +38,20 @@ describe('a node that has seen a higher fence', () => {
     ]);
   });
 
-  it('is left to the provisioner that runs it', async () => {
+  it('is left to the other provisioner if it has been idle for less than 30 s', async () => {
     const { bench } = benchWithFence(5_000, '29.9');
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
     expect(bench.node.count('getInventory')).toBe(1);
   });
 
-  it('is left alone where it does not say for how long it has been idle, or not the fence', async () => {
+  it('is not taken over if its idle time is missing or invalid', async () => {
     for (const idle of ['', 'long', '-1', '1e9']) {
       const { bench } = benchWithFence(5_000, idle);
       expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
     }
   });
 
-  it('is taken over once only', async () => {
+  it('is taken over at most once per run', async () => {
     const { bench, value } = benchWithFence(5_000, '60');
     let calls = 0;
     bench.node.onCall = ({ rpc }) => {
@@ -72,7 +72,7 @@ describe('a node that has seen a higher fence', () => {
     expect(fetched).toBeUndefined();
   });
 
-  it('is not taken over by a run that starts over: its fence was taken before', async () => {
+  it('is not taken over by a run that starts over after its fence was accepted', async () => {
     const bench = new RunBench();
     const failure = status('FAILED_PRECONDITION', { reason: 'KEY_CHANGED' });
     bench.node.fault('configure', { kind: 'FAIL', failure });
@@ -87,27 +87,27 @@ describe('a node that has seen a higher fence', () => {
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
   });
 
-  it('fails where the fence is more than a day ahead of the clock', async () => {
+  it('fails the run if the fence is more than a day ahead of the clock', async () => {
     const { bench } = benchWithFence(dayMs + 1, '60');
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'FENCE_AHEAD' });
   });
 
-  it('does not fail where it is a day ahead and no more', async () => {
+  it('is taken over if the fence is exactly a day ahead', async () => {
     const { bench } = benchWithFence(dayMs, '60');
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
   });
 
-  it('is taken over by force, however far ahead the fence is', async () => {
+  it('is taken over with force, however far ahead the fence is', async () => {
     const { bench } = benchWithFence(400 * dayMs, '0');
     expect((await bench.run({ force: true })).outcome.kind).toBe('PROVISIONED');
   });
 
-  it('has no fence above the greatest there is', async () => {
-    const { bench } = benchWithFence(greatestFence, '60');
+  it('fails the run if the fence is the maximum, even with force', async () => {
+    const { bench } = benchWithFence(maxFence, '60');
     expect((await bench.run({ force: true })).outcome).toMatchObject({ reason: 'FENCE_AHEAD' });
   });
 
-  it('does not drag the fences of other nodes along', async () => {
+  it('does not raise the fences of later runs', async () => {
     const { bench } = benchWithFence(dayMs, '60');
     await bench.run();
     bench.node.reboot({ configured: false });

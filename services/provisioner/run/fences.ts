@@ -1,11 +1,11 @@
-// Fences: the numbers by which a node tells a newer run of its site from an older one (design, section 1).
+// Generates fences: increasing numbers with which a node rejects older runs of the same site.
 
 import type { Clock } from '../../../shared/async/clock.js';
 
-/** The greatest fence that the wire can carry. */
-export const greatestFence = 2n ** 63n - 1n;
+/** The largest fence that the protocol allows. */
+export const maxFence = 2n ** 63n - 1n;
 
-/** Hands out the fences of one process. */
+/** Generates strictly increasing fences within one process. */
 export class Fences {
   readonly #clock: Clock;
   #last = 0n;
@@ -14,7 +14,7 @@ export class Fences {
     this.#clock = clock;
   }
 
-  /** Unix milliseconds, or one more than the last where the clock has not moved on, or went back. */
+  /** Returns Unix milliseconds, or the previous fence plus one if the clock has not advanced. */
   next(): bigint {
     const now = BigInt(Math.trunc(this.#clock.now()));
     this.#last = now > this.#last ? now : this.#last + 1n;

@@ -1,4 +1,4 @@
-// What a run does while the helper fails for every node: whose runs start is the fleet's matter.
+// Tests how a run interacts with the helper's circuit breaker.
 
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
@@ -8,9 +8,9 @@ import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import { HelperError } from '../model/helper.js';
 
 const failure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' } as const;
-const givenBack = { kind: 'CANCELLED', cause: 'BREAKER' };
+const cancelledByBreaker = { kind: 'CANCELLED', cause: 'BREAKER' };
 
-/** The helper fails for other nodes until that counts for all. */
+/** Opens the breaker by recording failures of other runs. */
 function open({ breaker }: RunBench): void {
   for (let time = 0; breaker.status.open === undefined; time++) {
     if (time > 100) throw new Error('it does not open');
@@ -25,32 +25,32 @@ function failing(bench: RunBench): void {
 }
 
 describe('a run whose helper fails', () => {
-  it('has failed where the helper did not fail often in a row', async () => {
+  it("fails if the breaker's limit is not reached", async () => {
     const bench = new RunBench({ breakerLimit: 2 });
     failing(bench);
     expect((await bench.run()).outcome).toEqual(failure);
     expect(bench.breaker.status).toMatchObject({ failuresInRow: 1, open: undefined });
   });
 
-  it('is given back where it opens the breaker, and says all the same what was wrong', async () => {
+  it('is cancelled if it opens the breaker, and still reports the step failure', async () => {
     const bench = new RunBench({ breakerLimit: 1 });
     failing(bench);
-    expect(await bench.run()).toMatchObject({ outcome: givenBack, lastStep: 'HELPER' });
+    expect(await bench.run()).toMatchObject({ outcome: cancelledByBreaker, lastStep: 'HELPER' });
     expect(bench.story.at(-1)).toBe('HELPER HELPER_EXIT');
     expect(bench.sink.types.slice(-2)).toEqual(['STEP_FAILED', 'BREAKER_OPENED']);
   });
 
-  it('is given back as the probe that it was', async () => {
+  it('is cancelled with the probe flag if it was the probe', async () => {
     const bench = new RunBench({ breakerLimit: 1 });
     open(bench);
     await bench.clock.advance(1_000);
     failing(bench);
     const run = bench.start();
     bench.breaker.started(run.runId);
-    expect((await bench.finish(run)).outcome).toEqual({ ...givenBack, probe: true });
+    expect((await bench.finish(run)).outcome).toEqual({ ...cancelledByBreaker, probe: true });
   });
 
-  it('does not count where it was stopped for another reason', async () => {
+  it('does not count as a helper failure if it was interrupted', async () => {
     const bench = new RunBench();
     bench.helper.answer = (signal) =>
       new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
@@ -64,7 +64,7 @@ describe('a run whose helper fails', () => {
 
 describe('a usable reply', () => {
   it.each([{}, { defer: true }, { shutdown: true }, { configuration: new Map() }])(
-    'closes the breaker, whatever it says: %o',
+    'closes the breaker regardless of its content: %o',
     async (reply) => {
       const bench = new RunBench({ breakerLimit: 1 });
       open(bench);
@@ -73,32 +73,32 @@ describe('a usable reply', () => {
       const run = bench.start();
       bench.breaker.started(run.runId);
       const { outcome } = await bench.finish(run);
-      expect(outcome).not.toEqual(givenBack);
+      expect(outcome).not.toEqual(cancelledByBreaker);
       expect(bench.breaker.status).toMatchObject({ failuresInRow: 0, open: undefined });
     },
   );
 });
 
-describe('a run that is told that the helper fails', () => {
+describe('a run interrupted by the breaker', () => {
   it.each(['identify', 'getInventory'] as const)('stops at %s', async (rpc) => {
     const bench = new RunBench();
     const { outcome } = await bench.runAnd(rpc, (run) => run.interrupt('BREAKER'));
-    expect(outcome).toEqual(givenBack);
+    expect(outcome).toEqual(cancelledByBreaker);
     expect(bench.helper.asked).toEqual([]);
   });
 
-  it('stops where it waits for the helper', async () => {
+  it('stops while waiting for the helper', async () => {
     const bench = new RunBench();
     bench.helper.answer = (signal) =>
       new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
     const run = bench.start();
     await bench.clock.advance(1_000);
     run.interrupt('BREAKER');
-    expect((await bench.finish(run)).outcome).toEqual(givenBack);
+    expect((await bench.finish(run)).outcome).toEqual(cancelledByBreaker);
     expect(bench.breaker.status.failuresInRow).toBe(0);
   });
 
-  it('goes on where it has its reply', async () => {
+  it("continues if it already has the helper's reply", async () => {
     const bench = new RunBench();
     bench.helper.replies({ shutdown: true });
     bench.node.fault('shutdown', { kind: 'FAIL', failure: status('UNAVAILABLE', {}) });
@@ -106,7 +106,7 @@ describe('a run that is told that the helper fails', () => {
     expect(outcome.kind).toBe('SHUT_DOWN');
   });
 
-  it('goes on past its point of no return', async () => {
+  it('continues past its point of no return', async () => {
     const bench = new RunBench();
     const { outcome } = await bench.runAnd('configure', (run) => run.interrupt('BREAKER'));
     expect(outcome.kind).toBe('PROVISIONED');
@@ -124,21 +124,21 @@ describe('a run that is told that the helper fails', () => {
   });
 });
 
-describe('a run that starts over while the helper fails', () => {
+describe('a run that starts over while the breaker is open', () => {
   const keyChanged = {
     kind: 'FAIL',
     failure: status('FAILED_PRECONDITION', { reason: 'KEY_CHANGED' }),
   } as const;
 
-  it('does not ask again', async () => {
+  it('does not call the helper again', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', keyChanged);
     const { outcome } = await bench.runAnd('configure', () => open(bench));
-    expect(outcome).toEqual(givenBack);
+    expect(outcome).toEqual(cancelledByBreaker);
     expect(bench.helper.asked).toHaveLength(1);
   });
 
-  it('is stopped while it asks again', async () => {
+  it('can be interrupted during its second helper call', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', keyChanged);
     const run = bench.start();
@@ -149,7 +149,7 @@ describe('a run that starts over while the helper fails', () => {
         run.interrupt('BREAKER');
       });
     };
-    expect((await bench.finish(run)).outcome).toEqual(givenBack);
+    expect((await bench.finish(run)).outcome).toEqual(cancelledByBreaker);
     expect(bench.helper.asked).toHaveLength(2);
   });
 });

@@ -1,10 +1,10 @@
-// What a run and the helper's breaker say to one another (design, section 7). The run says how the helper does; the
-// breaker, whether it may be asked, and whether a failure of it is held against the node.
+// Defines a run's interface to the helper's circuit breaker. The run reports each helper result. The breaker
+// decides whether the helper may be called and whether a failure counts against the node.
 
 import type { RunId } from '../../../shared/model/identity.js';
 import type { HelperFailureReason, Outcome } from '../model/outcome.js';
 
-/** The helper gave no usable reply. */
+/** The helper did not return a usable reply. */
 export interface HelperFailure {
   readonly kind: 'FAILED';
   readonly reason: HelperFailureReason;
@@ -12,13 +12,13 @@ export interface HelperFailure {
 }
 
 export interface HelperBreaker {
-  /** Asked right before the helper is. Where it says false the run ends as {@link cancelledByBreaker}. */
+  /** Checked just before the helper is called. If false, the run ends with {@link cancelledByBreaker}. */
   allowsCall(runId: RunId): boolean;
-  /** The helper gave a usable reply, whatever it said. */
+  /** Records a usable reply, regardless of its content. */
   answered(): void;
-  /** @returns how the run ends */
+  /** Records a failure and returns the run's outcome. */
   failed(runId: RunId, failure: HelperFailure): Outcome;
 }
 
-/** How a run ends that could not ask the helper, or in vain, because the helper fails for every node. */
+/** The outcome of a run that is cancelled because the breaker is open. */
 export const cancelledByBreaker: Outcome = { kind: 'CANCELLED', cause: 'BREAKER' };

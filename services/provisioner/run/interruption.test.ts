@@ -8,7 +8,7 @@ const fail = { kind: 'FAIL', failure: dropped } as const;
 const hang = { kind: 'HANG' } as const;
 
 describe('an interruption', () => {
-  it('before the first call ends the run without one', async () => {
+  it('ends the run without a call if it comes before the first one', async () => {
     const bench = new RunBench();
     const run = bench.start();
     run.interrupt('PAUSED');
@@ -17,7 +17,7 @@ describe('an interruption', () => {
   });
 
   it.each(['PAUSED', 'RELEASED', 'STOPPING'] satisfies Interruption[])(
-    'is CANCELLED by %s',
+    'cancels the run with cause %s',
     async (cause) => {
       const bench = new RunBench();
       const { outcome } = await bench.runAnd('getInventory', (run) => run.interrupt(cause));
@@ -25,13 +25,13 @@ describe('an interruption', () => {
     },
   );
 
-  it('by another boot is SUPERSEDED', async () => {
+  it('supersedes the run if another boot was sighted', async () => {
     const bench = new RunBench();
     const { outcome } = await bench.runAnd('getInventory', (run) => run.interrupt('SUPERSEDED'));
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 
-  it.each(['identify', 'getInventory'] as const)('cuts off %s, which has no effects', async (rpc) => {
+  it.each(['identify', 'getInventory'] as const)('aborts %s, which has no side effects', async (rpc) => {
     const bench = new RunBench();
     bench.node.fault(rpc, hang);
     const run = bench.start();
@@ -43,7 +43,7 @@ describe('an interruption', () => {
     expect(bench.sink.of('STEP_FAILED')).toEqual([]);
   });
 
-  it('cuts a pause between tries short', async () => {
+  it('ends the backoff early', async () => {
     const bench = new RunBench();
     bench.node.fault('getInventory', fail);
     const run = bench.start();
@@ -65,7 +65,7 @@ describe('an interruption', () => {
     expect((await bench.finish(run)).outcome).toEqual({ kind: 'CANCELLED', cause: 'PAUSED' });
   });
 
-  it('while the helper answers keeps the node from being configured', async () => {
+  it('prevents Configure if it comes during the helper call', async () => {
     const bench = new RunBench();
     const run = bench.start();
     bench.helper.answer = async () => {
@@ -76,7 +76,7 @@ describe('an interruption', () => {
     expect(bench.node.count('configure')).toBe(0);
   });
 
-  it('lets Shutdown, which has effects, have its answer, and stops at its next try', async () => {
+  it('waits for the reply to Shutdown, but prevents a retry', async () => {
     const bench = new RunBench();
     bench.helper.replies({ shutdown: true, msg: 'retired' });
     const { outcome } = await bench.runAnd('shutdown', (run) => run.interrupt('PAUSED'));
@@ -104,7 +104,7 @@ describe('an interruption', () => {
     },
   );
 
-  it('that is ignored does not hurry the tries', async () => {
+  it('does not shorten the backoff if it is ignored', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', fail, fail);
     const run = bench.start();
@@ -138,7 +138,7 @@ describe('run_timeout', () => {
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
   });
 
-  it('counts the helper itself', async () => {
+  it("counts the helper's running time", async () => {
     const bench = new RunBench({ runTimeoutMs: 5_000 });
     bench.helper.answer = (signal, options) => {
       options.onStart?.();
@@ -149,7 +149,7 @@ describe('run_timeout', () => {
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'RUN_TIMEOUT' });
   });
 
-  it('does not cut a run past its point of no return', async () => {
+  it('does not end a run past its point of no return', async () => {
     const bench = new RunBench({ runTimeoutMs: 15_000 });
     bench.node.fault('configure', hang, hang, hang);
     const { outcome, durationMs } = await bench.run();
@@ -158,7 +158,7 @@ describe('run_timeout', () => {
   });
 });
 
-describe('the node’s own news', () => {
+describe('a confirmation from the node', () => {
   it('ends a run that waits for Restart', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', { kind: 'HANG', done: true });
@@ -170,7 +170,7 @@ describe('the node’s own news', () => {
     expect(durationMs).toBe(3_000);
   });
 
-  it('ends a run between tries of Restart', async () => {
+  it('ends a run between attempts of Restart', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', fail);
     bench.node.fault('getRunStatus', hang);
@@ -180,7 +180,7 @@ describe('the node’s own news', () => {
     expect((await bench.finish(run)).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
   });
 
-  it('ends a run that waits for Configure: the node rebooted with it', async () => {
+  it('ends a run that waits for Configure', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', { kind: 'HANG', done: true });
     const run = bench.start();
@@ -189,7 +189,7 @@ describe('the node’s own news', () => {
     expect((await bench.finish(run)).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
   });
 
-  it('says nothing before Configure', async () => {
+  it('is ignored before Configure', async () => {
     const bench = new RunBench();
     const { outcome } = await bench.runAnd('getInventory', (run) => run.settle());
     expect(outcome.kind).toBe('PROVISIONED');
@@ -197,10 +197,10 @@ describe('the node’s own news', () => {
   });
 });
 
-describe('a service that stops', () => {
+describe('a run during service shutdown', () => {
   const graceMs = 20_000;
 
-  it('has Restart attempted within its grace though Configure hangs', async () => {
+  it('attempts Restart within the grace period even if Configure hangs', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', { kind: 'HANG', done: true });
     bench.node.fault('getRunStatus', hang);
@@ -214,7 +214,7 @@ describe('a service that stops', () => {
     expect(bench.clock.monotonic() - at).toBeLessThan(graceMs);
   });
 
-  it('counts a node that does not answer in that time as not answering', async () => {
+  it('ends within the grace period if the node does not answer', async () => {
     for (const rpc of ['configure', 'restart'] as const) {
       const bench = new RunBench();
       bench.node.fault(rpc, ...Array.from({ length: 9 }, () => hang));
@@ -233,7 +233,7 @@ describe('a service that stops', () => {
     }
   });
 
-  it('tries again at once instead of waiting out a pause', async () => {
+  it('retries immediately instead of finishing the backoff', async () => {
     const bench = new RunBench();
     const down = { kind: 'FAIL', failure: refused } as const;
     bench.node.fault('restart', down, down);
@@ -245,14 +245,14 @@ describe('a service that stops', () => {
     expect(bench.clock.monotonic()).toBeLessThan(1_000);
   });
 
-  it('attempts Restart even where there is no time', async () => {
+  it('attempts Restart even if no time is left', async () => {
     const bench = new RunBench();
     const { outcome } = await bench.runAnd('configure', (run) => run.shortenDeadlines(0));
     expect(outcome.kind).toBe('PROVISIONED');
     expect(bench.node.restarts).toBe(1);
   });
 
-  it('does not hurry a run that has time', async () => {
+  it('completes normally if the grace period is long', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', { kind: 'FAIL', failure: tooLate });
     const { outcome } = await bench.runAnd('configure', (run) => run.shortenDeadlines(3_600_000));

@@ -17,34 +17,34 @@ function sighted(node: FakeNode) {
   } as const;
 }
 
-describe('an incumbent', () => {
-  it('is there where it answers with its boot', async () => {
+describe('the incumbent check', () => {
+  it('succeeds if the same boot answers', async () => {
     const node = new FakeNode(new FakeClock());
-    const isThere = createIncumbentCheck({ dial: node.dial, identifyTimeoutMs: 2_000 });
-    expect(await isThere(sighted(node))).toBe(true);
+    const isAlive = createIncumbentCheck({ dial: node.dial, identifyTimeoutMs: 2_000 });
+    expect(await isAlive(sighted(node))).toBe(true);
     expect(node.openChannels).toBe(0);
   });
 
-  it('is not there with another boot, under another name, or silent', async () => {
+  it('fails if another boot answers or the node is unreachable', async () => {
     const clock = new FakeClock();
     const node = new FakeNode(clock);
-    const isThere = createIncumbentCheck({ dial: node.dial, identifyTimeoutMs: 2_000 });
-    expect(await isThere({ ...sighted(node), bootId: newBootId() })).toBe(false);
+    const isAlive = createIncumbentCheck({ dial: node.dial, identifyTimeoutMs: 2_000 });
+    expect(await isAlive({ ...sighted(node), bootId: newBootId() })).toBe(false);
 
     node.fault('identify', { kind: 'HANG' });
-    const silent = isThere(sighted(node));
+    const silent = isAlive(sighted(node));
     await clock.advance(2_000);
     expect(await silent).toBe(false);
 
     node.gone = true;
-    expect(await isThere(sighted(node))).toBe(false);
+    expect(await isAlive(sighted(node))).toBe(false);
     node.refuseDial = 'is outside node_networks';
-    expect(await isThere(sighted(node))).toBe(false);
+    expect(await isAlive(sighted(node))).toBe(false);
     expect(node.openChannels).toBe(0);
   });
 });
 
-describe('a node that is asked for its confirmation', () => {
+describe('a node that is polled for its confirmation', () => {
   const runId = newRunId();
   const digest = 'ab'.repeat(32);
 
@@ -62,7 +62,7 @@ describe('a node that is asked for its confirmation', () => {
     });
     const aborter = new AbortController();
     let answer: boolean | undefined;
-    const ask = () => {
+    const poll = () => {
       void pollConfirmation(
         { node: sighted(node), runId, configurationDigest: digest },
         7n,
@@ -71,7 +71,7 @@ describe('a node that is asked for its confirmation', () => {
         answer = confirmed;
       });
     };
-    return { clock, node, ask, aborter, answer: () => answer };
+    return { clock, node, poll, aborter, answer: () => answer };
   }
 
   function configured(node: FakeNode, configurationDigest = digest): void {
@@ -79,9 +79,9 @@ describe('a node that is asked for its confirmation', () => {
     node.reboot();
   }
 
-  it('confirms once it is out of provisioning mode and says so', async () => {
-    const { clock, node, ask, answer } = bench();
-    ask();
+  it("confirms after it leaves provisioning mode with the run's configuration", async () => {
+    const { clock, node, poll, answer } = bench();
+    poll();
     await clock.advance(1_000);
     expect(node.count('identify')).toBe(1);
     expect(answer()).toBeUndefined();
@@ -92,20 +92,20 @@ describe('a node that is asked for its confirmation', () => {
     expect(node.openChannels).toBe(0);
   });
 
-  it('does not confirm while it is in provisioning mode, whatever it says', async () => {
-    const { clock, node, ask, answer } = bench();
+  it('does not confirm while it is in provisioning mode', async () => {
+    const { clock, node, poll, answer } = bench();
     configured(node);
     node.provisioning = true;
-    ask();
+    poll();
     await clock.advance(60_000);
     expect(node.count('identify')).toBeGreaterThan(1);
     expect(answer()).toBeUndefined();
   });
 
   it('does not confirm another configuration', async () => {
-    const { clock, node, ask, answer, aborter } = bench();
+    const { clock, node, poll, answer, aborter } = bench();
     configured(node, 'cd'.repeat(32));
-    ask();
+    poll();
     await clock.advance(60_000);
     expect(answer()).toBeUndefined();
     aborter.abort();
@@ -114,19 +114,19 @@ describe('a node that is asked for its confirmation', () => {
     expect(clock.pendingTimers).toBe(0);
   });
 
-  it('is asked with each secret of the list', async () => {
-    const { clock, node, ask, answer } = bench({ tokens: ['new', 'old'] });
+  it('is polled with each secret in turn', async () => {
+    const { clock, node, poll, answer } = bench({ tokens: ['new', 'old'] });
     node.secret = 'old';
     configured(node);
-    ask();
+    poll();
     await clock.advance(1_000);
     expect(answer()).toBe(true);
   });
 
-  it('waits for another turn where too many are asked already', async () => {
-    const { clock, node, ask, answer } = bench({ concurrency: 0 });
+  it('is not polled while the concurrency limit is reached', async () => {
+    const { clock, node, poll, answer } = bench({ concurrency: 0 });
     configured(node);
-    ask();
+    poll();
     await clock.advance(60_000);
     expect(node.calls).toEqual([]);
     expect(answer()).toBeUndefined();

@@ -1,4 +1,4 @@
-// Questions to nodes outside a run: is a boot still there, and did a node that does not report come up?
+// Calls nodes outside a run: checks that a boot is still alive, and polls for confirmations.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
@@ -16,8 +16,8 @@ export interface ProbeOptions {
 }
 
 /**
- * @returns what tells whether a node answers at its address, on its certificate, with its boot (design,
- * section 5, incumbents). It never rejects.
+ * Returns a function that checks whether a node still answers at its address with the same certificate and
+ * boot ID. The function never rejects.
  */
 export function createIncumbentCheck({
   dial,
@@ -35,40 +35,40 @@ export interface ConfirmationPollerOptions extends ProbeOptions {
   readonly tokens: () => readonly Secret[];
   readonly clock: Clock;
   readonly random: Random;
-  /** How many nodes are asked at once; others wait for their next turn. Default 64. */
+  /** Maximum number of concurrent polls. Further polls wait for their next round. Default 64. */
   readonly concurrency?: number;
 }
 
-/** Nodes need a moment to come up; one that does not is not asked every second for ever. */
-const pauses = { initialMs: 1_000, maxMs: 10_000 };
+/** Nodes need time to start, and the backoff limits calls to those that never do. */
+const pollBackoff = { initialMs: 1_000, maxMs: 10_000 };
 
 /**
- * @returns what asks a node for the confirmation of a run, again and again: it must not be in provisioning
- * mode, and say that it came up with that run's configuration (design, section 6)
+ * Returns a function that polls a node until it has left provisioning mode and reports that it started with
+ * the run's configuration.
  */
 export function createConfirmationPoller(options: ConfirmationPollerOptions): PollConfirmation {
   const { dial, clock, random, concurrency = 64 } = options;
-  let asking = 0;
-  const askOnce: PollConfirmation = async (pending, fence, signal) => {
-    asking += 1;
+  let activePolls = 0;
+  const pollOnce: PollConfirmation = async (pending, fence, signal) => {
+    activePolls += 1;
     try {
-      // It came up as another boot, with another certificate.
+      // After the restart, the node has a new boot and a new certificate.
       const node = { ...pending.node, anyBoot: true };
       const confirmed = await withNode(dial, node, (agent) =>
         isConfirmed(agent, pending, fence, signal, options),
       );
       return confirmed ?? false;
     } finally {
-      asking -= 1;
+      activePolls -= 1;
     }
   };
   return async (pending, fence, signal) => {
-    for (let turn = 1; !signal.aborted; turn += 1) {
-      const waited = await sleep(clock, backoffMs(turn, pauses, random), signal).then(
+    for (let round = 1; !signal.aborted; round += 1) {
+      const waited = await sleep(clock, backoffMs(round, pollBackoff, random), signal).then(
         () => true,
         () => false,
       );
-      if (waited && asking < concurrency && (await askOnce(pending, fence, signal))) return true;
+      if (waited && activePolls < concurrency && (await pollOnce(pending, fence, signal))) return true;
     }
     return false;
   };
@@ -88,16 +88,18 @@ async function isConfirmed(
   return status.stage === 'CONFIRMED' && status.configurationDigest === configurationDigest;
 }
 
-/** @returns undefined where the question got no answer, for whatever reason: it is put again, or not needed */
+/**
+ * Runs `call` on a temporary connection. Returns undefined on any failure, which callers treat as no answer.
+ */
 async function withNode<T>(
   dial: Dial,
   node: NodeAddress,
-  ask: (agent: NodeAgent) => Promise<T>,
+  call: (agent: NodeAgent) => Promise<T>,
 ): Promise<T | undefined> {
   let agent: NodeAgent | undefined;
   try {
     agent = dial(node);
-    return await ask(agent);
+    return await call(agent);
   } catch {
     return undefined;
   } finally {

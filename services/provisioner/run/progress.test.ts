@@ -1,4 +1,4 @@
-// Runs of which somebody looks on while they go on.
+// Tests the progress that a run reports while it executes.
 
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
@@ -6,8 +6,8 @@ import { status } from '../../../test/support/fakes/fake-node-agent.js';
 import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import type { RunProgress } from './progress.js';
 
-/** What a run was at, by its own word, at every call to its node and in the end. */
-async function lookingOn(bench: RunBench): Promise<[string, RunProgress][]> {
+/** Executes a run and records its progress at the start, at every node call and at the end. */
+async function recordProgress(bench: RunBench): Promise<[string, RunProgress][]> {
   const seen: [string, RunProgress][] = [];
   const look = (at: string) => {
     const { step, wait, lastError } = run.progress;
@@ -22,8 +22,8 @@ async function lookingOn(bench: RunBench): Promise<[string, RunProgress][]> {
 }
 
 describe('a run', () => {
-  it('says at each call which step it is at and until when it waits for the reply', async () => {
-    const seen = await lookingOn(new RunBench());
+  it('reports its step and the reply deadline during each call', async () => {
+    const seen = await recordProgress(new RunBench());
     expect(seen[0]).toEqual(['start', { step: undefined, wait: undefined, lastError: undefined }]);
     const calls = seen.slice(1, -1).map(([rpc, { step, wait }]) => {
       const limit =
@@ -39,7 +39,7 @@ describe('a run', () => {
     expect(seen.at(-1)).toEqual(['end', { step: 'RESTART', wait: undefined, lastError: undefined }]);
   });
 
-  it('says that it waits for a place for the helper, and then for the helper', async () => {
+  it('reports waiting for a helper slot, then for the helper', async () => {
     const bench = new RunBench();
     let start = () => {};
     const { answer } = bench.helper;
@@ -59,7 +59,7 @@ describe('a run', () => {
     await bench.finish(run);
   });
 
-  it('says what signs and cannot, from the first moment on', async () => {
+  it('reports why and since when it has waited for signing credentials', async () => {
     const bench = new RunBench({
       features: { jwt: false, ed25519: true },
       enrolment: {
@@ -80,7 +80,7 @@ describe('a run', () => {
     expect((await bench.finish(run)).lastStep).toBe('CREDENTIALS');
   });
 
-  it('says what went wrong before, and when it tries again', async () => {
+  it('reports the last error and the next attempt during backoff', async () => {
     const bench = new RunBench();
     const asked: string[] = [];
     bench.node.fault('getInventory', { kind: 'FAIL', failure: status('UNAVAILABLE') });

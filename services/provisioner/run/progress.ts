@@ -1,57 +1,56 @@
-// Where a run is at this moment, for people who ask why it takes so long. The run writes it as it goes and never
-// reads it.
+// Records a run's current step and wait for status queries. It never affects the run itself.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { StepName } from '../model/event.js';
 import type { NodeRpc } from '../node-client/node-client.js';
 
-/** What a run waits for. All times are monotonic milliseconds. */
+/** The thing that a run is waiting for. All times are monotonic milliseconds. */
 export type RunWait =
   /** The reply to a call. */
   | {
       readonly kind: 'REPLY';
       readonly rpc: NodeRpc;
-      /** From 1; of the step, also where the call asks what became of it. */
+      /** The step's attempt, starting at 1. A reconciliation call uses the same number. */
       readonly attempt: number;
       readonly tries: number;
       readonly since: number;
       readonly until: number;
     }
-  /** The time of the next attempt. */
+  /** The backoff before the next attempt. */
   | {
       readonly kind: 'RETRY';
-      /** The one that comes. */
+      /** The number of the next attempt. */
       readonly attempt: number;
       readonly tries: number;
       readonly since: number;
       readonly until: number;
     }
-  /** A place to run the helper in. */
+  /** A free helper slot. */
   | { readonly kind: 'HELPER_SLOT'; readonly since: number }
   | { readonly kind: 'HELPER'; readonly since: number }
-  /** What server tokens are signed with; `why` says what is wrong with it. */
+  /** Usable signing credentials. `why` describes the problem. */
   | { readonly kind: 'CREDENTIALS'; readonly why: string; readonly since: number };
 
-/** The last attempt of the step that failed, in words. */
+/** The error from a step's last failed attempt. */
 export interface LastAttemptError {
-  /** gRPC status name, or empty where no RPC failed. */
+  /** gRPC status name; empty if no RPC failed. */
   readonly code: string;
-  /** A reason of a failed run, or one that the node gave; empty where there is none. */
+  /** A run failure reason or the agent's reason code; empty if there is none. */
   readonly reason: string;
   readonly message: string;
 }
 
-/** A run as it stands. */
+/** A run's current position. */
 export interface RunProgress {
-  /** Undefined before the first. */
+  /** Undefined before the first step. */
   readonly step: StepName | undefined;
-  /** Undefined where the run waits for nobody. */
+  /** Undefined if the run is not waiting. */
   readonly wait: RunWait | undefined;
-  /** Of the step that it is at. */
+  /** The last error in the current step. */
   readonly lastError: LastAttemptError | undefined;
 }
 
-/** The call by which a step does its work, where it makes one. */
+/** The main RPC of each step that calls the node. */
 const rpcOf: Readonly<Partial<Record<StepName, NodeRpc>>> = {
   IDENTIFY: 'Identify',
   GET_JWT: 'GetJwt',
@@ -100,7 +99,7 @@ export class Progress implements RunProgress {
     this.#lastError = { code, reason, message };
   }
 
-  /** @param rpc default the step's own */
+  /** @param rpc defaults to the step's main RPC */
   waitForReply(timeoutMs: number, rpc: NodeRpc | undefined): void {
     const since = this.#clock.monotonic();
     const called = rpc ?? (this.#step && rpcOf[this.#step]);
@@ -109,7 +108,7 @@ export class Progress implements RunProgress {
     this.#wait = { kind: 'REPLY', rpc: called, attempt, tries, since, until: since + timeoutMs };
   }
 
-  /** The next attempt, the number of which is given, comes after a pause. */
+  /** Records the backoff before attempt number `attempt`. */
   waitToRetry(attempt: number, pauseMs: number): void {
     this.#attempt = Math.min(attempt, this.#tries);
     const since = this.#clock.monotonic();
@@ -130,7 +129,7 @@ export class Progress implements RunProgress {
     this.#wait = { kind: 'HELPER', since: this.#clock.monotonic() };
   }
 
-  /** Also where only why it waits has changed. */
+  /** Calling this again updates the reason but keeps the start time. */
   waitForCredentials(why: string): void {
     const since = this.#wait?.kind === 'CREDENTIALS' ? this.#wait.since : this.#clock.monotonic();
     this.#wait = { kind: 'CREDENTIALS', why, since };

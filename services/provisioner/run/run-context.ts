@@ -1,4 +1,4 @@
-// What the steps of one run share: what it was given, whom it speaks to, and what it has learnt so far.
+// Defines the settings, dependencies and state that a run's steps share, and helpers for reporting failures.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
@@ -12,7 +12,7 @@ import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
-import type { Control } from './cancellation.js';
+import type { RunCancellation } from './cancellation.js';
 import type { IssuedCredentials } from './configuration.js';
 import type { Confirmations } from './confirmations.js';
 import type { HelperBreaker } from './helper-breaker.js';
@@ -20,7 +20,7 @@ import type { Progress } from './progress.js';
 import type { Fetched, FetchedToken, RunTask } from './run.js';
 import type { Session } from './session.js';
 
-/** Where what is worth a line in the log, but is no event, goes. A pino logger is one. */
+/** Logs messages that are not provisioning events. A pino logger satisfies this interface. */
 export interface RunLog {
   info(fields: RunLogFields, message: string): void;
   warn(fields: RunLogFields, message: string): void;
@@ -35,22 +35,22 @@ export interface RunLogFields {
 
 export interface RunSettings {
   readonly identifyTimeoutMs: number;
-  /** For one attempt of every other call. */
+  /** Timeout for one attempt of a call, except Identify and UpdateRelease. */
   readonly rpcTimeoutMs: number;
-  /** For a whole run, without its waits for a helper slot. */
+  /** Timeout for the whole run, excluding waits for a helper slot or signing credentials. */
   readonly runTimeoutMs: number;
   readonly restartSplayMs: number;
   readonly upgrades: UpgradeSettings;
   readonly features: RunFeatures;
 }
 
-/** How nodes change to the release that their helper wants, where features.upgrades is on. */
+/** Settings that apply if features.upgrades is on. */
 export interface UpgradeSettings {
-  /** Where releases are to be had; undefined where the site has not said. */
+  /** The release repository; undefined if not configured. */
   readonly repository: string | undefined;
-  /** A node whose release is not replaced is configured all the same. */
+  /** If true, a node is configured even if its upgrade is refused or fails. */
   readonly optional: boolean;
-  /** For one attempt of UpdateRelease, milliseconds. */
+  /** Timeout for one attempt of UpdateRelease. */
   readonly timeoutMs: number;
 }
 
@@ -62,17 +62,17 @@ export interface RunFeatures {
   readonly upgrades: boolean;
 }
 
-/** What nodes are checked with, and what is signed for them. What a feature needs is there where it is on. */
+/** Validates nodes and signs their credentials. An optional member is set if its feature is on. */
 export interface Enrolment {
   /** Verifies provisioning tokens. */
   readonly tokens?: Pick<TokenVerifier, 'verify'>;
   readonly denyList: DenyList;
   readonly signing?: SigningSource;
-  /** How long a server token is valid where the helper does not say, milliseconds. */
+  /** Server token lifetime, unless the helper sets an expiry. */
   readonly serverJwtValidityMs: number;
 }
 
-/** What a run needs of the rest of the service. */
+/** The services that a run uses. */
 export interface RunDependencies {
   readonly settings: RunSettings;
   readonly helper: Helper;
@@ -81,10 +81,10 @@ export interface RunDependencies {
   readonly events: EventSink;
   readonly clock: Clock;
   readonly random: Random;
-  /** Gives 32 random bytes. */
+  /** Returns 32 random bytes. */
   readonly newNonce: () => Uint8Array;
   readonly log: RunLog;
-  /** The interval in which live nodes are sighted, milliseconds; it changes with what discovery says. */
+  /** Returns the current interval between sightings of a live node, which discovery can change. */
   readonly intervalMs: () => number;
   readonly confirmations: Confirmations;
 }
@@ -93,14 +93,14 @@ export interface RunContext extends RunDependencies {
   readonly task: RunTask;
   readonly agent: NodeAgent;
   readonly session: Session;
-  readonly control: Control;
-  /** Written for people who look on. */
+  readonly cancellation: RunCancellation;
+  /** Updated for status queries. */
   readonly progress: Progress;
-  /** What the run leaves for the next one of the same boot. */
+  /** Node data cached for the next run of the same boot. */
   fetched: Fetched | undefined;
-  /** From step 1. */
+  /** From Identify. */
   node?: NodeDescription;
-  /** From GetJwt; like the next two, of this run or an earlier one of the same boot. */
+  /** From GetJwt. Like `key` and `inventory`, it may be cached from an earlier run of the same boot. */
   token?: FetchedToken;
   /** From GenerateEd25519Key. */
   key?: NodeKey;
@@ -110,11 +110,11 @@ export interface RunContext extends RunDependencies {
   csr?: NodeCsr;
   /** From the helper. */
   reply?: HelperReply;
-  /** Made once in each pass. */
+  /** Issued once per pass through the steps. */
   credentials?: IssuedCredentials | undefined;
-  /** Hex digest of what Configure sends. */
+  /** Hex digest of the Configure payload. */
   configurationDigest?: string;
-  /** Set where Configure was done, or may have been. */
+  /** Set if Configure took effect or may have. */
   configured?: IncompleteState;
 }
 
@@ -122,22 +122,26 @@ export interface RunContext extends RunDependencies {
 export type StepResult =
   /** Nothing to do. */
   | { readonly kind: 'SKIPPED' }
-  /** Done; with an outcome, the run is over. */
+  /** The step succeeded. If `outcome` is set, the run ends. */
   | { readonly kind: 'COMPLETED'; readonly tries: number; readonly outcome?: Outcome }
-  /** Not done, and the run is over. */
+  /** The step did not succeed, and the run ends. */
   | { readonly kind: 'ENDED'; readonly outcome: Outcome }
-  /** What was fetched no longer holds. The outcome is the run's if it has started over before. */
+  /** The cached node data is invalid. `outcome` applies if the run has already started over. */
   | { readonly kind: 'START_OVER'; readonly outcome: Outcome };
 
-/** @throws Error where a step asks for what only a later one brings: the sequence is out of order */
-export function known<T>(value: T | undefined, what: string): T {
-  if (value === undefined) throw new Error(`${what} is not known yet`);
+/**
+ * Returns a value that an earlier step must have set.
+ *
+ * @throws Error if it is unset, which means that the steps are in the wrong order
+ */
+export function required<T>(value: T | undefined, name: string): T {
+  if (value === undefined) throw new Error(`${name} is not known yet`);
   return value;
 }
 
-/** Keeps what was fetched for later runs of the same boot. */
-export function keep(run: RunContext, fetched: Omit<Fetched, 'bootId' | 'certificateSha256'>): void {
-  const { bootId } = known(run.node, 'the node');
+/** Caches node data for later runs of the same boot. */
+export function cacheFetched(run: RunContext, fetched: Omit<Fetched, 'bootId' | 'certificateSha256'>): void {
+  const { bootId } = required(run.node, 'the node');
   const { certificateSha256 } = run.task.node;
   run.fetched = { ...run.fetched, ...fetched, bootId, certificateSha256 };
 }
@@ -152,7 +156,7 @@ export function reportFailedAttempt(
   run.events.publish({ type: 'STEP_FAILED', identity: run.task.node.identity, runId, ...attempt });
 }
 
-/** Ends a run at a step that no call failed. */
+/** Reports a step failure that is not an RPC failure, and ends the run. */
 export function failStep(
   run: RunContext,
   step: StepName,

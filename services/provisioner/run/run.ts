@@ -1,5 +1,4 @@
-// What the fleet and a run say to one another. The fleet decides when a host is run and what follows;
-// the run does the sequence and knows nothing of queues and holds.
+// Defines the interface between the fleet, which schedules runs, and a run, which executes the steps.
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
@@ -11,19 +10,19 @@ import type { SightedNode } from '../model/node-event.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
 import type { RunProgress } from './progress.js';
 
-/** What GetJwt gave, verified. */
+/** The verified result of GetJwt. */
 export interface FetchedToken {
   readonly claims: ProvisioningClaims;
   /** X25519 public key of the node, 32 bytes. */
   readonly ecdhPublic: Uint8Array;
 }
 
-/** What runs fetched from one boot of a node. It stays on the host while that boot lives. */
+/** Data fetched from one boot of a node. It is cached on the host until the boot ends. */
 export interface Fetched {
   readonly bootId: BootId;
   /**
-   * The certificate that it was fetched from: the id of a boot is no secret, and who says it is not yet that boot.
-   * Empty without TLS.
+   * Hash of the certificate that the node presented; empty without TLS. The boot ID is not secret, so it does
+   * not identify the boot by itself.
    */
   readonly certificateSha256: string;
   readonly token?: FetchedToken;
@@ -36,58 +35,59 @@ export interface Fetched {
   };
 }
 
-/** What a run is given. */
+/** The input of a run. */
 export interface RunTask {
   readonly node: SightedNode;
-  /** What earlier runs fetched from this node, if anything. */
+  /** Node data cached by earlier runs. */
   readonly fetched: Fetched | undefined;
-  /** The versions from which the last upgrades in a row of this node started, oldest first. Default none. */
+  /** The starting versions of the node's latest consecutive upgrades, oldest first. Default none. */
   readonly upgradedFrom?: readonly string[];
-  /** An earlier run that had configured this node and ended without having restarted it. */
+  /** An earlier run that configured this node but did not restart it. */
   readonly incompleteRun?: RunId;
-  /** Set where an operator wants a fence far ahead of the clock overtaken. */
+  /** True if an operator allows overtaking a fence that is far ahead of the clock. */
   readonly force?: boolean;
 }
 
-/** What a run gives back. */
 export interface RunResult {
   readonly runId: RunId;
   readonly outcome: Outcome;
-  /** What is worth keeping for the next run of the same boot; undefined clears it. */
+  /** Node data to cache for the next run of the same boot; undefined clears the cache. */
   readonly fetched: Fetched | undefined;
-  /** Set where the run configured its node and did not see it restart. */
+  /** Set if the run configured the node but the restart was not acknowledged. */
   readonly incomplete?: IncompleteState | undefined;
-  /** The last that it came to; undefined where it came to none. */
+  /** The last step started; undefined if none was. */
   readonly lastStep?: StepName | undefined;
-  /** Hex SHA-256 of the configuration that was made for the node; undefined where none was. */
+  /** Hex SHA-256 of the configuration built for the node; undefined if none was built. */
   readonly configurationDigest?: string | undefined;
   readonly durationMs: number;
 }
 
-/** A run that has started. */
+/** A handle on a started run. */
 export interface RunInProgress {
   readonly runId: RunId;
-  /** The one that it has now: a run may overtake another's. */
+  /** The current fence. It changes if the run overtakes another fence. */
   readonly fence: bigint;
   /**
-   * The boot that Identify named, once it has. The fleet then knows that a sighting of it, which may come
-   * later than the run's own look, is no new boot. Undefined before.
+   * The boot ID that Identify returned; undefined until then. It lets the fleet recognise that a later
+   * sighting of this boot is not a new boot.
    */
   readonly bootId?: BootId | undefined;
-  /** Where it is at this moment. */
   readonly progress: RunProgress;
   /** Resolves when the run has ended; never rejects. */
   readonly finished: Promise<RunResult>;
-  /** Asks the run to stop. Past the point of no return it is ignored. Safe to call more than once. */
+  /** Stops the run, unless it is past the point of no return. Safe to call more than once. */
   interrupt(cause: Interruption): void;
   /**
-   * Tells the run that its node came up with the configuration of this run. Past the point of no return it
-   * ends the run; whether the configuration is the right one is for the confirmation to say.
+   * Notifies the run that its node started with this run's configuration. Past the point of no return, this
+   * ends the run. `Confirmations` checks the digest separately.
    */
   settle(): void;
-  /** Shortens a run past the point of no return so that Restart is attempted before `graceMs` is over. */
+  /**
+   * Shortens the deadlines of a run past the point of no return, so that it attempts Restart within
+   * `graceMs`.
+   */
   shortenDeadlines(graceMs: number): void;
 }
 
-/** Starts a run. It publishes its steps; RUN_STARTED and RUN_FINISHED are the fleet's to publish. */
+/** Starts a run. The run publishes step events; the fleet publishes RUN_STARTED and RUN_FINISHED. */
 export type StartRun = (task: RunTask) => RunInProgress;

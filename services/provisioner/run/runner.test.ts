@@ -6,8 +6,8 @@ import { refused, status, tooLate } from '../../../test/support/fakes/fake-node-
 import { RunBench } from '../../../test/support/harnesses/run-harness.js';
 import { HelperError } from '../model/helper.js';
 
-describe('a run that goes well', () => {
-  it('takes the steps in their order and ends PROVISIONED', async () => {
+describe('a successful run', () => {
+  it('executes the steps in order and ends PROVISIONED', async () => {
     const bench = new RunBench();
     const result = await bench.run();
     expect(result.outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
@@ -31,7 +31,7 @@ describe('a run that goes well', () => {
     expect(bench.node.openChannels).toBe(0);
   });
 
-  it('says the same run, fence and boot in every call but Identify', async () => {
+  it('sends the same run ID, fence and boot ID in every call except Identify', async () => {
     const bench = new RunBench();
     const { runId } = await bench.run();
     const [identify, ...others] = bench.node.calls;
@@ -42,7 +42,7 @@ describe('a run that goes well', () => {
     }
   });
 
-  it('gives the helper what the node said and the node what the helper said, in its order', async () => {
+  it('passes the inventory to the helper and its reply to the node, preserving key order', async () => {
     const bench = new RunBench();
     bench.helper.replies({
       configuration: new Map([
@@ -77,13 +77,13 @@ describe('a run that goes well', () => {
     ]);
   });
 
-  it('leaves an upgrade that the helper wants alone while upgrades are off', async () => {
+  it('ignores a requested upgrade if features.upgrades is off', async () => {
     const bench = new RunBench();
     bench.helper.replies({ upgrade: '9.9.9' });
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
   });
 
-  it('tells the boot that Identify named as soon as it is known', async () => {
+  it('exposes the boot ID as soon as Identify returns', async () => {
     const bench = new RunBench();
     let bootId: string | undefined;
     await bench.runAnd('getInventory', (run) => {
@@ -94,7 +94,7 @@ describe('a run that goes well', () => {
 });
 
 describe('Identify', () => {
-  it('fails a node that is not there as UNREACHABLE, after one try', async () => {
+  it('fails the run as UNREACHABLE after one attempt if the node is gone', async () => {
     const bench = new RunBench();
     bench.node.gone = true;
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'UNREACHABLE' });
@@ -102,7 +102,7 @@ describe('Identify', () => {
     expect(bench.story).toEqual(['IDENTIFY UNAVAILABLE']);
   });
 
-  it('fails a node that never answers within identify_timeout', async () => {
+  it('fails the run if the node does not answer within identify_timeout', async () => {
     const bench = new RunBench();
     bench.node.fault('identify', { kind: 'HANG' });
     const { outcome, durationMs } = await bench.run();
@@ -110,7 +110,7 @@ describe('Identify', () => {
     expect(durationMs).toBe(2_000);
   });
 
-  it('fails another node at the address', async () => {
+  it('fails the run if another node answers at the address', async () => {
     const bench = new RunBench();
     const { sighted } = bench;
     bench.node.identity = parseIdentity('n2.example.net') ?? bench.node.identity;
@@ -118,19 +118,19 @@ describe('Identify', () => {
     expect(bench.story).toEqual(['IDENTIFY IDENTITY_MISMATCH']);
   });
 
-  it('fails a node that is not in provisioning mode', async () => {
+  it('fails the run if the node is not in provisioning mode', async () => {
     const bench = new RunBench();
     bench.node.provisioning = false;
     expect((await bench.run()).outcome).toMatchObject({ reason: 'NOT_PROVISIONING' });
   });
 
-  it('is the truth where it names another boot than the sighting', async () => {
+  it("takes precedence over the sighting's boot ID", async () => {
     const bench = new RunBench();
     const node = { ...bench.sighted, bootId: newBootId() };
     expect((await bench.run({ node })).outcome.kind).toBe('PROVISIONED');
   });
 
-  it('fails an address that may not be dialled as UNREACHABLE, saying why', async () => {
+  it('fails the run as UNREACHABLE, with the reason, if the address may not be dialled', async () => {
     const bench = new RunBench();
     bench.node.refuseDial = 'is outside node_networks';
     const { outcome } = await bench.run();
@@ -140,7 +140,7 @@ describe('Identify', () => {
 });
 
 describe('GetInventory', () => {
-  it('is left out while an inventory of the same boot is young', async () => {
+  it('is skipped while the cached inventory is fresh', async () => {
     const bench = new RunBench();
     bench.helper.replies({ defer: true });
     const first = await bench.run();
@@ -151,7 +151,7 @@ describe('GetInventory', () => {
     expect(bench.helper.asked).toHaveLength(2);
   });
 
-  it('is fetched again when it is two intervals old', async () => {
+  it('is called again when the cached inventory is two intervals old', async () => {
     const bench = new RunBench();
     bench.helper.replies({ defer: true });
     const first = await bench.run();
@@ -160,7 +160,7 @@ describe('GetInventory', () => {
     expect(bench.node.count('getInventory')).toBe(2);
   });
 
-  it('is fetched again from another boot', async () => {
+  it('is called again after a reboot', async () => {
     const bench = new RunBench();
     bench.helper.replies({ defer: true });
     const first = await bench.run();
@@ -170,7 +170,7 @@ describe('GetInventory', () => {
     expect(second.fetched?.bootId).toBe(bench.node.bootId);
   });
 
-  it('is kept for the next run when the helper fails', async () => {
+  it('caches the inventory even if the helper fails', async () => {
     const bench = new RunBench();
     bench.helper.answer = async () => {
       throw new HelperError('HELPER_EXIT', 'exit code 1');
@@ -179,7 +179,7 @@ describe('GetInventory', () => {
     expect(fetched?.inventory?.value).toEqual(bench.node.inventory);
   });
 
-  it('fails an inventory that is too large without another try', async () => {
+  it('fails the run without a retry if the inventory is too large', async () => {
     const bench = new RunBench();
     const failure = status('RESOURCE_EXHAUSTED', { message: 'Received message larger than max' });
     bench.node.fault('getInventory', { kind: 'FAIL', failure });
@@ -199,7 +199,7 @@ describe('the helper', () => {
     expect(bench.story).toEqual(['IDENTIFY', 'GET_INVENTORY', 'HELPER HELPER_TIMEOUT']);
   });
 
-  it('defers the node, even where it wants it shut down too', async () => {
+  it('defers the node even if it also requests a shutdown', async () => {
     const bench = new RunBench();
     bench.helper.replies({ defer: true, shutdown: true, msg: 'not yet', retryAfterMs: 90_000 });
     const { outcome } = await bench.run();
@@ -207,7 +207,7 @@ describe('the helper', () => {
     expect(bench.node.count('shutdown')).toBe(0);
   });
 
-  it('has the node shut down', async () => {
+  it('can shut the node down', async () => {
     const bench = new RunBench();
     bench.helper.replies({ shutdown: true, msg: 'retired' });
     expect((await bench.run()).outcome).toEqual({ kind: 'SHUT_DOWN', message: 'retired' });
@@ -215,21 +215,21 @@ describe('the helper', () => {
     expect(bench.warnings).toEqual([]);
   });
 
-  it('is warned about when it gives no reason for a shutdown', async () => {
+  it('causes a warning if it requests a shutdown without a reason', async () => {
     const bench = new RunBench();
     bench.helper.replies({ shutdown: true });
     expect((await bench.run()).outcome).toEqual({ kind: 'SHUT_DOWN', message: '' });
     expect(bench.warnings).toEqual([expect.stringContaining('gives no reason')]);
   });
 
-  it('is heard when it gives no configuration: nothing is sent', async () => {
+  it('fails the run before Configure if it returns no configuration', async () => {
     const bench = new RunBench();
     bench.helper.replies({ configuration: new Map() });
     expect((await bench.run()).outcome).toMatchObject({ reason: 'EMPTY_CONFIGURATION' });
     expect(bench.node.count('configure')).toBe(0);
   });
 
-  it('cannot give a key while nothing encrypts it: nothing is sent', async () => {
+  it('fails the run before Configure if it returns a key without features.jwt', async () => {
     const bench = new RunBench();
     bench.helper.replies({ key: new Secret('KEY') });
     const { outcome } = await bench.run();
@@ -240,7 +240,7 @@ describe('the helper', () => {
     expect(bench.node.count('configure')).toBe(0);
   });
 
-  it('that breaks in a way nobody planned fails the run, and is no secret', async () => {
+  it('fails the run and logs the error if it throws unexpectedly', async () => {
     const bench = new RunBench();
     const fault = new TypeError('x is not a function');
     bench.helper.answer = async () => {
@@ -253,7 +253,7 @@ describe('the helper', () => {
 });
 
 describe('a node that refuses to shut down', () => {
-  it('is warned about and left alone', async () => {
+  it('causes a warning, and the run ends SHUT_DOWN', async () => {
     const bench = new RunBench();
     bench.helper.replies({ shutdown: true, msg: 'retired' });
     bench.node.fault('shutdown', { kind: 'FAIL', failure: status('PERMISSION_DENIED') });
@@ -261,7 +261,7 @@ describe('a node that refuses to shut down', () => {
     expect(bench.warnings).toEqual([expect.stringContaining('refused to shut down')]);
   });
 
-  it('is not shut down where it was never reached', async () => {
+  it('fails the run if the call never reached it', async () => {
     const bench = new RunBench();
     bench.helper.replies({ shutdown: true, msg: 'retired' });
     const failure = { kind: 'FAIL', failure: refused } as const;
@@ -277,7 +277,7 @@ describe('KEY_CHANGED', () => {
     failure: status('FAILED_PRECONDITION', { reason: 'KEY_CHANGED' }),
   } as const;
 
-  it('starts the run over once, with nothing fetched', async () => {
+  it('starts the run over once, with the cached node data cleared', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', keyChanged);
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -302,14 +302,14 @@ describe('KEY_CHANGED', () => {
     expect(fetched).toBeUndefined();
   });
 
-  it('at Restart fails the run: what was committed is not taken back', async () => {
+  it('fails the run at Restart, because the configuration is already committed', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', keyChanged);
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'KEY_CHANGED' });
     expect(bench.node.count('configure')).toBe(1);
   });
 
-  it('brings the run back before its point of no return', async () => {
+  it('makes the run interruptible again', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', keyChanged);
     const { outcome } = await bench.runAnd('configure', (run) => run.interrupt('PAUSED'));
@@ -319,14 +319,14 @@ describe('KEY_CHANGED', () => {
 });
 
 describe('Configure', () => {
-  it('is not followed by Restart where the node committed something else', async () => {
+  it('is not followed by Restart if the node committed a different configuration', async () => {
     const bench = new RunBench();
     bench.node.digestOverride = 'ab'.repeat(32);
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'REPLY_INVALID' });
     expect(bench.node.restarts).toBe(0);
   });
 
-  it('sends the same bytes again on every try', async () => {
+  it('sends the same bytes on every attempt', async () => {
     const bench = new RunBench();
     bench.helper.answer = async () => helperReply({ configuration: new Map([['a', '1']]) });
     bench.node.fault('configure', { kind: 'FAIL', failure: tooLate }, { kind: 'FAIL', failure: tooLate });
@@ -336,7 +336,7 @@ describe('Configure', () => {
     expect(bench.node.committed).toHaveLength(1);
   });
 
-  it('says which argument the node refused', async () => {
+  it('reports which argument the node rejected', async () => {
     const bench = new RunBench();
     const failure = status('INVALID_ARGUMENT', {
       reason: 'ARGUMENT_INVALID',
@@ -352,7 +352,7 @@ describe('Configure', () => {
 });
 
 describe('Restart', () => {
-  it('fails where the configuration would bring the node back into provisioning mode', async () => {
+  it('fails if the configuration would return the node to provisioning mode', async () => {
     const bench = new RunBench();
     const failure = status('FAILED_PRECONDITION', { reason: 'PROVISIONING_ENABLED' });
     bench.node.fault('restart', { kind: 'FAIL', failure });

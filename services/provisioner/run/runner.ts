@@ -1,12 +1,11 @@
-// Carries out runs: takes the steps of the sequence one after the other and turns whatever happens into one
-// outcome. When a host is run, and what follows, is the fleet's matter.
+// Executes a run's steps in order and turns every result, including an exception, into one outcome.
 
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import { annotateIncomplete, incompleteStateOf } from '../model/incomplete-run.js';
 import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
-import { Control } from './cancellation.js';
+import { RunCancellation } from './cancellation.js';
 import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
@@ -22,18 +21,23 @@ import { Session } from './session.js';
 export interface RunnerDependencies extends RunDependencies {
   readonly dial: Dial;
   readonly fences: Fences;
-  /** Gives the provisioning secrets that the site's nodes may hold, newest first; none where it has none. */
+  /** Returns the site's provisioning secrets, newest first; empty if it has none. */
   readonly tokens: () => readonly Secret[];
 }
 
-/** @returns what the fleet starts runs with */
+/** Returns the function with which the fleet starts runs. */
 export function createRunner(dependencies: RunnerDependencies): StartRun {
   const { clock, settings, fences, tokens } = dependencies;
   return (task) => {
     const session = new Session(newRunId(), fences.next(), tokens());
-    const control = new Control(clock, settings.runTimeoutMs);
+    const cancellation = new RunCancellation(clock, settings.runTimeoutMs);
     const progress = new Progress(clock);
-    return new Run(session, control, progress, perform(dependencies, task, { session, control, progress }));
+    return new Run(
+      session,
+      cancellation,
+      progress,
+      perform(dependencies, task, { session, cancellation, progress }),
+    );
   };
 }
 
@@ -41,11 +45,16 @@ class Run implements RunInProgress {
   readonly finished: Promise<RunResult>;
   readonly progress: Progress;
   readonly #session: Session;
-  readonly #control: Control;
+  readonly #cancellation: RunCancellation;
 
-  constructor(session: Session, control: Control, progress: Progress, finished: Promise<RunResult>) {
+  constructor(
+    session: Session,
+    cancellation: RunCancellation,
+    progress: Progress,
+    finished: Promise<RunResult>,
+  ) {
     this.#session = session;
-    this.#control = control;
+    this.#cancellation = cancellation;
     this.progress = progress;
     this.finished = finished;
   }
@@ -63,29 +72,29 @@ class Run implements RunInProgress {
   }
 
   interrupt(cause: Parameters<RunInProgress['interrupt']>[0]): void {
-    this.#control.interrupt(cause);
+    this.#cancellation.interrupt(cause);
   }
 
   settle(): void {
-    this.#control.settle();
+    this.#cancellation.settle();
   }
 
   shortenDeadlines(graceMs: number): void {
-    this.#control.shortenDeadlines(graceMs);
+    this.#cancellation.shortenDeadlines(graceMs);
   }
 }
 
-/** What a run is made of beside what it was given. */
-type RunParts = Pick<RunContext, 'session' | 'control' | 'progress'>;
+/** The objects created for each run. */
+type RunParts = Pick<RunContext, 'session' | 'cancellation' | 'progress'>;
 
 async function perform(dependencies: RunnerDependencies, task: RunTask, parts: RunParts): Promise<RunResult> {
   const { clock, confirmations, dial } = dependencies;
-  const { session, control, progress } = parts;
+  const { session, cancellation, progress } = parts;
   const { runId } = session;
   const startedAt = clock.monotonic();
-  // Whoever started the run tells the world of it before its first step does.
+  // Yield, so that the caller publishes RUN_STARTED before the first step event.
   await Promise.resolve();
-  if (task.incompleteRun !== undefined) warnOfCutOff(dependencies, task, session, task.incompleteRun);
+  if (task.incompleteRun !== undefined) warnOfIncompleteRun(dependencies, task, session, task.incompleteRun);
   let agent: NodeAgent | undefined;
   let run: RunContext | undefined;
   let outcome: Outcome;
@@ -93,30 +102,38 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   try {
     agent = dial(task.node);
     run = { task, agent, fetched, ...dependencies, ...parts };
-    outcome = await takeSteps(run);
+    outcome = await executeSteps(run);
     fetched = run.fetched;
   } catch (error) {
-    outcome = afterFault(error, dependencies, task, parts);
+    outcome = outcomeOfError(error, dependencies, task, parts);
   }
   agent?.close();
-  control.close();
+  cancellation.close();
   const incomplete = incompleteStateOf(outcome, run?.configured);
   const provisioned = outcome.kind === 'PROVISIONED';
   confirmations.runEnded(runId, { provisioned, incomplete, fence: session.fence });
   const durationMs = clock.monotonic() - startedAt;
   const lastStep = progress.step;
   const configurationDigest = run?.configurationDigest;
-  const told = annotateIncomplete(outcome, incomplete);
-  return { runId, outcome: told, fetched, incomplete, configurationDigest, durationMs, lastStep };
+  const annotated = annotateIncomplete(outcome, incomplete);
+  return { runId, outcome: annotated, fetched, incomplete, configurationDigest, durationMs, lastStep };
 }
 
-function warnOfCutOff({ log }: RunnerDependencies, { node }: RunTask, session: Session, by: RunId): void {
+function warnOfIncompleteRun(
+  { log }: RunnerDependencies,
+  { node }: RunTask,
+  session: Session,
+  by: RunId,
+): void {
   const fields = { identity: node.identity, run_id: session.runId };
   log.warn(fields, `run ${by} sent this node its configuration and could not restart it: it is run again`);
 }
 
-/** An address that may not be dialled fails its run; all else that was thrown is a fault of this program. */
-function afterFault(
+/**
+ * Converts an exception to an outcome. A NodeCallError means that dialling was refused; anything else is a
+ * bug.
+ */
+function outcomeOfError(
   error: unknown,
   { events, log }: RunnerDependencies,
   task: RunTask,
@@ -134,23 +151,23 @@ function afterFault(
   return { kind: 'FAILED', reason: 'RPC_FAILED', message: 'internal error' };
 }
 
-/** A run whose node changed under it starts over, once. */
-async function takeSteps(run: RunContext): Promise<Outcome> {
-  const first = await pass(run);
+/** Executes the steps, and starts over once if the node's keys changed. */
+async function executeSteps(run: RunContext): Promise<Outcome> {
+  const first = await executePass(run);
   if (first.kind === 'ENDED') return first.outcome;
-  // What was made for keys that have changed is of no use to anybody.
+  // Credentials issued for the old keys are useless.
   run.credentials = undefined;
-  return (await pass(run)).outcome;
+  return (await executePass(run)).outcome;
 }
 
-async function pass(run: RunContext): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
-  for (const { name, gate, tries, take } of sequence) {
-    // Steps begin in the same turn: they need not look again.
-    if (run.control.end !== undefined) return { kind: 'ENDED', outcome: run.control.end };
+async function executePass(run: RunContext): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
+  for (const { name, gate, maxAttempts, execute } of sequence) {
+    // The step starts synchronously after this check, so it need not repeat it.
+    if (run.cancellation.end !== undefined) return { kind: 'ENDED', outcome: run.cancellation.end };
     if (!gate(run)) continue;
-    run.progress.enter(name, tries);
+    run.progress.enter(name, maxAttempts);
     const startedAt = run.clock.monotonic();
-    const result = await take(run, tries);
+    const result = await execute(run, maxAttempts);
     if (result.kind === 'ENDED' || result.kind === 'START_OVER') return result;
     if (result.kind === 'SKIPPED') continue;
     const { identity } = run.task.node;

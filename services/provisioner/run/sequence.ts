@@ -1,5 +1,4 @@
-// The sequence: which steps a run takes, in which order (design, section 6). The order never changes; gates
-// only leave steps out.
+// The ordered list of a run's steps. Gates skip steps but never reorder them.
 
 import type { StepName } from '../model/event.js';
 import type { RunContext, RunFeatures, StepResult } from './run-context.js';
@@ -17,37 +16,37 @@ import { updateRelease } from './steps/update-release.js';
 
 export interface Step {
   readonly name: StepName;
-  /** Where it says false the step is left out. */
+  /** The step is skipped if this returns false. */
   readonly gate: (run: RunContext) => boolean;
-  readonly tries: number;
-  readonly take: (run: RunContext, tries: number) => Promise<StepResult>;
+  readonly maxAttempts: number;
+  readonly execute: (run: RunContext, maxAttempts: number) => Promise<StepResult>;
 }
 
 const always = () => true;
 
-function where(feature: keyof RunFeatures): Step['gate'] {
+function ifFeature(feature: keyof RunFeatures): Step['gate'] {
   return (run) => run.settings.features[feature];
 }
 
-function wantsRelease({ reply, settings }: RunContext): boolean {
+function requestsUpgrade({ reply, settings }: RunContext): boolean {
   return settings.features.upgrades && reply?.upgrade !== undefined && reply.upgrade !== '';
 }
 
-/** Something is to be signed or encrypted for the node. */
+/** Returns true if a server token must be signed or a key encrypted. */
 function needsCredentials({ reply, settings }: RunContext): boolean {
   return settings.features.ed25519 || reply?.key !== undefined;
 }
 
 export const sequence: readonly Step[] = [
-  { name: 'IDENTIFY', gate: always, tries: 1, take: identify },
-  { name: 'GET_JWT', gate: where('jwt'), tries: 3, take: getJwt },
-  { name: 'GENERATE_KEY', gate: where('ed25519'), tries: 5, take: generateKey },
-  { name: 'GET_INVENTORY', gate: always, tries: 5, take: getInventory },
-  { name: 'GENERATE_CSR', gate: where('pki'), tries: 1, take: generateCsr },
-  { name: 'HELPER', gate: always, tries: 1, take: askHelper },
-  { name: 'SHUTDOWN', gate: (run) => run.reply?.shutdown ?? false, tries: 3, take: shutDown },
-  { name: 'CREDENTIALS', gate: needsCredentials, tries: 1, take: makeCredentials },
-  { name: 'UPDATE_RELEASE', gate: wantsRelease, tries: 3, take: updateRelease },
-  { name: 'CONFIGURE', gate: always, tries: 5, take: configure },
-  { name: 'RESTART', gate: always, tries: 3, take: restart },
+  { name: 'IDENTIFY', gate: always, maxAttempts: 1, execute: identify },
+  { name: 'GET_JWT', gate: ifFeature('jwt'), maxAttempts: 3, execute: getJwt },
+  { name: 'GENERATE_KEY', gate: ifFeature('ed25519'), maxAttempts: 5, execute: generateKey },
+  { name: 'GET_INVENTORY', gate: always, maxAttempts: 5, execute: getInventory },
+  { name: 'GENERATE_CSR', gate: ifFeature('pki'), maxAttempts: 1, execute: generateCsr },
+  { name: 'HELPER', gate: always, maxAttempts: 1, execute: askHelper },
+  { name: 'SHUTDOWN', gate: (run) => run.reply?.shutdown ?? false, maxAttempts: 3, execute: shutDown },
+  { name: 'CREDENTIALS', gate: needsCredentials, maxAttempts: 1, execute: makeCredentials },
+  { name: 'UPDATE_RELEASE', gate: requestsUpgrade, maxAttempts: 3, execute: updateRelease },
+  { name: 'CONFIGURE', gate: always, maxAttempts: 5, execute: configure },
+  { name: 'RESTART', gate: always, maxAttempts: 3, execute: restart },
 ];

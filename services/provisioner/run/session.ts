@@ -1,4 +1,4 @@
-// What a run says of itself to its node: run, fence and secret, and the boot that it speaks to.
+// Holds the state with which a run authenticates its calls: run ID, fence, secret and the node's boot.
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
@@ -12,7 +12,7 @@ export class Session {
   #node: NodeDescription | undefined;
   #fenceKnown = false;
 
-  /** @param tokens the provisioning secrets that the site's nodes may hold, newest first */
+  /** @param tokens the site's provisioning secrets, newest first */
   constructor(runId: RunId, fence: bigint, tokens: readonly Secret[]) {
     this.runId = runId;
     this.#fence = fence;
@@ -23,17 +23,17 @@ export class Session {
     return this.#fence;
   }
 
-  /** The boot that Identify named; undefined before. */
+  /** The boot ID that Identify returned; undefined until then. */
   get bootId(): BootId | undefined {
     return this.#node?.bootId;
   }
 
-  /** True until the node has taken this run's fence, or the run has overtaken another's. */
+  /** True until the node has accepted this run's fence or the run has overtaken another fence. */
   get atFirstFencedCall(): boolean {
     return !this.#fenceKnown;
   }
 
-  /** The provisioning secret that calls are proved with; undefined where the site has none. */
+  /** The provisioning secret currently used for proofs; undefined if the site has none. */
   get secret(): Secret | undefined {
     return this.#tokens[this.#token];
   }
@@ -42,12 +42,12 @@ export class Session {
     return this.#token + 1 < this.#tokens.length;
   }
 
-  /** The node that every later call is for. */
-  meet(node: NodeDescription): void {
+  /** Sets the node to which later calls are addressed. */
+  setNode(node: NodeDescription): void {
     this.#node = node;
   }
 
-  fenceTaken(): void {
+  markFenceAccepted(): void {
     this.#fenceKnown = true;
   }
 
@@ -60,7 +60,7 @@ export class Session {
     this.#token += 1;
   }
 
-  /** @returns what goes with a call to the node that was met, or to another boot of it */
+  /** Returns the caller details for the identified node, or for `node` if it has rebooted. */
   caller(node: NodeDescription | undefined = this.#node): Caller {
     if (node === undefined) throw new Error('a call that needs a proof was made before Identify');
     const { identity, bootId, challenge } = node;

@@ -25,7 +25,7 @@ async function keyBench() {
 }
 
 describe('a provisioning token', () => {
-  it('is fetched, verified, and its claims told to the helper without the secret', async () => {
+  it('is fetched and verified, and the helper receives its claims without the secret', async () => {
     const { bench } = await tokenBench();
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
     expect(bench.story).toEqual(['IDENTIFY', 'GET_JWT', 'GET_INVENTORY', 'HELPER', 'CONFIGURE', 'RESTART']);
@@ -34,7 +34,7 @@ describe('a provisioning token', () => {
     expect(bench.helper.asked[0]?.claimsJson).not.toContain('s3cret');
   });
 
-  it('is not fetched again while the boot lives', async () => {
+  it('is cached until the node reboots', async () => {
     const { bench } = await tokenBench();
     bench.helper.replies({ defer: true });
     const { fetched } = await bench.run();
@@ -46,7 +46,7 @@ describe('a provisioning token', () => {
     expect(bench.node.count('getJwt')).toBe(2);
   });
 
-  it('is fetched again from who shows another certificate, whatever boot it says that it is', async () => {
+  it('is fetched again if the certificate changes, even with the same boot ID', async () => {
     const { bench } = await tokenBench();
     const onCertificate = (certificateSha256: string) => ({ node: { ...bench.sighted, certificateSha256 } });
     bench.helper.replies({ defer: true });
@@ -58,7 +58,7 @@ describe('a provisioning token', () => {
     expect(bench.node.count('getInventory')).toBe(2);
   });
 
-  it('is fetched again where it has expired since', async () => {
+  it('is fetched again if it has expired', async () => {
     const { bench, now } = await tokenBench();
     bench.node.keys.jwt = await site.token(now, { expiresAt: now + 30 });
     bench.helper.replies({ defer: true });
@@ -67,14 +67,14 @@ describe('a provisioning token', () => {
     expect((await bench.run({ fetched })).outcome).toMatchObject({ reason: 'TOKEN_INVALID' });
   });
 
-  it('is not fetched where features.jwt is off', async () => {
+  it('is not fetched if features.jwt is off', async () => {
     const bench = new RunBench();
     await bench.run();
     expect(bench.node.count('getJwt')).toBe(0);
     expect(bench.helper.asked[0]?.claimsJson).toBeUndefined();
   });
 
-  it('is tried three times', async () => {
+  it('is requested at most three times', async () => {
     const { bench } = await tokenBench();
     const fault = { kind: 'FAIL', failure: dropped } as const;
     bench.node.fault('getJwt', fault, fault, fault);
@@ -89,7 +89,7 @@ describe('a provisioning token', () => {
   }
   const claims = { cht: 's3cret', chs: false, chpd: true, purpose: 'choria_provisioning' };
 
-  const lies: [string, (now: number) => Promise<string> | string, RegExp][] = [
+  const invalidTokens: [string, (now: number) => Promise<string> | string, RegExp][] = [
     ['of another site', (now) => new SiteKeys().token(now), /not signed by the key/],
     ['that has expired', (now) => site.token(now, { expiresAt: now - 1 }), /expired/],
     [
@@ -107,7 +107,7 @@ describe('a provisioning token', () => {
     ],
     ['that is none', () => 'no token at all', /token/],
   ];
-  it.each(lies)('%s fails the run, and is not quoted', async (_name, make, rule) => {
+  it.each(invalidTokens)('%s fails the run without appearing in events', async (_name, make, rule) => {
     const { bench, now } = await tokenBench();
     bench.node.keys.jwt = await make(now);
     const { outcome, fetched } = await bench.run();
@@ -135,7 +135,7 @@ describe('a provisioning token', () => {
     });
   });
 
-  it('holds the secret that fitted, of the list', async () => {
+  it('is accepted with an older secret from the list', async () => {
     const { bench, now } = await tokenBench({ tokens: ['new', 'old'] });
     bench.node.secret = 'old';
     bench.node.keys.jwt = await site.token(now, { secret: new Secret('old') });
@@ -143,12 +143,12 @@ describe('a provisioning token', () => {
   });
 });
 
-describe('a node without what a feature needs', () => {
+describe('a node that lacks a required feature', () => {
   it.each([
     ['jwt', { jwt: true }],
     ['ed25519', { jwt: true, ed25519: true }],
     ['pki', { pki: true }],
-  ] as const)('%s fails before anything is asked of it', async (feature, features) => {
+  ] as const)('fails the run right after Identify: %s', async (feature, features) => {
     const { bench } = await tokenBench({ features: { jwt: false, ...features } });
     bench.node.features = { ...bench.node.features, [feature]: false };
     expect((await bench.run()).outcome).toMatchObject({
@@ -160,7 +160,7 @@ describe('a node without what a feature needs', () => {
 });
 
 describe('an ed25519 key', () => {
-  it('is made, proved, shown to the helper and gets a server token', async () => {
+  it('is generated, verified, passed to the helper and given a server token', async () => {
     const bench = await keyBench();
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
     expect(bench.story).toEqual([
@@ -178,7 +178,7 @@ describe('an ed25519 key', () => {
     expect(bench.node.committed[0]).toMatchObject({ sslDir: '/etc/node', keyPem: '' });
   });
 
-  it('is not made again while the boot lives', async () => {
+  it('is cached for later runs of the same boot', async () => {
     const bench = await keyBench();
     bench.helper.replies({ defer: true });
     const { fetched } = await bench.run();
@@ -188,7 +188,7 @@ describe('an ed25519 key', () => {
     expect(bench.node.committed[0]?.serverJwt).not.toBe('');
   });
 
-  it('is asked for with a nonce of its own at each of five tries', async () => {
+  it('is requested with a new nonce in each of five attempts', async () => {
     const bench = await keyBench();
     const nonces = new Set<string>();
     const make = bench.node.keys.generateKey.bind(bench.node.keys);
@@ -221,8 +221,8 @@ describe('an ed25519 key', () => {
   });
 });
 
-describe('what was fetched', () => {
-  it.each(['LOCKED', 'STALE_FENCE', 'KEY_CHANGED'])('is forgotten after %s', async (reason) => {
+describe('cached node data', () => {
+  it.each(['LOCKED', 'STALE_FENCE', 'KEY_CHANGED'])('is cleared after %s', async (reason) => {
     const bench = await keyBench();
     const code = reason === 'KEY_CHANGED' ? 'FAILED_PRECONDITION' : 'ABORTED';
     const fault = { kind: 'FAIL', failure: status(code, { reason, retryAfterMs: 60_000 }) } as const;
@@ -230,7 +230,7 @@ describe('what was fetched', () => {
     expect((await bench.run()).fetched).toBeUndefined();
   });
 
-  it('is fetched anew, all of it, by a run that starts over', async () => {
+  it('is fetched again by a run that starts over', async () => {
     const bench = await keyBench();
     bench.node.fault('configure', {
       kind: 'FAIL',
@@ -241,7 +241,7 @@ describe('what was fetched', () => {
     expect(bench.node.count('generateKey')).toBe(2);
   });
 
-  it('stays where the node cannot be reached for a while', async () => {
+  it('is kept if the node is temporarily unreachable', async () => {
     const bench = await keyBench();
     const fault = { kind: 'FAIL', failure: refused } as const;
     bench.node.fault('getInventory', fault, fault, fault, fault, fault);

@@ -17,8 +17,8 @@ function rpcs(bench: RunBench) {
   return bench.node.calls.map((call) => call.rpc).slice(2);
 }
 
-describe('a node that has another release than its helper wants', () => {
-  it('changes to it and is not configured: the next run does that', async () => {
+describe('a node whose helper requests another release', () => {
+  it('is upgraded in one run and configured in the next', async () => {
     const bench = upgradeBench();
     expect((await bench.run()).outcome).toEqual(upgraded);
     expect(bench.node.upgrades).toEqual([{ repository: 'https://repo.example.net/', version: '2.0.0' }]);
@@ -28,33 +28,36 @@ describe('a node that has another release than its helper wants', () => {
     expect(bench.node.count('updateRelease')).toBe(1);
   });
 
-  it('goes back to an older one likewise', async () => {
+  it('can be downgraded', async () => {
     const bench = upgradeBench({}, '0.9');
     expect((await bench.run()).outcome).toEqual({ ...upgraded, to: '0.9' });
   });
 
-  it('has as long as upgrade_timeout for each try', async () => {
+  it('has upgrade_timeout for each attempt', async () => {
     const bench = upgradeBench({ upgrades: { timeoutMs: 7_000 } });
     await bench.run();
     expect(bench.node.calls.find(({ rpc }) => rpc === 'updateRelease')?.timeoutMs).toBe(7_000);
   });
 
-  it('keeps what it has where upgrades are off', async () => {
+  it('keeps its release if features.upgrades is off', async () => {
     const bench = upgradeBench({ features: { upgrades: false } });
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
     expect(bench.story).not.toContain('UPDATE_RELEASE');
     expect(bench.warnings).toEqual([]);
   });
 
-  it.each(['1.0.0', '0:1.0.0', '1.00.0'])('is configured where the names differ only: %s', async (wanted) => {
-    const bench = upgradeBench({}, wanted);
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.node.upgrades).toEqual([]);
-    expect(bench.warnings).toEqual([]);
-  });
+  it.each(['1.0.0', '0:1.0.0', '1.00.0'])(
+    'is configured if the versions are equivalent: %s',
+    async (wanted) => {
+      const bench = upgradeBench({}, wanted);
+      expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
+      expect(bench.node.upgrades).toEqual([]);
+      expect(bench.warnings).toEqual([]);
+    },
+  );
 });
 
-describe('an upgrade that is not begun', () => {
+describe('an upgrade that is not attempted', () => {
   const cases: readonly (readonly [string, (bench: RunBench) => void, string, string])[] = [
     [
       'of a node that does not say its version',
@@ -74,7 +77,7 @@ describe('an upgrade that is not begun', () => {
     ],
   ];
 
-  it.each(cases)('%s: fails the run and asks the node for nothing', async (_name, change, reason, why) => {
+  it.each(cases)('%s: fails the run without calling UpdateRelease', async (_name, change, reason, why) => {
     const bench = upgradeBench();
     change(bench);
     const message = `the helper wants release 2.0.0, and ${why}`;
@@ -83,7 +86,7 @@ describe('an upgrade that is not begun', () => {
     expect(bench.story.at(-1)).toBe(`UPDATE_RELEASE ${reason}`);
   });
 
-  it.each(cases)('%s: is warned of where upgrades are optional', async (_name, change, reason, why) => {
+  it.each(cases)('%s: logs a warning if upgrades are optional', async (_name, change, reason, why) => {
     const bench = upgradeBench({ upgrades: { optional: true } });
     change(bench);
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -91,7 +94,7 @@ describe('an upgrade that is not begun', () => {
     expect(bench.warnings).toEqual([expect.stringMatching(`${reason}: .*${why}`)]);
   });
 
-  it('for want of a repository: says which setting is not set', async () => {
+  it('names the missing setting if there is no repository', async () => {
     const { outcome } = await upgradeBench({ upgrades: { repository: undefined } }).run();
     expect(outcome).toMatchObject({
       reason: 'UPGRADE_REFUSED',
@@ -99,7 +102,7 @@ describe('an upgrade that is not begun', () => {
     });
   });
 
-  it('after three that left the node at the same version: is a loop', async () => {
+  it('is reported as a loop after three upgrades from the same version', async () => {
     const bench = upgradeBench();
     const { outcome } = await bench.run({ upgradedFrom: ['1.0.0', '1.0', '1.0.0', '1.0.00'] });
     expect(outcome).toMatchObject({ kind: 'UPGRADE_FAILED', reason: 'UPGRADE_LOOP' });
@@ -107,14 +110,14 @@ describe('an upgrade that is not begun', () => {
     expect((await bench.run({ upgradedFrom: ['1.0.0', '1.0.0'] })).outcome).toEqual(upgraded);
   });
 
-  it('in a loop is left out where upgrades are optional', async () => {
+  it('is skipped in a loop if upgrades are optional', async () => {
     const bench = upgradeBench({ upgrades: { optional: true } });
     const { outcome } = await bench.run({ upgradedFrom: ['1.0.0', '1.0.0', '1.0.0'] });
     expect(outcome.kind).toBe('PROVISIONED');
     expect(bench.warnings).toEqual([expect.stringContaining('UPGRADE_LOOP')]);
   });
 
-  it('because the node lacks the RPC: the node serves the site all the same where none is wanted', async () => {
+  it('does not block a node without upgrade support if none is requested', async () => {
     const bench = upgradeBench({}, '');
     bench.node.features = { ...bench.node.features, upgrades: false };
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -122,7 +125,7 @@ describe('an upgrade that is not begun', () => {
 });
 
 describe('an upgrade that fails', () => {
-  it('is tried three times, each after the node was asked, and fails the run', async () => {
+  it('is attempted and reconciled three times, then fails the run', async () => {
     const bench = upgradeBench();
     bench.node.fault('updateRelease', broken, broken, broken);
     expect((await bench.run()).outcome).toEqual({
@@ -133,7 +136,7 @@ describe('an upgrade that fails', () => {
     expect(rpcs(bench)).toEqual(Array.from({ length: 3 }, () => ['updateRelease', 'getRunStatus']).flat());
   });
 
-  it('once is tried again', async () => {
+  it('is retried after a transient error', async () => {
     const bench = upgradeBench();
     bench.node.fault('updateRelease', undone(refused), broken);
     expect((await bench.run()).outcome).toEqual(upgraded);
@@ -145,7 +148,7 @@ describe('an upgrade that fails', () => {
     ['unknown to the node', status('UNIMPLEMENTED')],
     ['too much for the node', status('RESOURCE_EXHAUSTED')],
     ['forbidden', status('PERMISSION_DENIED')],
-  ])('for good, %s: is not tried again', async (_name, failure) => {
+  ])('is not retried if it is %s', async (_name, failure) => {
     const bench = upgradeBench();
     bench.node.fault('updateRelease', undone(failure));
     expect((await bench.run()).outcome).toMatchObject({ reason: 'UPGRADE_RPC_FAILED' });
@@ -156,7 +159,7 @@ describe('an upgrade that fails', () => {
     ['by the node', broken],
     ['for want of a connection', undone(refused)],
     ['for its arguments', undone(status('INVALID_ARGUMENT', { reason: 'ARGUMENT_INVALID' }))],
-  ])('%s is warned of, and the node configured, where upgrades are optional', async (_name, fault) => {
+  ])('%s logs a warning and configures the node if upgrades are optional', async (_name, fault) => {
     const bench = upgradeBench({ upgrades: { optional: true } });
     bench.node.fault('updateRelease', fault, fault, fault);
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -164,42 +167,52 @@ describe('an upgrade that fails', () => {
     expect(bench.warnings).toEqual([expect.stringContaining('UPGRADE_RPC_FAILED')]);
   });
 
-  describe.each([false, true])('(optional: %s) because of who the node is or whose', (optional) => {
-    it.each<[string, CallFailure, object]>([
-      ['another machine', precondition('IDENTITY_MISMATCH'), { kind: 'FAILED', reason: 'IDENTITY_MISMATCH' }],
-      ['configured', precondition('NOT_PROVISIONING'), { kind: 'FAILED', reason: 'NOT_PROVISIONING' }],
-      [
-        'of another secret',
-        status('UNAUTHENTICATED', { reason: 'PROOF_INVALID' }),
-        { kind: 'FAILED', reason: 'PROOF_INVALID' },
-      ],
-      ['about to stop', precondition('STOPPING'), { kind: 'DEFERRED', by: 'NODE' }],
-      ['rebooted', precondition('REBOOTED'), { kind: 'SUPERSEDED', by: 'BOOT' }],
-      ['another boot', anotherCertificate, { kind: 'SUPERSEDED', by: 'BOOT' }],
-      [
-        'in the hands of another',
-        status('ABORTED', { reason: 'STALE_FENCE' }),
-        { kind: 'SUPERSEDED', by: 'FENCE' },
-      ],
-      [
-        'asking for patience',
-        status('UNAVAILABLE', { retryAfterMs: 60_000 }),
-        { kind: 'DEFERRED', by: 'NODE', retryAfterMs: 60_000 },
-      ],
-    ])('%s: ends the run as that, and configures nothing', async (_name, failure, outcome) => {
-      const bench = upgradeBench({ upgrades: { optional } });
-      bench.node.fault('updateRelease', undone(failure));
-      expect((await bench.run()).outcome).toMatchObject(outcome);
-      expect(bench.node.committed).toEqual([]);
-    });
+  describe.each([false, true])(
+    "because of the node's identity, state or owner (optional: %s)",
+    (optional) => {
+      it.each<[string, CallFailure, object]>([
+        [
+          'another machine',
+          precondition('IDENTITY_MISMATCH'),
+          { kind: 'FAILED', reason: 'IDENTITY_MISMATCH' },
+        ],
+        ['configured', precondition('NOT_PROVISIONING'), { kind: 'FAILED', reason: 'NOT_PROVISIONING' }],
+        [
+          'of another secret',
+          status('UNAUTHENTICATED', { reason: 'PROOF_INVALID' }),
+          { kind: 'FAILED', reason: 'PROOF_INVALID' },
+        ],
+        ['about to stop', precondition('STOPPING'), { kind: 'DEFERRED', by: 'NODE' }],
+        ['rebooted', precondition('REBOOTED'), { kind: 'SUPERSEDED', by: 'BOOT' }],
+        ['another boot', anotherCertificate, { kind: 'SUPERSEDED', by: 'BOOT' }],
+        [
+          'in the hands of another',
+          status('ABORTED', { reason: 'STALE_FENCE' }),
+          { kind: 'SUPERSEDED', by: 'FENCE' },
+        ],
+        [
+          'asking for patience',
+          status('UNAVAILABLE', { retryAfterMs: 60_000 }),
+          { kind: 'DEFERRED', by: 'NODE', retryAfterMs: 60_000 },
+        ],
+      ])(
+        '%s: ends the run with the matching outcome and configures nothing',
+        async (_name, failure, outcome) => {
+          const bench = upgradeBench({ upgrades: { optional } });
+          bench.node.fault('updateRelease', undone(failure));
+          expect((await bench.run()).outcome).toMatchObject(outcome);
+          expect(bench.node.committed).toEqual([]);
+        },
+      );
 
-    it('held by another site: fails as a call that failed', async () => {
-      const bench = upgradeBench({ upgrades: { optional } });
-      bench.node.fault('updateRelease', ...always(undone(status('ABORTED', { reason: 'LOCKED' }))));
-      expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'RPC_FAILED' });
-      expect(bench.node.committed).toEqual([]);
-    });
-  });
+      it('locked by another site: fails the run as RPC_FAILED', async () => {
+        const bench = upgradeBench({ upgrades: { optional } });
+        bench.node.fault('updateRelease', ...always(undone(status('ABORTED', { reason: 'LOCKED' }))));
+        expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'RPC_FAILED' });
+        expect(bench.node.committed).toEqual([]);
+      });
+    },
+  );
 });
 
 function precondition(reason: string): CallFailure {

@@ -1,14 +1,14 @@
-// The ways in which a run waits: for time to pass, and for what it cannot call off.
+// Cancellable waits for use in a run's steps.
 
 import type { RunContext } from './run-context.js';
 
-/** Waits, and no longer than until something happens to the run. */
+/** Waits for `ms`, or until the run's cancellation state changes. */
 export async function wait(
-  { clock, control }: Pick<RunContext, 'clock' | 'control'>,
+  { clock, cancellation }: Pick<RunContext, 'clock' | 'cancellation'>,
   ms: number,
 ): Promise<void> {
-  // What ended the run before does not tell again.
-  if (control.end !== undefined) return;
+  // An earlier cancellation would not trigger the listener.
+  if (cancellation.end !== undefined) return;
   await new Promise<void>((resolve) => {
     const wake = () => {
       timer.cancel();
@@ -16,25 +16,25 @@ export async function wait(
       resolve();
     };
     const timer = clock.setTimer(ms, wake);
-    const off = control.onChange(wake);
+    const off = cancellation.onChange(wake);
   });
 }
 
-/** @returns what comes of the work; undefined where the run has to end before it does, or had to already */
-export async function unlessOver<T>(
-  { control }: Pick<RunContext, 'control'>,
+/** Returns the result of `work`, or undefined if the run must end before `work` finishes. */
+export async function unlessCancelled<T>(
+  { cancellation }: Pick<RunContext, 'cancellation'>,
   work: Promise<T>,
 ): Promise<T | undefined> {
   let off = () => {};
-  const over = new Promise<undefined>((resolve) => {
-    const look = () => {
-      if (control.end !== undefined) resolve(undefined);
+  const cancelled = new Promise<undefined>((resolve) => {
+    const check = () => {
+      if (cancellation.end !== undefined) resolve(undefined);
     };
-    off = control.onChange(look);
-    look();
+    off = cancellation.onChange(check);
+    check();
   });
   try {
-    return await Promise.race([over, work]);
+    return await Promise.race([cancelled, work]);
   } finally {
     off();
   }

@@ -6,8 +6,8 @@ import { InvalidEventError, toNodeEvent } from './convert.js';
 
 const bytes = Buffer.from('ab'.repeat(32), 'hex');
 
-describe('an event of discovery', () => {
-  it('is a sighting, a departure or an arrival of the node that it names', () => {
+describe('a discovery event', () => {
+  it('keeps its type and node', () => {
     const types = [
       'STARTUP',
       'SIGHTED',
@@ -25,7 +25,7 @@ describe('an event of discovery', () => {
     }
   });
 
-  it('has names folded and bytes in hex', () => {
+  it('has lower-case identifiers and hex digests', () => {
     const event = wireEvent({
       type: NodeEventType.PROVISIONED,
       node: wireNode({ identity: 'A.Example.NET', certificateSha256: bytes, source: NodeSource.PROBED }),
@@ -48,7 +48,7 @@ describe('an event of discovery', () => {
     });
   });
 
-  it('names no run where the node named none that can be one', () => {
+  it('drops an invalid run ID and digest', () => {
     const event = wireEvent({
       type: NodeEventType.PROVISIONED,
       runId: 'junk',
@@ -57,7 +57,7 @@ describe('an event of discovery', () => {
     expect(toNodeEvent(event, 'd:1')).toMatchObject({ runId: undefined, configurationDigest: '' });
   });
 
-  it('of a conflict names both addresses and boots', () => {
+  it("contains both addresses and the newcomer's boot ID in a conflict", () => {
     const event = wireEvent({
       type: NodeEventType.CONFLICT,
       newcomer: wireNode({ address: '[2001:db8::1]:2', bootId: boot(2) }),

@@ -1,5 +1,4 @@
-// What discovery sends, as the fleet understands it. The one place of the provisioner where generated types
-// of discovery end.
+// Validates discovery events and converts them from wire to domain types.
 
 import {
   NodeEventType,
@@ -12,13 +11,13 @@ import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import { clip } from '../../../shared/text.js';
 import type { NodeEvent, SightedNode, Sighting } from '../model/node-event.js';
 
-/** An event that cannot be understood. The message says what is wrong with it. */
+/** A discovery event failed validation. The message describes the problem. */
 export class InvalidEventError extends Error {
   override readonly name = 'InvalidEventError';
 }
 
 /**
- * @param discovery the service that sent it, as configured
+ * @param discovery the configured address of the service that sent the event
  * @throws InvalidEventError
  */
 export function toNodeEvent(event: WireEvent, discovery: string): NodeEvent {

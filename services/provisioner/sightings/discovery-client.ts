@@ -1,5 +1,4 @@
-// One connection to a discovery service: its stream of node events, and the call for a cycle. When to
-// connect and what to make of the messages is watch.ts's matter.
+// gRPC client for one discovery service: streams node events and requests discovery cycles.
 
 import {
   type ChannelCredentials,
@@ -17,7 +16,7 @@ import { callUnary } from '../../../shared/grpc/client/call.js';
 import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { fromServiceError, type RpcError } from '../../../shared/grpc/errors.js';
 
-/** What a watch sends. A message that cannot be read has no `message`. */
+/** A message from the watch stream. `message` is undefined if it could not be decoded. */
 export type WatchMessage = WatchNodesResponse | { readonly message: undefined };
 
 export class DiscoveryClient {
@@ -28,10 +27,10 @@ export class DiscoveryClient {
   }
 
   /**
-   * Opens the stream of node events. `ended` is called exactly once, and nothing after it.
+   * Opens the stream of node events. `ended` is called exactly once, and no callback follows it.
    *
-   * @param ended is given why, or undefined where the service ended the stream well
-   * @returns what cancels the stream
+   * @param ended receives the error, or undefined if the service closed the stream normally
+   * @returns a function that cancels the stream
    */
   watch(
     request: WatchNodesRequest,
@@ -71,7 +70,7 @@ export class DiscoveryClient {
   }
 }
 
-/** A message that cannot be read is one event less, not the end of the watch. */
+/** Returns an empty message for undecodable bytes, so that one bad event does not end the watch. */
 function decodeLeniently(bytes: Buffer): WatchMessage {
   try {
     return WatchNodesResponse.decode(bytes);

@@ -1,4 +1,4 @@
-// All discovery services together: one watch for each, whether one stands, and a cycle of all of them.
+// Manages one watch for each configured discovery service.
 
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Watch, type WatchOptions, type WatchStatus } from './watch.js';
@@ -21,17 +21,17 @@ export class Sightings {
     this.#watches = options.discoveries.map((discovery) => new Watch({ ...options, discovery }));
   }
 
-  /** How many watches stand. */
+  /** Number of connected watches. */
   get connected(): number {
     return this.#watches.filter((watch) => watch.disconnectedReason === undefined).length;
   }
 
-  /** How each watch does, in the order of the configuration. */
+  /** The status of each watch, in configuration order. */
   get statuses(): readonly WatchStatus[] {
     return this.#watches.map((watch) => watch.status);
   }
 
-  /** Why no watch stands, a sentence for people; undefined where one does. */
+  /** A human-readable reason why no watch is connected; undefined if any is. */
   get disconnectedReason(): string | undefined {
     if (this.connected > 0) return undefined;
     const reasons = this.#watches.map(
@@ -44,7 +44,7 @@ export class Sightings {
     this.#ended = Promise.all(this.#watches.map((watch) => watch.run()));
   }
 
-  /** Asks every service whose watch stands for a cycle now. Those that fail are logged. */
+  /** Requests a discovery cycle from every connected service. Failures are logged. */
   async discover(): Promise<void> {
     await Promise.all(
       this.#watches.map(async (watch) => {
@@ -60,7 +60,7 @@ export class Sightings {
     );
   }
 
-  /** Ends the watches. */
+  /** Stops the watches and waits for them to end. */
   async stop(): Promise<void> {
     for (const watch of this.#watches) watch.stop();
     await this.#ended;

@@ -12,17 +12,17 @@ function lines() {
   return { log, written };
 }
 
-describe('the log of the watches', () => {
-  it('has a line a minute of an outage, and one of its end', async () => {
+describe('the watch log', () => {
+  it('logs an outage once a minute, and logs the reconnection', async () => {
     const { log, written } = lines();
     const clock = new FakeClock();
-    const said = watchLog(log, clock);
+    const listener = watchLog(log, clock);
     for (let second = 0; second < 150; second++) {
-      said.lost('d:1', 'refused', second === 0);
+      listener.lost('d:1', 'refused', second === 0);
       await clock.advance(1_000);
     }
-    said.synced('d:1', 60_000);
-    said.lost('d:1', 'gone', true);
+    listener.synced('d:1', 60_000);
+    listener.lost('d:1', 'gone', true);
     expect(written.map(({ level, msg, attempts }) => [level, msg.split(';')[0], attempts])).toEqual([
       ['warn', 'lost a discovery service', 1],
       ['warn', 'cannot watch a discovery service', 61],
@@ -32,13 +32,13 @@ describe('the log of the watches', () => {
     ]);
   });
 
-  it('has a line a minute of events that were passed over', async () => {
+  it('logs skipped events once a minute', async () => {
     const { log, written } = lines();
     const clock = new FakeClock();
-    const said = watchLog(log, clock);
-    for (let times = 0; times < 1_000; times++) said.skipped('d:1', 'junk');
+    const listener = watchLog(log, clock);
+    for (let times = 0; times < 1_000; times++) listener.skipped('d:1', 'junk');
     await clock.advance(60_000);
-    said.skipped('d:1', 'junk');
+    listener.skipped('d:1', 'junk');
     expect(written.map(({ skipped }) => skipped)).toEqual([1, 1_001]);
   });
 });

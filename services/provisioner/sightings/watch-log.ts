@@ -1,18 +1,17 @@
-// What the log says of the watches: that one is lost, that it stands, and of an outage that lasts no more
-// than a line a minute.
+// Logs the connections, disconnections and skipped events of discovery watches.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { WatchListener } from './watch.js';
 
-const everyMs = 60_000;
+const logIntervalMs = 60_000;
 
 type WatchLog = Pick<WatchListener, 'skipped' | 'synced' | 'lost'>;
 
-/** @returns what logs; per service at most one line a minute while nothing changes */
+/** Returns the logging callbacks. A repeated warning is logged at most once a minute per service. */
 export function watchLog(log: Logger, clock: Clock): WatchLog {
-  const failures = new Occurrences(clock);
-  const skips = new Occurrences(clock);
+  const failures = new LogRateLimiter(clock);
+  const skips = new LogRateLimiter(clock);
   return {
     lost: (discovery, why, wasSynced) => {
       const attempts = failures.add(discovery);
@@ -34,23 +33,23 @@ export function watchLog(log: Logger, clock: Clock): WatchLog {
   };
 }
 
-/** Counts what happens with each service, and says when there is time for a line about it. */
-class Occurrences {
+/** Counts occurrences per discovery service and rate-limits their log lines. */
+class LogRateLimiter {
   readonly #clock: Clock;
-  readonly #services = new Map<string, { saidAt: number; count: number }>();
+  readonly #services = new Map<string, { loggedAt: number; count: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** @returns how often it has happened; undefined where that was said within the last minute */
+  /** Counts one occurrence. Returns the total, or undefined if a line was logged within the last minute. */
   add(discovery: string): number | undefined {
     const now = this.#clock.monotonic();
-    const seen = this.#services.get(discovery) ?? { saidAt: Number.NEGATIVE_INFINITY, count: 0 };
+    const seen = this.#services.get(discovery) ?? { loggedAt: Number.NEGATIVE_INFINITY, count: 0 };
     this.#services.set(discovery, seen);
     seen.count += 1;
-    if (now - seen.saidAt < everyMs) return undefined;
-    seen.saidAt = now;
+    if (now - seen.loggedAt < logIntervalMs) return undefined;
+    seen.loggedAt = now;
     return seen.count;
   }
 

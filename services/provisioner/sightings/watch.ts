@@ -1,5 +1,5 @@
-// Watches one discovery service for as long as the provisioner lives: connects, takes the snapshot, follows,
-// and when the connection is lost comes back with backoff and resumes where it was (design, section 5).
+// Watches one discovery service: receives its snapshot, then follows its events. After a disconnection, it
+// reconnects with backoff and resumes from the last position.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
@@ -16,14 +16,14 @@ import type { NodeEvent } from '../model/node-event.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
 import type { DiscoveryClient, WatchMessage } from './discovery-client.js';
 
-/** What a watch tells. `discovery` is the service's address as configured. */
+/** Callbacks from a watch. `discovery` is the service's configured address. */
 export interface WatchListener {
   event(event: NodeEvent): void;
-  /** An event could not be understood and was passed over. */
+  /** An invalid event was skipped. */
   skipped(discovery: string, why: string): void;
-  /** All that was there, or was missed, has been told; the watch now follows. */
+  /** The snapshot or the missed events have been delivered. Live events follow. */
   synced(discovery: string, intervalMs: number): void;
-  /** The watch does not stand. Told once per failed attempt; `wasSynced` where it stood until now. */
+  /** Called once per failed connection. `wasSynced` is true if the watch was connected until now. */
   lost(discovery: string, why: string, wasSynced: boolean): void;
 }
 
@@ -36,7 +36,7 @@ export type ConnectDiscovery = (address: string) => DiscoveryConnection;
 export interface WatchOptions {
   /** host:port as configured. */
   readonly discovery: string;
-  /** Components to hear of; empty for all. */
+  /** Components to watch; empty for all. */
   readonly components: readonly string[];
   readonly connect: ConnectDiscovery;
   readonly listener: WatchListener;
@@ -44,33 +44,32 @@ export interface WatchOptions {
   readonly random: Random;
 }
 
-/** How a watch does. */
 export interface WatchStatus {
   readonly discovery: string;
-  /** True where it stands and has all that was there. */
+  /** True if the watch is connected and has caught up. */
   readonly connected: boolean;
-  /** Since when it is, or is not; Unix milliseconds. */
+  /** When `connected` last changed, in Unix milliseconds. */
   readonly since: number;
-  /** Of the discovery process; empty before its first message. */
+  /** The discovery process's epoch; empty before the first message. */
   readonly epoch: string;
-  /** Of its last event. */
+  /** The revision of the last event. */
   readonly revision: bigint;
-  /** Undefined before the service said so. */
+  /** The discovery interval; undefined until the service has reported it. */
   readonly intervalMs: number | undefined;
-  /** Events that could not be understood. */
+  /** Number of invalid events. */
   readonly skipped: number;
-  /** Why the last connection ended; empty where none did. */
+  /** Why the last connection ended; empty if none has. */
   readonly lastError: string;
 }
 
 const reconnect = { initialMs: 500, maxMs: 5_000 };
 
-/** A service that takes the call has something to say at once: the snapshot, or that it is complete. */
-const firstMessageMs = 10_000;
+/** A healthy service immediately sends a snapshot event or the synced marker. */
+const firstMessageTimeoutMs = 10_000;
 
 export class Watch {
   readonly #options: WatchOptions;
-  /** Of this watch alone: with many services on one signal Node would take its listeners for a leak. */
+  /** One controller per watch: Node would report many listeners on a shared signal as a leak. */
   readonly #stop = new AbortController();
   #client: DiscoveryConnection | undefined;
   #position: Position | undefined;
@@ -78,7 +77,7 @@ export class Watch {
   /** Unix milliseconds. */
   #since: number;
   #lastError = '';
-  #heard: Position = { epoch: '', revision: 0n };
+  #lastSeen: Position = { epoch: '', revision: 0n };
   #intervalMs: number | undefined;
   #skipped = 0;
 
@@ -91,7 +90,7 @@ export class Watch {
     return this.#options.discovery;
   }
 
-  /** Why the watch does not stand; undefined where it does. */
+  /** Why the watch is not connected; undefined if it is. */
   get disconnectedReason(): string | undefined {
     if (this.#synced) return undefined;
     return this.#lastError === '' ? 'it was not reached yet' : this.#lastError;
@@ -102,7 +101,7 @@ export class Watch {
       discovery: this.discovery,
       connected: this.#synced,
       since: this.#since,
-      ...this.#heard,
+      ...this.#lastSeen,
       intervalMs: this.#intervalMs,
       skipped: this.#skipped,
       lastError: this.#lastError,
@@ -133,7 +132,7 @@ export class Watch {
   }
 
   /**
-   * Asks for a discovery cycle, where the watch stands.
+   * Requests a discovery cycle if the watch is connected.
    *
    * @throws RpcError
    */
@@ -141,9 +140,9 @@ export class Watch {
     if (this.#synced) await this.#client?.discover(timeoutMs);
   }
 
-  /** @returns why it ended */
+  /** @returns why the connection ended */
   async #watchOnce(): Promise<string> {
-    // A client of its own for each attempt: the name is resolved anew, and no old backoff stands in the way.
+    // Each attempt has a new client, which resolves the name again and has no leftover gRPC backoff.
     const client = this.#options.connect(this.#options.discovery);
     this.#client = client;
     try {
@@ -163,40 +162,41 @@ export class Watch {
       const cancel = client.watch(
         request,
         (message) => {
-          silence.cancel();
-          this.#take(message);
+          firstMessageTimer.cancel();
+          this.#handleMessage(message);
         },
         (error) => {
-          silence.cancel();
+          firstMessageTimer.cancel();
           signal.removeEventListener('abort', cancel);
           resolve(why ?? (error === undefined ? 'it ended the stream' : describeCallFailure(error.message)));
         },
       );
-      const silence = clock.setTimer(firstMessageMs, () => {
-        why = `it did not answer within ${formatDuration(firstMessageMs)}`;
+      const firstMessageTimer = clock.setTimer(firstMessageTimeoutMs, () => {
+        why = `it did not answer within ${formatDuration(firstMessageTimeoutMs)}`;
         cancel();
       });
       signal.addEventListener('abort', cancel, { once: true });
     });
   }
 
-  #take({ message }: WatchMessage): void {
+  #handleMessage({ message }: WatchMessage): void {
     switch (message?.$case) {
       case 'event':
-        this.#takeEvent(message.value);
+        this.#handleEvent(message.value);
         return;
       case 'synced':
-        this.#takeSynced(message.value);
+        this.#handleSynced(message.value);
         return;
       default:
         this.#skip('the message cannot be read');
     }
   }
 
-  #takeEvent(event: WireEvent): void {
-    // The events of a snapshot all carry its revision: only after it can one be resumed from.
-    this.#heard = { epoch: event.epoch, revision: event.revision };
-    if (this.#synced) this.#position = this.#heard;
+  #handleEvent(event: WireEvent): void {
+    // All snapshot events carry the same revision, so a position is resumable only after the snapshot is
+    // complete.
+    this.#lastSeen = { epoch: event.epoch, revision: event.revision };
+    if (this.#synced) this.#position = this.#lastSeen;
     let converted: NodeEvent;
     try {
       converted = toNodeEvent(event, this.#options.discovery);
@@ -208,9 +208,9 @@ export class Watch {
     this.#options.listener.event(converted);
   }
 
-  #takeSynced({ position, interval }: Synced): void {
+  #handleSynced({ position, interval }: Synced): void {
     this.#position = position;
-    if (position !== undefined) this.#heard = position;
+    if (position !== undefined) this.#lastSeen = position;
     this.#intervalMs = fromDuration(interval);
     if (!this.#synced) this.#since = this.#options.clock.now();
     this.#synced = true;

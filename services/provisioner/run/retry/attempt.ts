@@ -1,5 +1,5 @@
-// One attempt of one call: with a deadline that a stopping service shortens, and cut off when the run is
-// over. Whether there is another attempt is rpc.ts's matter.
+// Makes one attempt of a node call. Shortens the deadline during shutdown, and aborts the call if the run
+// must end.
 
 import type { Timer } from '../../../../shared/async/clock.js';
 import type { StepName } from '../../model/event.js';
@@ -10,62 +10,66 @@ import type { RunContext } from '../run-context.js';
 export type Attempt<T> =
   | { readonly kind: 'REPLY'; readonly value: T }
   | { readonly kind: 'FAILED'; readonly failure: CallFailure }
-  /** The run has to end: `control.end` says how. */
-  | { readonly kind: 'CUT' };
+  /** The run must end with the outcome in `cancellation.end`. */
+  | { readonly kind: 'ABORTED' };
 
 export interface AttemptOptions {
   readonly step: StepName;
-  /** The call, where it is another than the step's own. */
+  /** Defaults to the step's main RPC. */
   readonly rpc?: NodeRpc;
   readonly timeoutMs: number;
-  /** A call with effects is only cut off by the node's own news: else nobody would know what it did. */
+  /**
+   * If true, interruptions do not abort the call, because its result would be unknown. A confirmation still
+   * does.
+   */
   readonly hasEffects: boolean;
 }
 
-/** No attempt is shorter: it could not succeed. */
-export const shortestAttemptMs = 50;
+/** A shorter attempt could not succeed. */
+export const minAttemptMs = 50;
 
-/** Half of what is left, so that there is always time to ask the node what became of a call. */
-function hurriedMs({ control }: RunContext, step: StepName): number {
-  return Math.max(shortestAttemptMs, control.timeLeftMs(step) / 2);
+/** Returns half of the remaining time, so that there is time left to reconcile a lost reply. */
+function attemptBudgetMs({ cancellation }: RunContext, step: StepName): number {
+  return Math.max(minAttemptMs, cancellation.timeLeftMs(step) / 2);
 }
 
 /**
  * Makes one attempt.
  *
- * @throws what is no {@link NodeCallError}, which nobody planned
+ * @throws any unexpected error; a {@link NodeCallError} is returned as FAILED instead
  */
 export async function attemptOnce<T>(
   run: RunContext,
   { step, rpc, timeoutMs, hasEffects }: AttemptOptions,
   call: (limits: CallLimits) => Promise<T>,
 ): Promise<Attempt<T>> {
-  const { control, clock, progress } = run;
-  const { aborter } = control;
-  const isOver = () => control.end !== undefined && (!hasEffects || control.end.kind === 'PROVISIONED');
-  let hurry: Timer | undefined;
-  const off = control.onChange(() => {
-    if (isOver()) aborter.abort();
-    if (control.timeLeftMs(step) === Number.POSITIVE_INFINITY) return;
-    hurry?.cancel();
-    hurry = clock.setTimer(hurriedMs(run, step), () => aborter.abort());
+  const { cancellation, clock, progress } = run;
+  const { aborter } = cancellation;
+  const shouldAbort = () =>
+    cancellation.end !== undefined && (!hasEffects || cancellation.end.kind === 'PROVISIONED');
+  let deadlineTimer: Timer | undefined;
+  const unsubscribe = cancellation.onChange(() => {
+    if (shouldAbort()) aborter.abort();
+    if (cancellation.timeLeftMs(step) === Number.POSITIVE_INFINITY) return;
+    deadlineTimer?.cancel();
+    deadlineTimer = clock.setTimer(attemptBudgetMs(run, step), () => aborter.abort());
   });
   try {
-    const limits = { timeoutMs: Math.min(timeoutMs, hurriedMs(run, step)), signal: aborter.signal };
+    const limits = { timeoutMs: Math.min(timeoutMs, attemptBudgetMs(run, step)), signal: aborter.signal };
     progress.waitForReply(limits.timeoutMs, rpc);
     return { kind: 'REPLY', value: await call(limits) };
   } catch (error) {
     if (error instanceof NodeCallError) return { kind: 'FAILED', failure: error.failure };
     if (!aborter.signal.aborted) throw error;
-    return isOver() ? { kind: 'CUT' } : { kind: 'FAILED', failure: cutShort };
+    return shouldAbort() ? { kind: 'ABORTED' } : { kind: 'FAILED', failure: shutdownTimeout };
   } finally {
     progress.clearWait();
-    off();
-    hurry?.cancel();
+    unsubscribe();
+    deadlineTimer?.cancel();
   }
 }
 
-const cutShort: CallFailure = {
+const shutdownTimeout: CallFailure = {
   kind: 'STATUS',
   code: 'DEADLINE_EXCEEDED',
   reason: '',

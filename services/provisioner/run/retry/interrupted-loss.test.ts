@@ -29,7 +29,7 @@ const causes = ['PAUSED', 'RELEASED', 'STOPPING'] satisfies Interruption[];
 
 describe('a run that is interrupted while the reply to Shutdown is lost', () => {
   it.each([...causes, 'SUPERSEDED'] satisfies Interruption[])(
-    'by %s, asks once, and ends SHUT_DOWN where it was accepted',
+    'queries once and ends SHUT_DOWN if the call was accepted: %s',
     async (cause) => {
       const bench = shutdownBench(done);
       const { outcome, durationMs } = await bench.runAnd('shutdown', (run) => run.interrupt(cause));
@@ -39,7 +39,7 @@ describe('a run that is interrupted while the reply to Shutdown is lost', () => 
     },
   );
 
-  it.each(causes)('by %s, asks once, and does not send it again where it was not', async (cause) => {
+  it.each(causes)('queries once and does not retry if the call was not accepted: %s', async (cause) => {
     const bench = shutdownBench(undone);
     const { outcome } = await bench.runAnd('shutdown', (run) => run.interrupt(cause));
     expect(outcome).toEqual({ kind: 'CANCELLED', cause });
@@ -48,14 +48,14 @@ describe('a run that is interrupted while the reply to Shutdown is lost', () => 
     expect(bench.sink.of('STEP_FAILED')).toMatchObject([{ step: 'SHUTDOWN', willRetry: false }]);
   });
 
-  it('by a pause, is not failed by a status that would have been final', async () => {
+  it('is cancelled by a pause even if the error was not retryable', async () => {
     const failure = status('PERMISSION_DENIED', { message: 'by a proxy' });
     const bench = shutdownBench({ kind: 'FAIL', failure });
     const { outcome } = await bench.runAnd('shutdown', (run) => run.interrupt('PAUSED'));
     expect(outcome).toEqual({ kind: 'CANCELLED', cause: 'PAUSED' });
   });
 
-  it('by the run timeout, likewise', async () => {
+  it('also reconciles the call after the run timeout', async () => {
     const accepted = shutdownBench({ kind: 'HANG', done: true }, [], 5_000);
     expect((await accepted.run()).outcome.kind).toBe('SHUT_DOWN');
     const lost = shutdownBench(hang, [], 5_000);
@@ -64,7 +64,7 @@ describe('a run that is interrupted while the reply to Shutdown is lost', () => 
     expect(durationMs).toBe(10_000);
   });
 
-  it('between two tries, asks at once', async () => {
+  it('queries immediately if it was in backoff', async () => {
     const bench = shutdownBench(done);
     const run = bench.start();
     await bench.clock.advance(100);
@@ -72,14 +72,14 @@ describe('a run that is interrupted while the reply to Shutdown is lost', () => 
     expect(await bench.finish(run)).toMatchObject({ outcome: { kind: 'SHUT_DOWN' }, durationMs: 100 });
   });
 
-  it('while it asks, has its answer', async () => {
+  it('waits for a status query that is in progress', async () => {
     const bench = shutdownBench(done);
     const { outcome } = await bench.runAnd('getRunStatus', (run) => run.interrupt('PAUSED'));
     expect(outcome.kind).toBe('SHUT_DOWN');
     expect(bench.node.count('getRunStatus')).toBe(1);
   });
 
-  it('asks no more than once where nobody answers, and ends SHUT_DOWN within a call', async () => {
+  it('ends SHUT_DOWN within one RPC timeout if its only query fails', async () => {
     for (const fault of [unanswered, hang, undone]) {
       const bench = shutdownBench(done, always(fault));
       const { outcome, durationMs } = await bench.runAnd('shutdown', (run) => run.interrupt('PAUSED'));
@@ -89,7 +89,7 @@ describe('a run that is interrupted while the reply to Shutdown is lost', () => 
     }
   });
 
-  it('by another boot, is SUPERSEDED where that boot answers, or nobody does', async () => {
+  it('is SUPERSEDED after a new boot is sighted, whether or not that boot answers', async () => {
     const rebooted = shutdownBench(done);
     const { outcome } = await rebooted.runAnd('shutdown', (run) => {
       run.interrupt('SUPERSEDED');
@@ -104,14 +104,14 @@ describe('a run that is interrupted while the reply to Shutdown is lost', () => 
     expect(second.outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 
-  it('learns where another provisioner has taken the node over', async () => {
+  it('is SUPERSEDED if another provisioner has taken the node over', async () => {
     const stale: Fault = { kind: 'FAIL', failure: status('ABORTED', { reason: 'STALE_FENCE' }) };
     const bench = shutdownBench(done, [stale]);
     const { outcome } = await bench.runAnd('shutdown', (run) => run.interrupt('PAUSED'));
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
   });
 
-  it('asks nothing where the call was certainly not sent', async () => {
+  it('does not query if the call was never sent', async () => {
     const bench = shutdownBench(unanswered);
     const { outcome } = await bench.runAnd('shutdown', (run) => run.interrupt('PAUSED'));
     expect(outcome.kind).toBe('CANCELLED');
@@ -119,7 +119,7 @@ describe('a run that is interrupted while the reply to Shutdown is lost', () => 
   });
 });
 
-describe('a service that stops while a node is shut down', () => {
+describe('a run that is calling Shutdown when the service stops', () => {
   const stopping = async (bench: RunBench, ms: number) => {
     const run = bench.start();
     await bench.clock.advance(1_000);
@@ -130,7 +130,7 @@ describe('a service that stops while a node is shut down', () => {
     return { outcome, tookMs: bench.clock.monotonic() - at };
   };
 
-  it('waits for its answer no longer than its grace, and asks', async () => {
+  it('reconciles the call within the grace period', async () => {
     const bench = shutdownBench({ kind: 'HANG', done: true });
     const { outcome, tookMs } = await stopping(bench, 4_000);
     expect(outcome.kind).toBe('SHUT_DOWN');
@@ -138,14 +138,14 @@ describe('a service that stops while a node is shut down', () => {
     expect(tookMs).toBeLessThan(4_000);
   });
 
-  it('is CANCELLED within its grace where the call did nothing', async () => {
+  it('is CANCELLED within the grace period if the call had no effect', async () => {
     const bench = shutdownBench(hang);
     const { outcome, tookMs } = await stopping(bench, 4_000);
     expect(outcome).toEqual({ kind: 'CANCELLED', cause: 'STOPPING' });
     expect(tookMs).toBeLessThan(4_000);
   });
 
-  it('counts a node that does not answer in that time as not answering', async () => {
+  it('ends SHUT_DOWN within the grace period if the node does not answer', async () => {
     for (const ms of [0, 100, 4_000, graceMs]) {
       const bench = shutdownBench(hang, always({ kind: 'FAIL', failure: tooLate }));
       const { outcome, tookMs } = await stopping(bench, ms);
@@ -166,7 +166,7 @@ const upgraded = { kind: 'UPGRADED', from: '1.0.0', to: '2.0.0' };
 
 describe('a run that is interrupted while the reply to UpdateRelease is lost', () => {
   it.each([...causes, 'SUPERSEDED'] satisfies Interruption[])(
-    'by %s, asks once, and ends UPGRADED where it was accepted',
+    'queries once and ends UPGRADED if the call was accepted: %s',
     async (cause) => {
       const bench = faultyUpgrade(done);
       const { outcome } = await bench.runAnd('updateRelease', (run) => run.interrupt(cause));
@@ -175,7 +175,7 @@ describe('a run that is interrupted while the reply to UpdateRelease is lost', (
     },
   );
 
-  it('ends UPGRADED where the node is still at it: it has accepted', async () => {
+  it('ends UPGRADED if the node is still upgrading', async () => {
     const bench = faultyUpgrade(undone);
     const { outcome } = await bench.runAnd('updateRelease', (run) => {
       bench.node.records.set(run.runId, { stage: 'UPGRADING', configurationDigest: '' });
@@ -185,7 +185,7 @@ describe('a run that is interrupted while the reply to UpdateRelease is lost', (
     expect(bench.node.count('updateRelease')).toBe(1);
   });
 
-  it.each(causes)('by %s, is not asked again where it was not accepted', async (cause) => {
+  it.each(causes)('does not retry if the call was not accepted: %s', async (cause) => {
     const bench = faultyUpgrade(undone);
     const { outcome } = await bench.runAnd('updateRelease', (run) => run.interrupt(cause));
     expect(outcome).toEqual({ kind: 'CANCELLED', cause });
@@ -193,7 +193,7 @@ describe('a run that is interrupted while the reply to UpdateRelease is lost', (
     expect(bench.node.count('configure')).toBe(0);
   });
 
-  it('by another boot, or with nobody there any more, ends UPGRADED: it has restarted', async () => {
+  it('ends UPGRADED if the node has rebooted or no longer answers', async () => {
     for (const [cause, expected] of [
       ['SUPERSEDED', upgraded],
       ['PAUSED', { ...upgraded, unsettled: true }],
@@ -205,7 +205,7 @@ describe('a run that is interrupted while the reply to UpdateRelease is lost', (
     }
   });
 
-  it('by a service that stops, waits no longer than its grace', async () => {
+  it('ends within the grace period when the service stops', async () => {
     const bench = faultyUpgrade({ kind: 'HANG', done: true });
     const run = bench.start();
     await bench.clock.advance(1_000);
@@ -217,8 +217,8 @@ describe('a run that is interrupted while the reply to UpdateRelease is lost', (
   });
 });
 
-describe('a node that is still at it when it is asked', () => {
-  it('is joined by another try, and not forgotten where that does not reach it', async () => {
+describe('a node that reports an upgrade in progress', () => {
+  it('counts as upgraded, unsettled, if the retry cannot reach it', async () => {
     const bench = faultyUpgrade(undone);
     bench.node.fault('updateRelease', unanswered);
     const { outcome } = await bench.runAnd('updateRelease', (run) => {

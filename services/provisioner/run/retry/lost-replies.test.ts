@@ -11,7 +11,7 @@ import {
 import { RunBench } from '../../../../test/support/harnesses/run-harness.js';
 import type { CallFailure } from '../../model/node-agent.js';
 
-/** Ways in which nobody learns what became of a call. */
+/** Failures that leave a call's result unknown. */
 const losses: readonly (readonly [string, CallFailure])[] = [
   ['UNAVAILABLE', dropped],
   ['DEADLINE_EXCEEDED', tooLate],
@@ -27,8 +27,8 @@ const undone = (failure: CallFailure): Fault => ({ kind: 'FAIL', failure });
 const done = (failure: CallFailure): Fault => ({ kind: 'LOSE_REPLY', failure });
 const always = (fault: Fault): Fault[] => Array.from({ length: 20 }, () => fault);
 
-/** A bench whose node is changed when it is first asked what became of a call. */
-function whenAsked(bench: RunBench, change: () => void): void {
+/** Applies `change` when the node receives its first GetRunStatus call. */
+function onFirstStatusQuery(bench: RunBench, change: () => void): void {
   let asked = false;
   bench.node.onCall = ({ rpc }) => {
     if (rpc !== 'getRunStatus' || asked) return;
@@ -60,7 +60,7 @@ describe('Configure whose reply was lost', () => {
     ['UNAVAILABLE', dropped],
     ['DEADLINE_EXCEEDED', tooLate],
     ['INTERNAL', status('INTERNAL')],
-  ])('before the commit, with %s: is asked about, then sent again', async (_name, failure) => {
+  ])('before the commit, with %s: is reconciled, then sent again', async (_name, failure) => {
     const bench = new RunBench();
     bench.node.fault('configure', undone(failure));
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -69,7 +69,7 @@ describe('Configure whose reply was lost', () => {
   });
 
   it.each(['STALE_FENCE', 'LOCKED'])(
-    'leaves nothing fetched where the node is found to be in other hands: %s',
+    'clears the cached node data if another provisioner owns the node: %s',
     async (reason) => {
       const bench = new RunBench();
       bench.node.fault('configure', undone(dropped));
@@ -80,14 +80,14 @@ describe('Configure whose reply was lost', () => {
     },
   );
 
-  it('is sent again without asking where the connection was never made', async () => {
+  it('is sent again without a status query if the connection was never established', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', undone(refused));
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
     expect(rpcs(bench)).toEqual(['configure', 'configure', 'restart']);
   });
 
-  it('before the commit, with a final status: is asked about and not sent again', async () => {
+  it('before the commit, with a non-retryable status: is reconciled and not sent again', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', undone(status('PERMISSION_DENIED', { message: 'by a proxy' })));
     expect((await bench.run()).outcome).toEqual({
@@ -98,7 +98,7 @@ describe('Configure whose reply was lost', () => {
     expect(rpcs(bench)).toEqual(['configure', 'getRunStatus']);
   });
 
-  it('is asked about until the node answers again', async () => {
+  it('retries the status query until the node answers', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', done(tooLate));
     bench.node.fault('getRunStatus', undone(refused), undone(dropped), undone(tooLate));
@@ -108,7 +108,7 @@ describe('Configure whose reply was lost', () => {
   });
 
   it.each(losses)(
-    'with %s: fails the run as RPC_FAILED where nobody answers any more',
+    'with %s: fails the run as RPC_FAILED if the node no longer answers',
     async (_name, failure) => {
       const bench = new RunBench();
       bench.node.fault('configure', done(failure));
@@ -122,7 +122,7 @@ describe('Configure whose reply was lost', () => {
     },
   );
 
-  it('fails the run at once where the node cannot say', async () => {
+  it('fails the run immediately if GetRunStatus is not implemented', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', done(dropped));
     bench.node.fault('getRunStatus', undone(status('UNIMPLEMENTED')));
@@ -130,7 +130,7 @@ describe('Configure whose reply was lost', () => {
     expect(bench.node.count('getRunStatus')).toBe(1);
   });
 
-  it('on the last try is asked about once more', async () => {
+  it('is also reconciled after the last attempt', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', ...Array.from({ length: 4 }, () => undone(dropped)), done(dropped));
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -138,7 +138,7 @@ describe('Configure whose reply was lost', () => {
     expect(bench.node.count('getRunStatus')).toBe(5);
   });
 
-  it('fails the run where the node committed something else', async () => {
+  it('fails the run if the node committed a different configuration', async () => {
     const bench = new RunBench();
     bench.node.digestOverride = 'cd'.repeat(32);
     bench.node.fault('configure', done(dropped));
@@ -146,25 +146,25 @@ describe('Configure whose reply was lost', () => {
     expect(bench.node.restarts).toBe(0);
   });
 
-  it('supersedes the run where the node has rebooted into provisioning mode', async () => {
+  it('supersedes the run if the node has rebooted into provisioning mode', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', undone(dropped));
-    whenAsked(bench, () => bench.node.reboot());
+    onFirstStatusQuery(bench, () => bench.node.reboot());
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 
-  it('ends PROVISIONED where the node has rebooted and come up with what was sent', async () => {
+  it('ends PROVISIONED if the node has rebooted with the configuration', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', done(dropped));
-    whenAsked(bench, () => bench.node.reboot());
+    onFirstStatusQuery(bench, () => bench.node.reboot());
     expect((await bench.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
     expect(bench.node.restarts).toBe(0);
   });
 
-  it('supersedes the run where another provisioner has taken the node over', async () => {
+  it('supersedes the run if another provisioner has taken the node over', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', done(dropped));
-    whenAsked(bench, () => {
+    onFirstStatusQuery(bench, () => {
       bench.node.fence = { value: 2n ** 60n, runId: undefined, idleSeconds: '60' };
     });
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
@@ -179,7 +179,7 @@ describe('Restart whose reply was lost', () => {
     expect(rpcs(bench)).toEqual(['configure', 'restart', 'getRunStatus']);
   });
 
-  it('before it was accepted: is asked about, then sent again', async () => {
+  it('before it was accepted: is reconciled, then sent again', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', undone(tooLate), undone(dropped));
     expect((await bench.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
@@ -194,41 +194,41 @@ describe('Restart whose reply was lost', () => {
     expect(bench.node.restarts).toBe(1);
   });
 
-  it('ends PROVISIONED where the node is up again, configured', async () => {
+  it('ends PROVISIONED if the node has restarted with the configuration', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done(dropped));
-    whenAsked(bench, () => bench.node.reboot());
+    onFirstStatusQuery(bench, () => bench.node.reboot());
     expect((await bench.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
   });
 
-  it('fails where the node is up again in provisioning mode', async () => {
+  it('fails if the node has restarted into provisioning mode', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done(dropped));
-    whenAsked(bench, () => bench.node.reboot({ configured: false }));
+    onFirstStatusQuery(bench, () => bench.node.reboot({ configured: false }));
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'RESTARTED_UNCONFIGURED' });
   });
 
-  it('ends PROVISIONED where another boot answers and then no more', async () => {
+  it('ends PROVISIONED if a new boot answers once and then becomes unreachable', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done(dropped));
-    whenAsked(bench, () => {
+    onFirstStatusQuery(bench, () => {
       bench.node.reboot();
       bench.node.fault('identify', undone(refused));
     });
     expect((await bench.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
   });
 
-  it('ends PROVISIONED, unsettled, where the node is gone', async () => {
+  it('ends PROVISIONED, unsettled, if the node is gone', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done(dropped));
-    whenAsked(bench, () => {
+    onFirstStatusQuery(bench, () => {
       bench.node.gone = true;
     });
     expect((await bench.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: true });
     expect(bench.node.count('getRunStatus')).toBe(2);
   });
 
-  it('ends PROVISIONED, unsettled, where another machine answers at the address', async () => {
+  it('ends PROVISIONED, unsettled, if another machine answers at the address', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done(dropped));
     const failure = status('FAILED_PRECONDITION', { reason: 'IDENTITY_MISMATCH' });
@@ -236,7 +236,7 @@ describe('Restart whose reply was lost', () => {
     expect((await bench.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: true });
   });
 
-  it('fails where the node answers and never accepts it', async () => {
+  it('fails if the node answers but never accepts the call', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', ...always(undone(status('INTERNAL', { message: 'no init' }))));
     expect((await bench.run()).outcome).toEqual({
@@ -248,7 +248,7 @@ describe('Restart whose reply was lost', () => {
     expect(bench.node.count('getRunStatus')).toBe(3);
   });
 
-  it('fails where it never left', async () => {
+  it('fails if the call was never sent', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', ...always(undone(refused)));
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'RPC_FAILED' });
@@ -257,13 +257,13 @@ describe('Restart whose reply was lost', () => {
 });
 
 describe('a node that reboots between Configure and Restart', () => {
-  it('ends PROVISIONED where it came up with what was sent', async () => {
+  it('ends the run as PROVISIONED if it started with the configuration', async () => {
     const bench = new RunBench();
     const { outcome } = await bench.runAnd('restart', () => bench.node.reboot());
     expect(outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
   });
 
-  it('supersedes the run where it is in provisioning mode', async () => {
+  it('supersedes the run if it is in provisioning mode', async () => {
     const bench = new RunBench();
     const { outcome } = await bench.runAnd('restart', () => bench.node.reboot({ configured: false }));
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
@@ -279,30 +279,30 @@ describe('Shutdown whose reply was lost', () => {
     expect(bench.warnings).toEqual([]);
   });
 
-  it('before it was accepted: is asked about, then sent again', async () => {
+  it('before it was accepted: is reconciled, then sent again', async () => {
     const bench = shutdownBench();
     bench.node.fault('shutdown', undone(dropped));
     expect((await bench.run()).outcome.kind).toBe('SHUT_DOWN');
     expect(rpcs(bench)).toEqual(['shutdown', 'getRunStatus', 'shutdown']);
   });
 
-  it('ends SHUT_DOWN where the node is gone', async () => {
+  it('ends SHUT_DOWN if the node is gone', async () => {
     const bench = shutdownBench();
     bench.node.fault('shutdown', done(dropped));
-    whenAsked(bench, () => {
+    onFirstStatusQuery(bench, () => {
       bench.node.gone = true;
     });
     expect((await bench.run()).outcome.kind).toBe('SHUT_DOWN');
   });
 
-  it('supersedes the run where the node has rebooted', async () => {
+  it('supersedes the run if the node has rebooted', async () => {
     const bench = shutdownBench();
     bench.node.fault('shutdown', done(dropped));
-    whenAsked(bench, () => bench.node.reboot());
+    onFirstStatusQuery(bench, () => bench.node.reboot());
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 
-  it('ends SHUT_DOWN with a warning where the node answers and never accepts it', async () => {
+  it('ends SHUT_DOWN with a warning if the node answers but never accepts the call', async () => {
     const bench = shutdownBench();
     bench.node.fault('shutdown', ...always(undone(status('INTERNAL'))));
     expect((await bench.run()).outcome.kind).toBe('SHUT_DOWN');
@@ -311,10 +311,10 @@ describe('Shutdown whose reply was lost', () => {
   });
 });
 
-describe('another certificate at the address of the node', () => {
+describe("a different certificate at the node's address", () => {
   const another: Fault = { kind: 'FAIL', failure: anotherCertificate };
 
-  it('is another boot: at Identify the run is superseded, without another try', async () => {
+  it('supersedes the run at Identify, without a retry', async () => {
     const bench = new RunBench();
     bench.node.fault('identify', another);
     expect((await bench.run()).outcome).toMatchObject({
@@ -326,27 +326,27 @@ describe('another certificate at the address of the node', () => {
     expect(bench.story).toEqual(['IDENTIFY UNAVAILABLE']);
   });
 
-  it('supersedes a run that has not configured it', async () => {
+  it('supersedes the run before Configure', async () => {
     const bench = new RunBench();
     bench.node.fault('getInventory', another);
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 
-  it('at Configure supersedes the run: it was not restarted into what was sent', async () => {
+  it('supersedes the run at Configure', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', another);
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
     expect(rpcs(bench)).toEqual(['configure']);
   });
 
-  it('after a Configure whose reply was lost supersedes the run', async () => {
+  it('supersedes the run after a lost Configure reply', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', done(dropped));
     bench.node.fault('getRunStatus', another);
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 
-  it('after Restart was sent means that it restarts', async () => {
+  it('counts as a successful restart after Restart was sent', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', done(dropped));
     bench.node.fault('getRunStatus', another);
@@ -354,13 +354,13 @@ describe('another certificate at the address of the node', () => {
     expect(rpcs(bench)).toEqual(['configure', 'restart', 'getRunStatus']);
   });
 
-  it('before Restart was sent supersedes the run', async () => {
+  it('supersedes the run before Restart was sent', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', another);
     expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 
-  it('after Shutdown supersedes the run: what answers was not told to stop', async () => {
+  it('supersedes the run after Shutdown, which the new boot did not receive', async () => {
     const bench = shutdownBench();
     bench.node.fault('shutdown', done(dropped));
     bench.node.fault('getRunStatus', another);

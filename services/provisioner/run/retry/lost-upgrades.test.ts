@@ -19,7 +19,7 @@ function rpcs(bench: RunBench) {
   return bench.node.calls.map((call) => call.rpc).slice(2);
 }
 
-/** Whatever is optional, a node that may be upgrading is not configured. */
+/** A node that may be upgrading is never configured, even if upgrades are optional. */
 describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)', (optional) => {
   const options = { upgrades: { optional } };
 
@@ -28,7 +28,7 @@ describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)'
     ['DEADLINE_EXCEEDED', tooLate],
     ['INTERNAL', status('INTERNAL')],
     ['a reply that is too large', { kind: 'REPLY_TOO_LARGE', message: '2 MiB' }],
-  ])('after it was done, with %s: is settled, and not sent again', async (_name, failure) => {
+  ])('after it took effect, with %s: is reconciled and not sent again', async (_name, failure) => {
     const bench = upgradeBench(options);
     bench.node.fault('updateRelease', done(failure));
     expect((await bench.run()).outcome).toEqual(upgraded);
@@ -36,7 +36,7 @@ describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)'
     expect(bench.warnings).toEqual([]);
   });
 
-  it('while the node is at it: joins it', async () => {
+  it('is retried to wait for an upgrade in progress', async () => {
     const bench = upgradeBench(options);
     bench.node.upgradeGoesOn = true;
     bench.node.fault('updateRelease', done(tooLate));
@@ -48,7 +48,7 @@ describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)'
     expect(bench.node.upgrades).toHaveLength(1);
   });
 
-  it('while the node is at it, longer than all tries: is taken for upgraded', async () => {
+  it('ends UPGRADED if the upgrade outlasts all attempts', async () => {
     const bench = upgradeBench(options);
     bench.node.upgradeGoesOn = true;
     bench.node.fault('updateRelease', ...always(done(tooLate)));
@@ -56,17 +56,20 @@ describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)'
     expect(bench.node.count('updateRelease')).toBe(3);
   });
 
-  it.each(['a boot that answers', 'a certificate'])('and %s other than before: is upgraded', async (what) => {
-    const bench = upgradeBench(options);
-    bench.node.fault('updateRelease', done(dropped));
-    if (what === 'a certificate') bench.node.fault('getRunStatus', undone(anotherCertificate));
-    bench.node.onCall = ({ rpc }) => {
-      if (rpc === 'getRunStatus' && bench.node.count(rpc) === 1) bench.node.reboot();
-    };
-    expect((await bench.run()).outcome).toEqual(upgraded);
-  });
+  it.each(['a boot that answers', 'a certificate'])(
+    'ends UPGRADED if the status query finds %s that is new',
+    async (what) => {
+      const bench = upgradeBench(options);
+      bench.node.fault('updateRelease', done(dropped));
+      if (what === 'a certificate') bench.node.fault('getRunStatus', undone(anotherCertificate));
+      bench.node.onCall = ({ rpc }) => {
+        if (rpc === 'getRunStatus' && bench.node.count(rpc) === 1) bench.node.reboot();
+      };
+      expect((await bench.run()).outcome).toEqual(upgraded);
+    },
+  );
 
-  it('and nobody answers any more: is taken for upgraded', async () => {
+  it('ends UPGRADED, unsettled, if the node no longer answers', async () => {
     const bench = upgradeBench(options);
     bench.node.fault('updateRelease', done(dropped));
     bench.node.fault('getRunStatus', ...always(undone(refused)));
@@ -74,7 +77,7 @@ describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)'
     expect(bench.node.count('updateRelease')).toBe(1);
   });
 
-  it('and another boot was sighted: is upgraded', async () => {
+  it('ends UPGRADED if another boot was sighted', async () => {
     const bench = upgradeBench(options);
     bench.node.fault('updateRelease', done(dropped));
     const { outcome } = await bench.runAnd('updateRelease', (run) => {
@@ -84,13 +87,13 @@ describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)'
     expect(outcome).toEqual(upgraded);
   });
 
-  it('and the run is to end: is settled first', async () => {
+  it('is reconciled before an interruption ends the run', async () => {
     const bench = upgradeBench(options);
     bench.node.fault('updateRelease', done(dropped));
     expect((await bench.runAnd('updateRelease', (run) => run.interrupt('PAUSED'))).outcome).toEqual(upgraded);
   });
 
-  it('before it was begun, and the run is to end: is not begun any more', async () => {
+  it('is not retried after an interruption if it had no effect', async () => {
     const bench = upgradeBench(options);
     bench.node.fault('updateRelease', undone(dropped));
     const { outcome } = await bench.runAnd('updateRelease', (run) => run.interrupt('PAUSED'));
@@ -99,7 +102,7 @@ describe.each([false, true])('UpdateRelease whose reply was lost (optional: %s)'
     expect(bench.node.committed).toEqual([]);
   });
 
-  it('and the node is in the hands of another provisioner: is superseded', async () => {
+  it('supersedes the run if another provisioner owns the node', async () => {
     const bench = upgradeBench(options);
     bench.node.fault('updateRelease', done(dropped));
     bench.node.fault('getRunStatus', undone(status('ABORTED', { reason: 'STALE_FENCE' })));

@@ -1,41 +1,40 @@
-// What a node's own account of a run means for a call whose reply was lost (design, section 6, "Lost
-// replies"). Pure: status.ts asks, rpc.ts carries out what is decided here.
+// Pure functions that work out the result of a call whose reply was lost, from the node's run status.
 
 import type { CallFailure, RunStatus } from '../../model/node-agent.js';
 import type { Outcome } from '../../model/outcome.js';
 import { aboutToStop, isTransient, takenOver } from './retry-policy.js';
 
-/** The state that another boot of the node is in. */
+/** The state of a node that has rebooted. */
 export type AfterReboot =
   | { readonly kind: 'PROVISIONING' }
-  /** It came up with what the run committed. */
+  /** The node started with the configuration that the run committed. */
   | { readonly kind: 'CONFIRMED'; readonly configurationDigest: string }
   | { readonly kind: 'UNKNOWN' };
 
-/** What GetRunStatus brought. */
+/** The result of GetRunStatus. */
 export type StatusAnswer =
   | { readonly kind: 'STATUS'; readonly status: RunStatus }
   | { readonly kind: 'REBOOTED'; readonly into: AfterReboot }
   | { readonly kind: 'FAILED'; readonly failure: CallFailure };
 
-export type Settlement =
-  /** The call had its effect. */
+export type Reconciliation =
+  /** The call took effect. */
   | { readonly kind: 'DONE' }
-  /** It had none: another try is safe. */
+  /** The call had no effect, so a retry is safe. */
   | { readonly kind: 'NOT_DONE' }
-  /** The node has accepted it and is still at it: another try joins it. */
-  | { readonly kind: 'UNDER_WAY' }
+  /** The node is still executing the call. A retry waits for the same operation. */
+  | { readonly kind: 'IN_PROGRESS' }
   | { readonly kind: 'END'; readonly outcome: Outcome }
-  /** Nobody knows. `again`: asking once more may help. */
-  | { readonly kind: 'UNANSWERED'; readonly failure: CallFailure; readonly again: boolean };
+  /** The result is unknown. `retryable` is true if another status query may succeed. */
+  | { readonly kind: 'UNANSWERED'; readonly failure: CallFailure; readonly retryable: boolean };
 
-/** @param configurationDigest hex digest of what the node was sent */
-export function settleConfigure(answer: StatusAnswer, configurationDigest: string): Settlement {
+/** @param configurationDigest hex digest of the configuration sent to the node */
+export function reconcileConfigure(answer: StatusAnswer, configurationDigest: string): Reconciliation {
   switch (answer.kind) {
     case 'FAILED':
       return unanswered(answer.failure);
     case 'REBOOTED':
-      return cameUpWith(answer.into, configurationDigest)
+      return startedWith(answer.into, configurationDigest)
         ? { kind: 'END', outcome: { kind: 'PROVISIONED', unsettled: false } }
         : supersededByBoot();
     case 'STATUS':
@@ -46,7 +45,7 @@ export function settleConfigure(answer: StatusAnswer, configurationDigest: strin
     case 'CONFIGURED':
     case 'RESTARTING':
     case 'CONFIRMED':
-      return committed === configurationDigest ? { kind: 'DONE' } : committedSomethingElse(committed);
+      return committed === configurationDigest ? { kind: 'DONE' } : digestMismatch(committed);
     case 'STOPPING':
       return { kind: 'END', outcome: aboutToStop };
     case 'NONE':
@@ -60,18 +59,18 @@ export function settleConfigure(answer: StatusAnswer, configurationDigest: strin
 
 /**
  * @param sent whether an earlier Restart of this run may have reached the node
- * @param configurationDigest hex digest of what the node was sent
+ * @param configurationDigest hex digest of the configuration sent to the node
  */
-export function settleRestart(
+export function reconcileRestart(
   answer: StatusAnswer,
   { configurationDigest, sent }: { readonly configurationDigest: string; readonly sent: boolean },
-): Settlement {
+): Reconciliation {
   switch (answer.kind) {
     case 'FAILED':
       return unanswered(answer.failure);
     case 'REBOOTED':
       if (!sent) {
-        return cameUpWith(answer.into, configurationDigest) ? { kind: 'DONE' } : supersededByBoot();
+        return startedWith(answer.into, configurationDigest) ? { kind: 'DONE' } : supersededByBoot();
       }
       return answer.into.kind === 'PROVISIONING' ? restartedUnconfigured() : { kind: 'DONE' };
     case 'STATUS':
@@ -94,12 +93,11 @@ export function settleRestart(
 }
 
 /**
- * A node that is replacing its release restarts when it has, so another boot of it is taken for upgraded: the next run
- * sees which release it has.
+ * A node restarts after an upgrade, so a new boot counts as success. The next run checks the version.
  *
  * @param sent whether an earlier UpdateRelease of this run may have reached the node
  */
-export function settleUpdateRelease(answer: StatusAnswer, sent: boolean): Settlement {
+export function reconcileUpdateRelease(answer: StatusAnswer, sent: boolean): Reconciliation {
   switch (answer.kind) {
     case 'FAILED':
       return unanswered(answer.failure);
@@ -110,7 +108,7 @@ export function settleUpdateRelease(answer: StatusAnswer, sent: boolean): Settle
   }
   switch (answer.status.stage) {
     case 'UPGRADING':
-      return { kind: 'UNDER_WAY' };
+      return { kind: 'IN_PROGRESS' };
     case 'UPGRADED':
       return { kind: 'DONE' };
     case 'RESTARTING':
@@ -125,8 +123,8 @@ export function settleUpdateRelease(answer: StatusAnswer, sent: boolean): Settle
   }
 }
 
-/** Another boot that answers is not the one that was told to shut down: the run is superseded. */
-export function settleShutdown(answer: StatusAnswer): Settlement {
+/** A new boot has not received the Shutdown call, so it supersedes the run. */
+export function reconcileShutdown(answer: StatusAnswer): Reconciliation {
   switch (answer.kind) {
     case 'FAILED':
       return unanswered(answer.failure);
@@ -137,28 +135,28 @@ export function settleShutdown(answer: StatusAnswer): Settlement {
   }
 }
 
-function cameUpWith(into: AfterReboot, configurationDigest: string): boolean {
+function startedWith(into: AfterReboot, configurationDigest: string): boolean {
   return into.kind === 'CONFIRMED' && into.configurationDigest === configurationDigest;
 }
 
-function unanswered(failure: CallFailure): Settlement {
+function unanswered(failure: CallFailure): Reconciliation {
   if (failure.kind === 'STATUS' && failure.reason === 'STALE_FENCE') {
     return { kind: 'END', outcome: takenOver };
   }
-  return { kind: 'UNANSWERED', failure, again: isTransient(failure) };
+  return { kind: 'UNANSWERED', failure, retryable: isTransient(failure) };
 }
 
-function supersededByBoot(): Settlement {
+function supersededByBoot(): Reconciliation {
   const message = 'the node has rebooted';
   return { kind: 'END', outcome: { kind: 'SUPERSEDED', by: 'BOOT', message } };
 }
 
-function restartedUnconfigured(): Settlement {
+function restartedUnconfigured(): Reconciliation {
   const message = 'the node restarted, but is in provisioning mode again';
   return { kind: 'END', outcome: { kind: 'FAILED', reason: 'RESTARTED_UNCONFIGURED', message } };
 }
 
-function committedSomethingElse(committed: string): Settlement {
+function digestMismatch(committed: string): Reconciliation {
   const message = `the node committed another configuration than it was sent (digest ${committed || 'missing'})`;
   return { kind: 'END', outcome: { kind: 'FAILED', reason: 'REPLY_INVALID', message } };
 }

@@ -16,7 +16,7 @@ describe('a failed call', () => {
     ['INTERNAL', status('INTERNAL')],
     ['RESOURCE_EXHAUSTED with RetryInfo', status('RESOURCE_EXHAUSTED', { retryAfterMs: 100 })],
     ['ABORTED · LOCKED', locked()],
-  ])('is tried again after %s', async (_name, failure) => {
+  ])('is retried after %s', async (_name, failure) => {
     const bench = new RunBench();
     bench.node.fault('getInventory', fail(failure));
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -48,7 +48,7 @@ describe('a failed call', () => {
     ],
     ['NOT_PROVISIONING', status('FAILED_PRECONDITION', { reason: 'NOT_PROVISIONING' }), 'NOT_PROVISIONING'],
   ] satisfies [string, CallFailure, string][])(
-    'ends the run at once after %s',
+    'ends the run immediately after %s',
     async (_name, failure, reason) => {
       const bench = new RunBench();
       bench.node.fault('getInventory', fail(failure));
@@ -58,7 +58,7 @@ describe('a failed call', () => {
     },
   );
 
-  it('waits longer from try to try: 0.5 s growing to 5 s', async () => {
+  it('backs off exponentially from 0.5 s, up to 5 s', async () => {
     const bench = new RunBench();
     const at: number[] = [];
     bench.node.onCall = ({ rpc }) => {
@@ -97,7 +97,7 @@ describe('a failed call', () => {
 });
 
 describe('RetryInfo', () => {
-  it('is waited for up to 5 s', async () => {
+  it('is honoured up to 5 s', async () => {
     const bench = new RunBench();
     bench.node.fault('getInventory', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 5_000 })));
     const { durationMs, outcome } = await bench.run();
@@ -111,14 +111,14 @@ describe('RetryInfo', () => {
     expect((await bench.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 5_001 });
   });
 
-  it('over 5 s defers a run at Configure once it is known that nothing was committed', async () => {
+  it('over 5 s defers a run at Configure after checking that nothing was committed', async () => {
     const bench = new RunBench();
     bench.node.fault('configure', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 60_000 })));
     expect((await bench.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 60_000 });
     expect(bench.node.count('getRunStatus')).toBe(1);
   });
 
-  it('over 5 s does not leave a configured node without its restart', async () => {
+  it('over 5 s does not defer Restart', async () => {
     const bench = new RunBench();
     bench.node.fault('restart', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 60_000 })));
     const { outcome, durationMs } = await bench.run();
@@ -128,8 +128,8 @@ describe('RetryInfo', () => {
   });
 });
 
-describe('a node that another site holds', () => {
-  it('is waited for no longer than 5 s', async () => {
+describe('a node locked by another site', () => {
+  it('fails the run after about 5 s', async () => {
     const bench = new RunBench();
     bench.node.fault('getInventory', ...Array.from({ length: 9 }, () => fail(locked())));
     const { outcome, durationMs, fetched } = await bench.run();
@@ -138,7 +138,7 @@ describe('a node that another site holds', () => {
     expect(fetched).toBeUndefined();
   });
 
-  it('is left to it for as long as it says', async () => {
+  it('defers the run for the time given in RetryInfo', async () => {
     const bench = new RunBench();
     bench.node.fault('getInventory', fail(locked(110_000)));
     expect((await bench.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 110_000 });
@@ -157,8 +157,8 @@ describe('STOPPING', () => {
   });
 });
 
-describe('a provisioning secret that is being changed', () => {
-  it('is found in the list, and stays found', async () => {
+describe('secret rotation', () => {
+  it("finds the node's secret in the list and keeps using it", async () => {
     const bench = new RunBench({ tokens: ['new', 'old', 'older'] });
     bench.node.secret = 'old';
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
@@ -171,14 +171,14 @@ describe('a provisioning secret that is being changed', () => {
     ]);
   });
 
-  it('fails the run where no secret of the list fits', async () => {
+  it('fails the run if the node accepts none of the secrets', async () => {
     const bench = new RunBench({ tokens: ['new', 'old'] });
     bench.node.secret = 'another';
     expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'PROOF_INVALID' });
     expect(bench.node.count('getInventory')).toBe(2);
   });
 
-  it('is found, too, when the first call that needs it asks about a lost reply', async () => {
+  it('also tries each secret when it reconciles a lost reply', async () => {
     const bench = new RunBench({ tokens: ['new', 'old'] });
     bench.node.secret = 'old';
     const inventory = { value: bench.node.inventory, fetchedAt: bench.clock.monotonic() };
@@ -187,7 +187,7 @@ describe('a provisioning secret that is being changed', () => {
     expect((await bench.run({ fetched })).outcome.kind).toBe('PROVISIONED');
   });
 
-  it('is not needed by nodes of a site that has none', async () => {
+  it('is not needed if the site has no secret', async () => {
     const bench = new RunBench({ tokens: [] });
     expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
   });

@@ -1,6 +1,5 @@
-// The one way in which a step calls its node: the check for interruption, deadline, tries and their pauses,
-// and the settling of lost replies (design, section 6). Which failures are tried again is verdict.ts's
-// matter, what a node's answers mean settle.ts's.
+// The retry loop for every call that a step makes to its node. Handles cancellation, deadlines, backoff and
+// the reconciliation of lost replies.
 
 import { backoffMs } from '../../../../shared/async/backoff.js';
 import type { StepName } from '../../model/event.js';
@@ -8,28 +7,28 @@ import type { Caller, CallFailure, CallLimits } from '../../model/node-agent.js'
 import type { Outcome } from '../../model/outcome.js';
 import { type RunContext, reportFailedAttempt } from '../run-context.js';
 import { wait } from '../wait.js';
-import { attemptOnce, shortestAttemptMs } from './attempt.js';
+import { attemptOnce, minAttemptMs } from './attempt.js';
 import type { CallEnd, CallResult, NodeCall } from './call.js';
-import type { Settlement, StatusAnswer } from './reconcile.js';
+import type { Reconciliation, StatusAnswer } from './reconcile.js';
 import {
+  classifyFailure,
   describe,
   failedBy,
-  judge,
+  invalidatesCache,
   mayHaveHadEffect,
-  outdatesFetched,
   showsAnotherCertificate,
-  showsFenceTaken,
+  showsFenceAccepted,
 } from './retry-policy.js';
-import { askRunStatus, lookAfterReboot } from './run-status.js';
+import { inspectAfterReboot, queryRunStatus } from './run-status.js';
 
 const backoff = { initialMs: 500, maxMs: 5_000 };
 
-/** Makes a call, with all its tries. */
+/** Calls the node, with retries. */
 export function callNode<T>(run: RunContext, call: NodeCall<T>): Promise<CallResult<T>> {
-  return new Tries(run, call).run();
+  return new RetryLoop(run, call).run();
 }
 
-class Tries<T> {
+class RetryLoop<T> {
   readonly #run: RunContext;
   readonly #call: NodeCall<T>;
   #attempt = 1;
@@ -37,14 +36,16 @@ class Tries<T> {
   #lockedSince: number | undefined;
   /** The last failure. */
   #failure: CallFailure | undefined;
-  /** The failure after which nobody knows whether the node did what it was asked. */
+  /**
+   * A failure that left the call's result unknown. Cleared if the node reports that the call had no effect.
+   */
   #lost: CallFailure | undefined;
-  /** Whether the node said that it is still at it. */
-  #underWay = false;
-  /** Whether there ever was one. */
+  /** True if the node reported that it is still executing the call. */
+  #inProgress = false;
+  /** True if any attempt may have reached the node. */
   #sent = false;
-  /** How the call ends if the node did nothing. */
-  #otherwise: CallEnd | undefined;
+  /** The result to return if reconciliation shows that the call had no effect. */
+  #resultIfNotDone: CallEnd | undefined;
 
   constructor(run: RunContext, call: NodeCall<T>) {
     this.#run = run;
@@ -54,133 +55,137 @@ class Tries<T> {
   async run(): Promise<CallResult<T>> {
     for (;;) {
       const end = this.#mustEnd();
-      if (end !== undefined) return await this.#leave(end);
-      const lost = this.#underWay ? undefined : this.#lost;
-      const result = lost === undefined ? await this.#try() : await this.#settleLost(lost);
+      if (end !== undefined) return await this.#endEarly(end);
+      const lost = this.#inProgress ? undefined : this.#lost;
+      const result = lost === undefined ? await this.#try() : await this.#reconcileLost(lost);
       if (result !== undefined) return result;
     }
   }
 
-  /** How the call ends where it may not go on. */
+  /** Returns the call's result if the run is cancelled or out of time. */
   #mustEnd(): CallEnd | undefined {
-    const { control } = this.#run;
-    if (control.end !== undefined) return { kind: 'ENDED', outcome: control.end };
+    const { cancellation } = this.#run;
+    if (cancellation.end !== undefined) return { kind: 'ENDED', outcome: cancellation.end };
     if (this.#failure === undefined || this.#hasTime) return undefined;
     return this.#lost === undefined ? this.#failed(this.#failure) : this.#unsettled(this.#lost);
   }
 
   get #hasTime(): boolean {
-    return this.#run.control.timeLeftMs(this.#call.step) >= shortestAttemptMs;
+    return this.#run.cancellation.timeLeftMs(this.#call.step) >= minAttemptMs;
   }
 
-  /** An interrupted run still has to know what a call did whose reply was lost. It asks once more, and no more. */
-  async #leave(end: CallEnd): Promise<CallResult<T>> {
+  /** Ends a cancelled call. If a reply was lost, queries the node exactly once to learn the result. */
+  async #endEarly(end: CallEnd): Promise<CallResult<T>> {
     const lost = this.#lost;
-    // A node that came up with its configuration has answered all questions.
-    if (lost === undefined || this.#run.control.end?.kind === 'PROVISIONED') return end;
+    // A confirmed node needs no reconciliation.
+    if (lost === undefined || this.#run.cancellation.end?.kind === 'PROVISIONED') return end;
     if (!this.#hasTime) return this.#unsettled(lost);
-    return (await this.#settleLost(lost, end)) ?? end;
+    return (await this.#reconcileLost(lost, end)) ?? end;
   }
 
   /**
-   * Before another try: what became of the one whose reply was lost?
+   * Queries the node for the result of an attempt whose reply was lost.
    *
-   * @param end how the run has to end where the call had no effect; undefined where there may be another try
+   * @param end the result to return if the call had no effect; undefined if a retry is allowed
    */
-  async #settleLost(lost: CallFailure, end?: CallEnd): Promise<CallResult<T> | undefined> {
-    const { settling, step } = this.#call;
-    if (settling === undefined) return this.#failed(lost);
+  async #reconcileLost(lost: CallFailure, end?: CallEnd): Promise<CallResult<T> | undefined> {
+    const { reconciler, step } = this.#call;
+    if (reconciler === undefined) return this.#failed(lost);
     this.#startedAt = this.#run.clock.monotonic();
-    const answer = await askRunStatus(this.#run, step);
-    if (answer.kind === 'CUT') return undefined;
-    if (answer.kind === 'FAILED') this.#forgetAfter(answer.failure);
-    const settlement = settling.decide(answer, this.#sent);
-    const mayTry = end === undefined && this.#attempt < this.#call.tries;
-    switch (settlement.kind) {
+    const answer = await queryRunStatus(this.#run, step);
+    if (answer.kind === 'ABORTED') return undefined;
+    if (answer.kind === 'FAILED') this.#invalidateCacheAfter(answer.failure);
+    const reconciliation = reconciler.decide(answer, this.#sent);
+    const mayRetry = end === undefined && this.#attempt < this.#call.maxAttempts;
+    switch (reconciliation.kind) {
       case 'UNANSWERED':
-        this.#report(settlement.failure, settlement.again && mayTry, 'GetRunStatus: ');
-        return settlement.again && mayTry ? await this.#pause(0) : this.#unanswered(lost);
-      case 'UNDER_WAY':
-        // The pause before this question was the one before the next try.
-        if (end !== undefined || this.#attempt > this.#call.tries) {
-          return { kind: 'REPLY', value: settling.done, tries: Math.min(this.#attempt, this.#call.tries) };
+        this.#report(reconciliation.failure, reconciliation.retryable && mayRetry, 'GetRunStatus: ');
+        return reconciliation.retryable && mayRetry ? await this.#backOff(0) : this.#unanswered(lost);
+      case 'IN_PROGRESS':
+        // No further backoff: the one before this query also counts for the retry.
+        if (end !== undefined || this.#attempt > this.#call.maxAttempts) {
+          return {
+            kind: 'REPLY',
+            value: reconciler.done,
+            tries: Math.min(this.#attempt, this.#call.maxAttempts),
+          };
         }
-        this.#underWay = true;
+        this.#inProgress = true;
         return undefined;
       case 'NOT_DONE':
         this.#lost = undefined;
-        return end ?? this.#otherwise;
+        return end ?? this.#resultIfNotDone;
       case 'DONE':
       case 'END':
-        return this.#settled(settlement);
+        return this.#resultOf(reconciliation);
     }
   }
 
-  /** Nobody says what became of the call; but that another boot was sighted tells as much as its answer would. */
+  /** Ends a call whose status query failed. A sighting of a new boot counts as a REBOOTED answer. */
   #unanswered(lost: CallFailure): CallResult<T> {
-    const { settling } = this.#call;
-    const { end } = this.#run.control;
+    const { reconciler } = this.#call;
+    const { end } = this.#run.cancellation;
     const rebooted: StatusAnswer = { kind: 'REBOOTED', into: { kind: 'UNKNOWN' } };
-    const isSuperseded = end?.kind === 'SUPERSEDED' && settling !== undefined;
-    const told = isSuperseded ? this.#settled(settling.decide(rebooted, this.#sent)) : undefined;
-    return told ?? this.#unsettled(lost);
+    const isSuperseded = end?.kind === 'SUPERSEDED' && reconciler !== undefined;
+    const result = isSuperseded ? this.#resultOf(reconciler.decide(rebooted, this.#sent)) : undefined;
+    return result ?? this.#unsettled(lost);
   }
 
   async #try(): Promise<CallResult<T> | undefined> {
-    const { step, timeoutMs, settling, attempt } = this.#call;
-    const hasEffects = settling !== undefined;
+    const { step, timeoutMs, reconciler, attempt } = this.#call;
+    const hasEffects = reconciler !== undefined;
     this.#startedAt = this.#run.clock.monotonic();
     const answer = await attemptOnce(this.#run, { step, timeoutMs, hasEffects }, attempt);
     switch (answer.kind) {
-      case 'CUT':
+      case 'ABORTED':
         return undefined;
       case 'REPLY':
-        if (this.#call.fenced) this.#run.session.fenceTaken();
+        if (this.#call.fenced) this.#run.session.markFenceAccepted();
         return { kind: 'REPLY', value: answer.value, tries: this.#attempt };
       case 'FAILED':
-        return this.#follow(answer.failure);
+        return this.#handleFailure(answer.failure);
     }
   }
 
-  async #follow(failure: CallFailure): Promise<CallResult<T> | undefined> {
+  async #handleFailure(failure: CallFailure): Promise<CallResult<T> | undefined> {
     const { session } = this.#run;
-    const verdict = this.#judge(failure);
+    const decision = this.#classifyFailure(failure);
     this.#failure = failure;
-    this.#underWay = false;
-    if (this.#call.settling !== undefined && mayHaveHadEffect(failure)) {
+    this.#inProgress = false;
+    if (this.#call.reconciler !== undefined && mayHaveHadEffect(failure)) {
       this.#lost = failure;
       this.#sent = true;
     }
-    switch (verdict.kind) {
+    switch (decision.kind) {
       case 'NEXT_TOKEN':
         this.#report(failure, true);
         session.useNextToken();
         return undefined;
       case 'OVERTAKE':
         this.#report(failure, true);
-        session.overtake(verdict.fence);
+        session.overtake(decision.fence);
         return undefined;
       case 'REBOOTED':
         this.#report(failure, false);
         return this.#rebooted(failure);
       case 'START_OVER':
         this.#report(failure, false);
-        return verdict;
+        return decision;
       case 'END':
-        return this.#giveUp(failure, { kind: 'ENDED', outcome: verdict.outcome, failure });
+        return this.#giveUp(failure, { kind: 'ENDED', outcome: decision.outcome, failure });
       case 'RETRY':
-        if (this.#attempt >= this.#call.tries) return this.#giveUp(failure, this.#failed(failure));
-        this.#report(failure, this.#run.control.end === undefined);
-        return this.#pause(verdict.waitMs);
+        if (this.#attempt >= this.#call.maxAttempts) return this.#giveUp(failure, this.#failed(failure));
+        this.#report(failure, this.#run.cancellation.end === undefined);
+        return this.#backOff(decision.waitMs);
     }
   }
 
-  #judge(failure: CallFailure) {
+  #classifyFailure(failure: CallFailure) {
     const { session, task, clock } = this.#run;
-    this.#forgetAfter(failure);
+    this.#invalidateCacheAfter(failure);
     const isLocked = failure.kind === 'STATUS' && failure.reason === 'LOCKED';
     this.#lockedSince = isLocked ? (this.#lockedSince ?? clock.monotonic()) : undefined;
-    const verdict = judge(failure, {
+    const decision = classifyFailure(failure, {
       step: this.#call.step,
       hasNextToken: session.hasNextToken,
       atFirstFencedCall: session.atFirstFencedCall,
@@ -188,42 +193,42 @@ class Tries<T> {
       now: clock.now(),
       lockedForMs: clock.monotonic() - (this.#lockedSince ?? clock.monotonic()),
     });
-    if (this.#call.fenced && showsFenceTaken(failure)) session.fenceTaken();
-    return verdict;
+    if (this.#call.fenced && showsFenceAccepted(failure)) session.markFenceAccepted();
+    return decision;
   }
 
-  /** Whoever runs the node besides may have had it make other keys. */
-  #forgetAfter(failure: CallFailure): void {
-    if (outdatesFetched(failure)) this.#run.fetched = undefined;
+  /** Clears the cached node data if another provisioner may have made the node generate new keys. */
+  #invalidateCacheAfter(failure: CallFailure): void {
+    if (invalidatesCache(failure)) this.#run.fetched = undefined;
   }
 
-  /** No further try; but what the node may have done has to be known. */
+  /** Stops retrying, but first reconciles a lost reply. */
   async #giveUp(failure: CallFailure, end: CallEnd): Promise<CallResult<T> | undefined> {
     this.#report(failure, false);
     if (this.#lost === undefined) return end;
-    this.#otherwise = end;
-    return this.#pause(0);
+    this.#resultIfNotDone = end;
+    return this.#backOff(0);
   }
 
   async #rebooted(failure: CallFailure): Promise<CallResult<T>> {
-    const { settling, step } = this.#call;
+    const { reconciler, step } = this.#call;
     const message = showsAnotherCertificate(failure)
       ? 'another certificate is shown at its address: the node has rebooted, or somebody else is there'
       : 'the node has rebooted';
     const outcome: Outcome = { kind: 'SUPERSEDED', by: 'BOOT', message };
     const superseded: CallEnd = { kind: 'ENDED', outcome, failure };
-    if (settling === undefined) return superseded;
+    if (reconciler === undefined) return superseded;
     const into = showsAnotherCertificate(failure)
       ? ({ kind: 'UNKNOWN' } as const)
-      : await lookAfterReboot(this.#run, step);
-    return this.#settled(settling.decide({ kind: 'REBOOTED', into }, this.#sent)) ?? superseded;
+      : await inspectAfterReboot(this.#run, step);
+    return this.#resultOf(reconciler.decide({ kind: 'REBOOTED', into }, this.#sent)) ?? superseded;
   }
 
-  #settled(settlement: Settlement): CallResult<T> | undefined {
-    const { settling } = this.#call;
-    if (settlement.kind === 'END') return { kind: 'ENDED', outcome: settlement.outcome };
-    if (settlement.kind !== 'DONE' || settling === undefined) return undefined;
-    return { kind: 'REPLY', value: settling.done, tries: this.#attempt };
+  #resultOf(reconciliation: Reconciliation): CallResult<T> | undefined {
+    const { reconciler } = this.#call;
+    if (reconciliation.kind === 'END') return { kind: 'ENDED', outcome: reconciliation.outcome };
+    if (reconciliation.kind !== 'DONE' || reconciler === undefined) return undefined;
+    return { kind: 'REPLY', value: reconciler.done, tries: this.#attempt };
   }
 
   #failed(failure: CallFailure): CallEnd {
@@ -231,18 +236,20 @@ class Tries<T> {
   }
 
   #unsettled(lost: CallFailure): CallEnd {
-    const outcome = this.#call.settling?.unsettled(lost) ?? failedBy(lost, this.#call.step);
+    const outcome = this.#call.reconciler?.unsettled(lost) ?? failedBy(lost, this.#call.step);
     return { kind: 'ENDED', outcome, failure: lost };
   }
 
-  /** Waits for the next try: growing, jittered, and cut short when something happens to the run. */
-  async #pause(waitMs: number): Promise<undefined> {
+  /**
+   * Waits with jittered exponential backoff. A change in the run's cancellation state ends the wait early.
+   */
+  async #backOff(waitMs: number): Promise<undefined> {
     const { random } = this.#run;
     const wanted = Math.max(waitMs, backoffMs(this.#attempt, backoff, random));
-    const pause = Math.min(wanted, this.#run.control.timeLeftMs(this.#call.step) / 4);
+    const delayMs = Math.min(wanted, this.#run.cancellation.timeLeftMs(this.#call.step) / 4);
     this.#attempt += 1;
-    this.#run.progress.waitToRetry(this.#attempt, pause);
-    await wait(this.#run, pause);
+    this.#run.progress.waitToRetry(this.#attempt, delayMs);
+    await wait(this.#run, delayMs);
   }
 
   #report(failure: CallFailure, willRetry: boolean, prefix = ''): void {
@@ -265,7 +272,7 @@ function reasonOf(failure: CallFailure, step: StepName): string {
   return outcome.kind === 'FAILED' ? outcome.reason : '';
 }
 
-/** @returns an attempt that carries run, fence and proof as they are when it is made */
+/** Wraps a call so that each attempt uses the session's current fence and secret. */
 export function asCaller<T>(
   run: RunContext,
   call: (caller: Caller, limits: CallLimits) => Promise<T>,

@@ -1,50 +1,51 @@
-// What a failed call means for its run: the one place that knows which failures are tried again and which
-// end it (design, section 6). Pure; rpc.ts carries it out.
+// Pure functions that classify a failed node call: retry it, start the run over, or end the run.
 
 import { parseAgentReason } from '../../../../shared/grpc/reasons.js';
 import type { StepName } from '../../model/event.js';
 import type { CallCode, CallFailure } from '../../model/node-agent.js';
 import type { FailureReason, Outcome } from '../../model/outcome.js';
-import { greatestFence } from '../fences.js';
+import { maxFence } from '../fences.js';
 
-export type Verdict =
-  /** Worth another try, after at least `waitMs`. */
+export type RetryDecision =
+  /** Retry after at least `waitMs`. */
   | { readonly kind: 'RETRY'; readonly waitMs: number }
-  /** The node holds another secret: at once again with the next of the list. */
+  /** The node rejected the proof. Retry immediately with the next secret. */
   | { readonly kind: 'NEXT_TOKEN' }
-  /** An idle node was left to a fence that is ahead: at once again with this one. */
+  /** Take the node over from an abandoned higher fence. Retry immediately with `fence`. */
   | { readonly kind: 'OVERTAKE'; readonly fence: bigint }
-  /** Another boot answers. What that means depends on what was done to the one before. */
+  /** The node has rebooted. The outcome depends on the calls that reached the previous boot. */
   | { readonly kind: 'REBOOTED' }
-  /** What was fetched no longer holds: the run starts over, or ends so if it has already. */
+  /**
+   * The cached node data is invalid. Start over, or end with `outcome` if the run has already started over.
+   */
   | { readonly kind: 'START_OVER'; readonly outcome: Outcome }
   | { readonly kind: 'END'; readonly outcome: Outcome };
 
-export interface Circumstances {
+export interface RetryContext {
   readonly step: StepName;
   readonly hasNextToken: boolean;
   readonly atFirstFencedCall: boolean;
-  /** An operator wants a fence far ahead of the clock overtaken. */
+  /** True if an operator allows overtaking a fence that is far ahead of the clock. */
   readonly force: boolean;
   /** Wall clock, Unix milliseconds. */
   readonly now: number;
-  /** How long this call has met LOCKED. */
+  /** How long this call has been failing with LOCKED. */
   readonly lockedForMs: number;
 }
 
-/** RetryInfo beyond this defers the run; LOCKED is waited for so long altogether. */
-const longestWaitMs = 5_000;
+/** A longer RetryInfo delay defers the run. Also limits the total wait for a LOCKED node. */
+const maxWaitMs = 5_000;
 const idleBeforeOvertakenSeconds = 30;
 const farAheadMs = 24 * 3_600_000;
 
-/** How a run ends whose node says that it is in other hands. */
+/** The outcome if another provisioner has taken the node over. */
 export const takenOver: Outcome = {
   kind: 'SUPERSEDED',
   by: 'FENCE',
   message: 'another provisioner of this site runs the node with a higher fence',
 };
 
-/** How a run ends whose node says that it will be gone in a moment, and not by this run. */
+/** The outcome if the node is stopping or restarting for a reason other than this run. */
 export const aboutToStop: Outcome = {
   kind: 'DEFERRED',
   by: 'NODE',
@@ -52,9 +53,9 @@ export const aboutToStop: Outcome = {
   retryAfterMs: undefined,
 };
 
-const superseded: Verdict = { kind: 'END', outcome: takenOver };
+const superseded: RetryDecision = { kind: 'END', outcome: takenOver };
 
-/** True where the call may have had its effect all the same. */
+/** Returns true if the call may have taken effect despite the failure. */
 export function mayHaveHadEffect(failure: CallFailure): boolean {
   switch (failure.kind) {
     case 'NOT_SENT':
@@ -68,30 +69,30 @@ export function mayHaveHadEffect(failure: CallFailure): boolean {
   }
 }
 
-/** True where the node had taken the run's fence before it failed the call. */
-export function showsFenceTaken(failure: CallFailure): boolean {
+/** Returns true if the failure shows that the node accepted the run's fence. */
+export function showsFenceAccepted(failure: CallFailure): boolean {
   if (failure.kind !== 'STATUS') return failure.kind !== 'NOT_SENT';
   return ['ARGUMENT_INVALID', 'KEY_CHANGED', 'PROVISIONING_ENABLED'].includes(failure.reason);
 }
 
-/** True where who answers is not the boot that the run is for: a certificate is made anew with each boot. */
+/** Returns true if the certificate did not match. Each boot has its own, so the run's boot did not answer. */
 export function showsAnotherCertificate(failure: CallFailure): boolean {
   return failure.kind === 'NOT_SENT' && failure.anotherCertificate === true;
 }
 
-/** True where the failure says that what was fetched from the node may no longer hold. */
-export function outdatesFetched(failure: CallFailure): boolean {
+/** Returns true if the failure may invalidate the cached node data. */
+export function invalidatesCache(failure: CallFailure): boolean {
   return failure.kind === 'STATUS' && ['KEY_CHANGED', 'STALE_FENCE', 'LOCKED'].includes(failure.reason);
 }
 
-/** True where the failure is of what the node was asked to do, and does not say who it is or in whose hands. */
-export function isOfTheCall(failure: CallFailure): boolean {
+/** Returns true if the operation itself failed, as opposed to a check of identity, state or ownership. */
+export function isOperationFailure(failure: CallFailure): boolean {
   if (failure.kind !== 'STATUS') return true;
   const reason = parseAgentReason(failure.reason);
   return reason === undefined || reason === 'ARGUMENT_INVALID' || failure.reason === 'STORAGE_FAILED';
 }
 
-/** True where the same call may work a moment later. */
+/** Returns true if a retry may succeed. */
 export function isTransient(failure: CallFailure): boolean {
   if (failure.kind === 'NOT_SENT') return isTransientCode(failure.code);
   if (failure.kind !== 'STATUS') return false;
@@ -104,10 +105,10 @@ function isTransientCode(code: CallCode): boolean {
   return code === 'UNAVAILABLE' || code === 'DEADLINE_EXCEEDED' || code === 'UNKNOWN' || code === 'INTERNAL';
 }
 
-/** @returns what follows from a failed attempt; whether tries are left is the caller's to see */
-export function judge(failure: CallFailure, circumstances: Circumstances): Verdict {
-  const { step, hasNextToken, lockedForMs } = circumstances;
-  const failed: Verdict = { kind: 'END', outcome: failedBy(failure, step) };
+/** Decides how to handle a failed attempt. The caller enforces the attempt limit. */
+export function classifyFailure(failure: CallFailure, context: RetryContext): RetryDecision {
+  const { step, hasNextToken, lockedForMs } = context;
+  const failed: RetryDecision = { kind: 'END', outcome: failedBy(failure, step) };
   if (showsAnotherCertificate(failure)) return { kind: 'REBOOTED' };
   if (failure.kind !== 'STATUS') return isTransient(failure) ? { kind: 'RETRY', waitMs: 0 } : failed;
   switch (failure.reason) {
@@ -116,33 +117,33 @@ export function judge(failure: CallFailure, circumstances: Circumstances): Verdi
     case 'PROOF_INVALID':
       return hasNextToken ? { kind: 'NEXT_TOKEN' } : failed;
     case 'STALE_FENCE':
-      return judgeStaleFence(failure.metadata, circumstances);
+      return classifyStaleFence(failure.metadata, context);
     case 'STOPPING':
       return { kind: 'END', outcome: aboutToStop };
     case 'KEY_CHANGED':
-      // What is committed is not taken back by starting over.
+      // At RESTART the configuration is already committed, and starting over would not undo that.
       return step === 'RESTART' ? failed : { kind: 'START_OVER', outcome: failedBy(failure, step) };
   }
   if (!isTransient(failure)) return failed;
   const waitMs = failure.retryAfterMs ?? 0;
-  // A configured node that answers is not left without its restart.
-  if (waitMs > longestWaitMs && step !== 'RESTART') {
+  // RESTART is never deferred, so that a reachable node is not left configured but not restarted.
+  if (waitMs > maxWaitMs && step !== 'RESTART') {
     const message = describe(failure);
     return { kind: 'END', outcome: { kind: 'DEFERRED', by: 'NODE', message, retryAfterMs: waitMs } };
   }
-  if (failure.reason === 'LOCKED' && lockedForMs + waitMs > longestWaitMs) return failed;
-  return { kind: 'RETRY', waitMs: Math.min(waitMs, longestWaitMs) };
+  if (failure.reason === 'LOCKED' && lockedForMs + waitMs > maxWaitMs) return failed;
+  return { kind: 'RETRY', waitMs: Math.min(waitMs, maxWaitMs) };
 }
 
-function judgeStaleFence(
+function classifyStaleFence(
   metadata: Readonly<Record<string, string>>,
-  { atFirstFencedCall, force, now }: Circumstances,
-): Verdict {
+  { atFirstFencedCall, force, now }: RetryContext,
+): RetryDecision {
   const seen = /^\d{1,19}$/.test(metadata.fence ?? '') ? BigInt(metadata.fence ?? '') : undefined;
   const idle = /^\d{1,12}(?:\.\d+)?$/.test(metadata.idle_seconds ?? '') ? Number(metadata.idle_seconds) : 0;
   if (!atFirstFencedCall || seen === undefined) return superseded;
   const farAhead = seen > BigInt(Math.trunc(now)) + BigInt(farAheadMs);
-  if (seen >= greatestFence || (farAhead && !force)) {
+  if (seen >= maxFence || (farAhead && !force)) {
     const message = `the node has seen fence ${seen}, more than a day ahead of the clock`;
     return { kind: 'END', outcome: { kind: 'FAILED', reason: 'FENCE_AHEAD', message } };
   }
@@ -150,7 +151,7 @@ function judgeStaleFence(
   return superseded;
 }
 
-/** The outcome of a run that a failed call ends. */
+/** Returns the FAILED outcome for a call failure. */
 export function failedBy(failure: CallFailure, step: StepName): Outcome {
   return { kind: 'FAILED', reason: failureReason(failure, step), message: describe(failure) };
 }
@@ -179,7 +180,7 @@ function failureReason(failure: CallFailure, step: StepName): FailureReason {
   return step === 'IDENTIFY' && unanswered ? 'UNREACHABLE' : 'RPC_FAILED';
 }
 
-/** A failure in words, for people. */
+/** Returns a human-readable description of the failure. */
 export function describe(failure: CallFailure): string {
   return failure.kind === 'STATUS' || failure.kind === 'NOT_SENT'
     ? `${failure.code}: ${failure.message}`

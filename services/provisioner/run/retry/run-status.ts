@@ -1,4 +1,4 @@
-// Asks a node what became of a call whose reply was lost. What its answer means is settle.ts's matter.
+// Queries a node's run status after a lost reply or a reboot.
 
 import type { AgentReason } from '../../../../shared/grpc/reasons.js';
 import type { StepName } from '../../model/event.js';
@@ -10,34 +10,34 @@ import {
   type NodeDescription,
   type RunStatus,
 } from '../../model/node-agent.js';
-import { known, type RunContext } from '../run-context.js';
+import { type RunContext, required } from '../run-context.js';
 import type { Session } from '../session.js';
 import { type Attempt, attemptOnce } from './attempt.js';
 import type { AfterReboot, StatusAnswer } from './reconcile.js';
 import { showsAnotherCertificate } from './retry-policy.js';
 
-/** Asks once what became of the run's calls. */
-export async function askRunStatus(
+/** Queries the run's status once. */
+export async function queryRunStatus(
   run: RunContext,
   step: StepName,
-): Promise<StatusAnswer | { readonly kind: 'CUT' }> {
-  const answer = await ask(run, step, known(run.node, 'the node'));
+): Promise<StatusAnswer | { readonly kind: 'ABORTED' }> {
+  const answer = await query(run, step, required(run.node, 'the node'));
   switch (answer.kind) {
-    case 'CUT':
+    case 'ABORTED':
       return answer;
     case 'REPLY':
       return { kind: 'STATUS', status: answer.value };
     case 'FAILED':
-      // A connection that is pinned to the boot before does not reach this one.
+      // The connection is pinned to the previous boot's certificate, so it cannot query the new boot.
       if (showsAnotherCertificate(answer.failure)) return { kind: 'REBOOTED', into: { kind: 'UNKNOWN' } };
       return isRefusedWith(answer.failure, 'REBOOTED')
-        ? { kind: 'REBOOTED', into: await lookAfterReboot(run, step) }
+        ? { kind: 'REBOOTED', into: await inspectAfterReboot(run, step) }
         : { kind: 'FAILED', failure: answer.failure };
   }
 }
 
-/** Finds out in what state another boot of the run's node is. */
-export async function lookAfterReboot(run: RunContext, step: StepName): Promise<AfterReboot> {
+/** Determines the state of the run's node after a reboot. */
+export async function inspectAfterReboot(run: RunContext, step: StepName): Promise<AfterReboot> {
   const unknown: AfterReboot = { kind: 'UNKNOWN' };
   const options = {
     step,
@@ -50,13 +50,13 @@ export async function lookAfterReboot(run: RunContext, step: StepName): Promise<
   const node = identified.value;
   if (node.identity !== run.task.node.identity || node.bootId === run.session.bootId) return unknown;
   if (node.provisioning) return { kind: 'PROVISIONING' };
-  const answer = await ask(run, step, node);
+  const answer = await query(run, step, node);
   if (answer.kind !== 'REPLY' || answer.value.stage !== 'CONFIRMED') return unknown;
   return { kind: 'CONFIRMED', configurationDigest: answer.value.configurationDigest };
 }
 
 /**
- * Asks about the session's run, with each secret of the list until one fits.
+ * Calls GetRunStatus for the session's run, trying each secret until the node accepts one.
  *
  * @throws NodeCallError; the signal's reason
  */
@@ -76,8 +76,8 @@ export async function getRunStatus(
   }
 }
 
-function ask(run: RunContext, step: StepName, node: NodeDescription): Promise<Attempt<RunStatus>> {
-  // Not cut off by an interruption: the answer decides how the run ends.
+function query(run: RunContext, step: StepName, node: NodeDescription): Promise<Attempt<RunStatus>> {
+  // `hasEffects` keeps an interruption from aborting the query, whose answer decides the outcome.
   const options = {
     step,
     rpc: 'GetRunStatus',

@@ -1,27 +1,27 @@
-// The helper: the site's own program decides what becomes of the node (design, section 7).
+// HELPER step: calls the site's helper, which decides the node's configuration.
 
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
 import { deferralOf } from '../decision.js';
 import { cancelledByBreaker } from '../helper-breaker.js';
-import { failStep, known, type RunContext, type StepResult } from '../run-context.js';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 
 export async function askHelper(run: RunContext): Promise<StepResult> {
-  const { control, clock, progress, breaker } = run;
+  const { cancellation, clock, progress, breaker } = run;
   const { runId } = run.session;
   if (!breaker.allowsCall(runId)) return { kind: 'ENDED', outcome: cancelledByBreaker };
-  control.markHelperNeeded();
+  cancellation.markHelperNeeded();
   const startedAt = clock.monotonic();
   const aborter = new AbortController();
-  const off = control.onChange(() => {
-    if (control.end !== undefined) aborter.abort();
+  const off = cancellation.onChange(() => {
+    if (cancellation.end !== undefined) aborter.abort();
   });
-  // A busy helper is not the node's fault: waiting for a slot does not count.
-  control.pauseTimeout();
+  // Waiting for a helper slot is not the node's fault, so it does not count towards the run timeout.
+  cancellation.pauseTimeout();
   progress.waitForHelperSlot();
   try {
     run.reply = await run.helper.ask(inputOf(run), aborter.signal, {
       onStart: () => {
-        control.resumeTimeout();
+        cancellation.resumeTimeout();
         progress.waitForHelper();
       },
     });
@@ -32,14 +32,14 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
       failStep(run, 'HELPER', failure, clock.monotonic() - startedAt);
       return { kind: 'ENDED', outcome: breaker.failed(runId, failure) };
     }
-    if (control.end === undefined) throw error;
-    return { kind: 'ENDED', outcome: control.end };
+    if (cancellation.end === undefined) throw error;
+    return { kind: 'ENDED', outcome: cancellation.end };
   } finally {
-    control.resumeTimeout();
+    cancellation.resumeTimeout();
     progress.clearWait();
     off();
   }
-  control.markHelperDone();
+  cancellation.markHelperDone();
   breaker.answered();
   return decided(run.reply);
 }
@@ -49,13 +49,13 @@ function inputOf({ task, node, csr, key, inventory, token }: RunContext): Helper
     identity: task.node.identity,
     csr,
     key,
-    inventory: known(inventory, 'the inventory'),
+    inventory: required(inventory, 'the inventory'),
     claimsJson: token?.claims.forHelperJson,
-    nodeSupportsFiles: known(node, 'the node').features.files,
+    nodeSupportsFiles: required(node, 'the node').features.files,
   };
 }
 
-/** `defer` beats `shutdown`. */
+/** `defer` takes precedence over `shutdown`. */
 function decided(reply: HelperReply): StepResult {
   const deferral = deferralOf(reply);
   if (deferral === undefined) return { kind: 'COMPLETED', tries: 1 };

@@ -1,18 +1,18 @@
-// Configure: everything that the node needs, in one call. With its first attempt the run passes the point of
-// no return (design, section 6).
+// CONFIGURE step: sends the whole configuration in one call. The first attempt is the run's point of no
+// return.
 
 import { type Caller, type CallLimits, NodeCallError } from '../../model/node-agent.js';
 import { configurationDigestOf } from '../../node-client/convert.js';
 import { configurationFrom } from '../configuration.js';
 import { configurationRefusal } from '../decision.js';
-import { settleConfigure } from '../retry/reconcile.js';
+import { reconcileConfigure } from '../retry/reconcile.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { describe } from '../retry/retry-policy.js';
-import { failStep, known, type RunContext, type StepResult } from '../run-context.js';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 
-export async function configure(run: RunContext, tries: number): Promise<StepResult> {
-  const reply = known(run.reply, 'the helper’s reply');
-  const refusal = configurationRefusal(reply, known(run.node, 'the node').features.files);
+export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const reply = required(run.reply, 'the helper’s reply');
+  const refusal = configurationRefusal(reply, required(run.node, 'the node').features.files);
   if (refusal !== undefined) return failStep(run, 'CONFIGURE', refusal, 0);
   const configuration = configurationFrom({
     reply,
@@ -23,7 +23,7 @@ export async function configure(run: RunContext, tries: number): Promise<StepRes
   const digest = configurationDigestOf(configuration);
   run.configurationDigest = digest;
   run.confirmations.expect({ node: run.task.node, runId: run.session.runId, configurationDigest: digest });
-  run.control.passPointOfNoReturn();
+  run.cancellation.passPointOfNoReturn();
 
   const attempt = async (caller: Caller, limits: CallLimits) => {
     const committed = await run.agent.configure(caller, configuration, limits);
@@ -34,20 +34,20 @@ export async function configure(run: RunContext, tries: number): Promise<StepRes
   };
   const result = await callNode(run, {
     step: 'CONFIGURE',
-    tries,
+    maxAttempts,
     timeoutMs: run.settings.rpcTimeoutMs,
     fenced: true,
     attempt: asCaller(run, attempt),
-    settling: {
+    reconciler: {
       done: undefined,
-      decide: (answer) => settleConfigure(answer, digest),
+      decide: (answer) => reconcileConfigure(answer, digest),
       unsettled: (lost) => {
         run.configured = 'PERHAPS_CONFIGURED';
         return { kind: 'FAILED', reason: 'RPC_FAILED', message: describe(lost) };
       },
     },
   });
-  if (result.kind === 'START_OVER') run.control.turnBack();
+  if (result.kind === 'START_OVER') run.cancellation.revertPointOfNoReturn();
   if (result.kind !== 'REPLY') return result;
   run.configured = 'CONFIGURED';
   return { kind: 'COMPLETED', tries: result.tries };

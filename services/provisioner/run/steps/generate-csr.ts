@@ -1,24 +1,24 @@
-// GenerateCsr: the node asks for a certificate, in its own name and no other. Made anew in every run: what an earlier
-// one has may have been signed already.
+// GENERATE_CSR step: fetches a certificate signing request and checks that it names only this node. The
+// request is never cached, because an earlier one may already have been signed.
 
 import { checkCsr } from '../../enrolment/csr.js';
 import { CsrError } from '../../enrolment/request/csr-error.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
 import { failStep, type RunContext, type StepResult } from '../run-context.js';
 
-export async function generateCsr(run: RunContext, tries: number): Promise<StepResult> {
+export async function generateCsr(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const startedAt = run.clock.monotonic();
   const { identity } = run.task.node;
   const result = await callNode(run, {
     step: 'GENERATE_CSR',
-    tries,
+    maxAttempts,
     timeoutMs: run.settings.rpcTimeoutMs,
     fenced: true,
     attempt: asCaller(run, (caller, limits) => run.agent.generateCsr(caller, identity, limits)),
   });
   if (result.kind !== 'REPLY') return result;
   try {
-    // What the node says of its key beside the request is not taken.
+    // Use the public key in the request, not the one that the node sent alongside it.
     const { publicKeyPem } = checkCsr(result.value.csrPem, identity, run.enrolment.denyList);
     run.csr = { ...result.value, publicKeyPem };
   } catch (error) {

@@ -1,24 +1,24 @@
-// GenerateEd25519Key: the node makes its key and shows, with a signature over a challenge that is good for nothing
-// else, that it holds it (design, section 3).
+// GENERATE_KEY step: the node generates an ed25519 key and proves possession by signing a single-purpose
+// challenge.
 
 import { verifyChallenge } from '../../../../shared/trust/challenge.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
-import { failStep, keep, type RunContext, type StepResult } from '../run-context.js';
+import { cacheFetched, failStep, type RunContext, type StepResult } from '../run-context.js';
 
-export async function generateKey(run: RunContext, tries: number): Promise<StepResult> {
-  const held = run.fetched?.key;
-  if (held !== undefined) {
-    run.key = held;
+export async function generateKey(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const cached = run.fetched?.key;
+  if (cached !== undefined) {
+    run.key = cached;
     return { kind: 'SKIPPED' };
   }
   const startedAt = run.clock.monotonic();
   const result = await callNode(run, {
     step: 'GENERATE_KEY',
-    tries,
+    maxAttempts,
     timeoutMs: run.settings.rpcTimeoutMs,
     fenced: true,
     attempt: asCaller(run, async (caller, limits) => {
-      // Of this attempt alone: an answer to an earlier one is no answer to it.
+      // Each attempt has a new nonce, so that an earlier reply cannot be replayed.
       const nonce = run.newNonce();
       return { nonce, key: await run.agent.generateKey(caller, nonce, limits) };
     }),
@@ -32,6 +32,6 @@ export async function generateKey(run: RunContext, tries: number): Promise<StepR
     return failStep(run, 'GENERATE_KEY', outcome, run.clock.monotonic() - startedAt);
   }
   run.key = key;
-  keep(run, { key });
+  cacheFetched(run, { key });
   return { kind: 'COMPLETED', tries: result.tries };
 }

@@ -1,26 +1,25 @@
-// GetInventory: facts about the node, for the helper. What an earlier run fetched from the same boot serves
-// as long as it is young.
+// GET_INVENTORY step: fetches the node's facts for the helper, unless a cached inventory is still fresh.
 
 import { inventoryTtlIntervals } from '../../model/inventory.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
-import { keep, type RunContext, type StepResult } from '../run-context.js';
+import { cacheFetched, type RunContext, type StepResult } from '../run-context.js';
 
-export async function getInventory(run: RunContext, tries: number): Promise<StepResult> {
-  const held = run.fetched?.inventory;
-  const servesMs = inventoryTtlIntervals * run.intervalMs();
-  if (held !== undefined && run.clock.monotonic() - held.fetchedAt < servesMs) {
-    run.inventory = held.value;
+export async function getInventory(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const cached = run.fetched?.inventory;
+  const ttlMs = inventoryTtlIntervals * run.intervalMs();
+  if (cached !== undefined && run.clock.monotonic() - cached.fetchedAt < ttlMs) {
+    run.inventory = cached.value;
     return { kind: 'SKIPPED' };
   }
   const result = await callNode(run, {
     step: 'GET_INVENTORY',
-    tries,
+    maxAttempts,
     timeoutMs: run.settings.rpcTimeoutMs,
     fenced: true,
     attempt: asCaller(run, (caller, limits) => run.agent.getInventory(caller, limits)),
   });
   if (result.kind !== 'REPLY') return result;
   run.inventory = result.value;
-  keep(run, { inventory: { value: result.value, fetchedAt: run.clock.monotonic() } });
+  cacheFetched(run, { inventory: { value: result.value, fetchedAt: run.clock.monotonic() } });
   return { kind: 'COMPLETED', tries: result.tries };
 }

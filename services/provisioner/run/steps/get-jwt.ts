@@ -1,23 +1,23 @@
-// GetJwt: the node's provisioning token, which has to be one of the site and to hold the secret that the run has
-// shown itself with (design, section 8); and the public key to encrypt to.
+// GET_JWT step: fetches the node's provisioning token and X25519 public key. The token must be signed by the
+// site and contain the secret that the run's proof used.
 
 import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { TrustError } from '../../../../shared/trust/trust-error.js';
 import type { FailureReason } from '../../model/outcome.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
-import { failStep, keep, known, type RunContext, type StepResult } from '../run-context.js';
+import { cacheFetched, failStep, type RunContext, required, type StepResult } from '../run-context.js';
 
-export async function getJwt(run: RunContext, tries: number): Promise<StepResult> {
-  const held = run.fetched?.token;
-  if (held !== undefined && !hasExpired(held.claims, seconds(run))) {
-    run.token = held;
+export async function getJwt(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const cached = run.fetched?.token;
+  if (cached !== undefined && !hasExpired(cached.claims, seconds(run))) {
+    run.token = cached;
     return { kind: 'SKIPPED' };
   }
   const startedAt = run.clock.monotonic();
   const result = await callNode(run, {
     step: 'GET_JWT',
-    tries,
+    maxAttempts,
     timeoutMs: run.settings.rpcTimeoutMs,
     fenced: true,
     attempt: asCaller(run, (caller, limits) => run.agent.getJwt(caller, limits)),
@@ -33,13 +33,13 @@ export async function getJwt(run: RunContext, tries: number): Promise<StepResult
     return refuse('SECRET_MISMATCH', mismatchOf(claims.secret, run.session.secret));
   }
   run.token = { claims, ecdhPublic };
-  keep(run, { token: run.token });
+  cacheFetched(run, { token: run.token });
   return { kind: 'COMPLETED', tries: result.tries };
 }
 
 async function verified(run: RunContext, jwt: Secret): Promise<ProvisioningClaims | TrustError> {
   try {
-    return await known(run.enrolment.tokens, 'what verifies tokens').verify(jwt.reveal(), seconds(run));
+    return await required(run.enrolment.tokens, 'what verifies tokens').verify(jwt.reveal(), seconds(run));
   } catch (error) {
     if (error instanceof TrustError) return error;
     throw error;

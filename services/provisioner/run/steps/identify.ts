@@ -1,5 +1,5 @@
-// Step 1: who answers at the node's address, and in what state. What it says is the truth, whatever the
-// sighting said (design, sections 5 and 6).
+// IDENTIFY step: checks the node's identity, provisioning mode and features. The boot ID in the reply takes
+// precedence over the one in the sighting.
 
 import type { NodeDescription } from '../../model/node-agent.js';
 import type { Outcome } from '../../model/outcome.js';
@@ -7,11 +7,11 @@ import { callNode } from '../retry/retry-loop.js';
 import type { Fetched } from '../run.js';
 import { failStep, type RunContext, type StepResult } from '../run-context.js';
 
-export async function identify(run: RunContext, tries: number): Promise<StepResult> {
+export async function identify(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const startedAt = run.clock.monotonic();
   const result = await callNode(run, {
     step: 'IDENTIFY',
-    tries,
+    maxAttempts,
     timeoutMs: run.settings.identifyTimeoutMs,
     fenced: false,
     attempt: (limits) => run.agent.identify(limits),
@@ -20,13 +20,13 @@ export async function identify(run: RunContext, tries: number): Promise<StepResu
   const refusal = check(run, result.value);
   if (refusal !== undefined) return failStep(run, 'IDENTIFY', refusal, run.clock.monotonic() - startedAt);
   run.node = result.value;
-  run.session.meet(result.value);
-  if (!isOfBoot(run.fetched, run)) run.fetched = undefined;
+  run.session.setNode(result.value);
+  if (!isFromSameBoot(run.fetched, run)) run.fetched = undefined;
   return { kind: 'COMPLETED', tries: result.tries };
 }
 
-/** Whether what was fetched is of the boot that answers: the same id, on the same certificate. */
-function isOfBoot(fetched: Fetched | undefined, { node, task }: RunContext): boolean {
+/** Returns true if the cached data has the boot ID and certificate of the node that answered. */
+function isFromSameBoot(fetched: Fetched | undefined, { node, task }: RunContext): boolean {
   return fetched?.bootId === node?.bootId && fetched?.certificateSha256 === task.node.certificateSha256;
 }
 

@@ -1,5 +1,5 @@
-// Credentials: what is minted and encrypted for a node, once in each pass, so that all attempts of Configure send the
-// same. While nothing can sign, the run waits: that is no fault of its node (design, sections 6 and 8).
+// CREDENTIALS step: signs the server token and encrypts the helper's key, once per pass so that Configure
+// retries are identical. If signing is unavailable, the run waits instead of failing the node.
 
 import { encryptKey, newX25519Pair, sharedSecret } from '../../../../shared/trust/key-transfer.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
@@ -7,22 +7,22 @@ import type { ServerTokenIssuer } from '../../../../shared/trust/server-token.js
 import type { FailureReason } from '../../model/outcome.js';
 import type { EncryptedKey } from '../configuration.js';
 import { decideCredentials } from '../decision.js';
-import { failStep, known, type RunContext, type StepResult } from '../run-context.js';
-import { unlessOver, wait } from '../wait.js';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { unlessCancelled, wait } from '../wait.js';
 
-const askAgainMs = 1_000;
+const pollIntervalMs = 1_000;
 
 export async function makeCredentials(run: RunContext): Promise<StepResult> {
-  const { clock, control, settings } = run;
+  const { clock, cancellation, settings } = run;
   const issuer = settings.features.ed25519 ? await usableIssuer(run) : undefined;
-  if (control.end !== undefined) return { kind: 'ENDED', outcome: control.end };
+  if (cancellation.end !== undefined) return { kind: 'ENDED', outcome: cancellation.end };
   const startedAt = clock.monotonic();
   const fail = (reason: FailureReason, message: string) =>
     failStep(run, 'CREDENTIALS', { kind: 'FAILED', reason, message }, clock.monotonic() - startedAt);
 
-  // Only now: what the helper wants may be meant from now on.
+  // Read the clock after the wait, because the helper's expiry may be relative to now.
   const now = Math.floor(clock.now() / 1000);
-  const decided = decideCredentials(known(run.reply, 'the helper’s reply'), {
+  const decided = decideCredentials(required(run.reply, 'the helper’s reply'), {
     identity: run.task.node.identity,
     features: settings.features,
     publicKey: run.key && Buffer.from(run.key.publicKey).toString('hex'),
@@ -34,7 +34,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
   let serverJwt = '';
   if (decided.server !== undefined) {
     try {
-      serverJwt = await known(issuer, 'what signs').mint(decided.server.claims, now);
+      serverJwt = await required(issuer, 'what signs').mint(decided.server.claims, now);
     } catch (error) {
       return fail('SIGNING_FAILED', error instanceof Error ? error.message : String(error));
     }
@@ -43,7 +43,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
   return { kind: 'COMPLETED', tries: 1 };
 }
 
-/** @returns what encrypts a key so that only the node can read it; it throws TrustError */
+/** Returns a function that encrypts a key for the node, or throws TrustError. */
 export function encryptFor(nodeEcdhPublic: Uint8Array): (key: Secret) => EncryptedKey {
   return (key) => {
     const ours = newX25519Pair();
@@ -52,28 +52,28 @@ export function encryptFor(nodeEcdhPublic: Uint8Array): (key: Secret) => Encrypt
   };
 }
 
-/** Waits until something can sign. @returns undefined where the run has to end */
+/** Waits until the signing credentials are usable. Returns undefined if the run must end first. */
 async function usableIssuer(run: RunContext): Promise<ServerTokenIssuer | undefined> {
-  const { control, log, task, session, progress } = run;
-  const signing = known(run.enrolment.signing, 'what signs');
-  let said = '';
-  control.pauseTimeout();
+  const { cancellation, log, task, session, progress } = run;
+  const signing = required(run.enrolment.signing, 'what signs');
+  let loggedReason = '';
+  cancellation.pauseTimeout();
   try {
     for (;;) {
-      // A disk that does not answer must not hold a run that has to end.
-      const state = await unlessOver(run, signing.current());
+      // A hung disk must not block a cancelled run.
+      const state = await unlessCancelled(run, signing.current());
       if (state === undefined) return undefined;
       if (state.kind === 'USABLE') return state.issuer;
       progress.waitForCredentials(`${state.setting} ${state.why}`);
-      if (state.why !== said) {
+      if (state.why !== loggedReason) {
         const fields = { identity: task.node.identity, run_id: session.runId, step: 'CREDENTIALS' } as const;
         log.info(fields, `waits for signing credentials: ${state.setting} ${state.why}`);
-        said = state.why;
+        loggedReason = state.why;
       }
-      await wait(run, askAgainMs);
+      await wait(run, pollIntervalMs);
     }
   } finally {
     progress.clearWait();
-    control.resumeTimeout();
+    cancellation.resumeTimeout();
   }
 }

@@ -1,22 +1,21 @@
-// Restart: the node leaves provisioning mode with what it was sent. A configured node that answers is never
-// left without it.
+// RESTART step: restarts the node into its new configuration. Always attempted after a successful Configure.
 
-import { settleRestart } from '../retry/reconcile.js';
+import { reconcileRestart } from '../retry/reconcile.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
-import { known, type RunContext, type StepResult } from '../run-context.js';
+import { type RunContext, required, type StepResult } from '../run-context.js';
 
-export async function restart(run: RunContext, tries: number): Promise<StepResult> {
-  const configurationDigest = known(run.configurationDigest, 'the configuration');
+export async function restart(run: RunContext, maxAttempts: number): Promise<StepResult> {
+  const configurationDigest = required(run.configurationDigest, 'the configuration');
   const { restartSplayMs, rpcTimeoutMs } = run.settings;
   const result = await callNode(run, {
     step: 'RESTART',
-    tries,
+    maxAttempts,
     timeoutMs: rpcTimeoutMs,
     fenced: true,
     attempt: asCaller(run, (caller, limits) => run.agent.restart(caller, restartSplayMs, limits)),
-    settling: {
+    reconciler: {
       done: undefined,
-      decide: (answer, sent) => settleRestart(answer, { configurationDigest, sent }),
+      decide: (answer, sent) => reconcileRestart(answer, { configurationDigest, sent }),
       unsettled: () => ({ kind: 'PROVISIONED', unsettled: true }),
     },
   });
