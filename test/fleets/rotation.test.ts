@@ -57,7 +57,7 @@ class Rotations {
     const { pair, token } = this.#issuer.next();
     const { jwt_signing_key: key, jwt_signing_token: chain } = this.#issuer.paths;
     await this.#provisioner.untilSaid(cannotSign, () =>
-      this.#provisioner.untilSaid('waits for signing credentials', () => replaceFile(key, pair.seed)),
+      this.#provisioner.untilSaid('waiting for signing credentials', () => replaceFile(key, pair.seed)),
     );
     await this.#provisioner.untilSaid(canSign, () => replaceFile(chain, token));
   }

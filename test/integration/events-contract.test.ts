@@ -165,7 +165,7 @@ describe('WatchEvents', () => {
     log.append(plain(1));
     const unreadable = {
       code: status.UNAVAILABLE,
-      details: 'the event log cannot be read at this moment: try again',
+      details: 'the event log is temporarily unreadable; try again',
     };
     expect(await watch.ended).toMatchObject(unreadable);
     await expect(client.list()).rejects.toMatchObject(unreadable);

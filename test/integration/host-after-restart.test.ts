@@ -61,6 +61,6 @@ it('the event log tells what was before the provisioner, and how it was with its
   const nobody = call('GetHost', { identity: 'nobody.example.net' });
   await expect(nobody).rejects.toMatchObject({
     code: status.NOT_FOUND,
-    message: expect.stringContaining('the event log has nothing of it'),
+    message: expect.stringContaining('is not in the event log'),
   });
 });

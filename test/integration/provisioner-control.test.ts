@@ -54,9 +54,9 @@ describe('ProvisionHost and ReprovisionHost', () => {
     await expect.poll(() => metric(app, 'runs_total', 'PROVISIONED'), { timeout: 20_000 }).toBe(2);
     const said = site.lines.filter(({ by }) => by === '127.0.0.1').map(({ msg }) => msg);
     expect(said).toEqual([
-      'host is to be provisioned, as an operator wants',
-      'node goes back into provisioning mode, as an operator wants',
-      'host is to be provisioned, as an operator wants',
+      'provisioning requested by an operator',
+      'node returned to provisioning mode by an operator',
+      'provisioning requested by an operator',
     ]);
   });
 
@@ -153,7 +153,7 @@ describe('ReleaseHost', () => {
       code: status.NOT_FOUND,
       reason: 'HOST_NOT_FOUND',
     });
-    await site.line(({ msg, identity }) => msg.startsWith('host is released') && identity === late.identity);
+    await site.line(({ msg, identity }) => msg.startsWith('host released by') && identity === late.identity);
   });
 
   it('releases a host that is held, so that its next sighting admits it', async () => {
@@ -200,7 +200,7 @@ echo '{"Configuration": {"a": "b"}, "key": "s3cret key", "ca": "CA", "extra": 1,
     expect(JSON.stringify(site.lines)).not.toContain('s3cret');
     expect(await metric(app, 'helper_duration_seconds_count')).toBe(0);
     expect(await metric(app, 'runs_total')).toBe(0);
-    await site.line(({ msg, by }) => msg.startsWith('the helper was tried out') && by === '127.0.0.1');
+    await site.line(({ msg, by }) => msg.startsWith('helper tested by') && by === '127.0.0.1');
   });
 
   it('tells how a helper fails', async () => {

@@ -376,7 +376,7 @@ describe('GetHost', () => {
     await expect(call('GetHost', { identity: 'nobody.example.net' })).rejects.toMatchObject({
       code: status.NOT_FOUND,
       reason: 'HOST_NOT_FOUND',
-      message: expect.stringMatching(/nobody\.example\.net.*ask discovery.*paused/),
+      message: expect.stringMatching(/nobody\.example\.net.*slipway nodes.*paused/),
     });
     for (const identity of ['', 'a b']) {
       await expect(call('GetHost', { identity })).rejects.toMatchObject({

@@ -200,7 +200,7 @@ describe('credentials that change while nodes are provisioned', () => {
     }
     for (const { identity } of [node, other]) {
       const line = await site.line(
-        (line) => line.identity === identity && line.msg.startsWith('waits for signing'),
+        (line) => line.identity === identity && line.msg.startsWith('waiting for signing'),
       );
       expect(line.msg).toContain(file('signing.jwt'));
     }

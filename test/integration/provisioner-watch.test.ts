@@ -87,7 +87,7 @@ describe('the watch of a discovery service', () => {
     await node.called('Restart');
     expect(await metric(app, 'sightings_total', 'INVALID')).toBe(4);
     expect(await metric(app, 'discovery_connected')).toBe(1);
-    expect(site.lines.filter(({ msg }) => msg.includes('passed over'))).toHaveLength(1);
+    expect(site.lines.filter(({ msg }) => msg.includes('skipped an invalid event'))).toHaveLength(1);
   });
 
   it('is what the service is ready by', async () => {
@@ -178,7 +178,7 @@ it('a service that takes the connection and says nothing is given up, and its so
   socket.on('error', () => {});
   const closed = new Promise((resolve) => socket.resume().once('close', resolve));
   await clock.advance(10_000);
-  expect(await lost).toBe('it did not answer within 10s');
+  expect(await lost).toBe('no response within 10s');
   await closed;
 });
 

@@ -53,7 +53,7 @@ describe('slipway and a provisioner', () => {
     expect(await run('why', 'nobody.example.net')).toMatchObject({
       code: 3,
       out: '',
-      err: expect.stringContaining('nothing is known of nobody.example.net'),
+      err: expect.stringContaining('host nobody.example.net was not found'),
     });
   });
 

@@ -19,7 +19,7 @@ function roundTrip(sample: ProvisioningEvent): Event {
 }
 
 describe('an encoded event', () => {
-  it.each(Object.values(sampleEvents()))('says what happened: $type', (sample) => {
+  it.each(Object.values(sampleEvents()))('has the envelope and details of its type: $type', (sample) => {
     const { details, type, ...envelope } = roundTrip(sample);
     expect(envelope).toEqual({
       sequence: 7n,

@@ -17,7 +17,7 @@ export const positionSchema = z.object({
   logId: z
     .string()
     .transform((text) => text.toLowerCase())
-    .pipe(z.string().regex(uuidPattern, 'expected the id of a log: a UUID')),
+    .pipe(z.string().regex(uuidPattern, 'is not a valid log ID: expected a UUID')),
   sequence: z.bigint().min(0n, 'expected 0 or more').transform(Number),
 });
 
@@ -28,7 +28,7 @@ export const filterSchema = z
     outcomes: choices(named(Outcome, 'outcome')).transform((outcomes) => new Set<string>(outcomes)),
     identityPrefix: identityPrefixArgument,
     identity: emptyOr(parseIdentity, invalidIdentityMessage),
-    runId: emptyOr(parseRunId, 'is no run id: a UUID'),
+    runId: emptyOr(parseRunId, 'is not a valid run ID: expected a UUID'),
   })
   .optional()
   .transform((filter): EventFilter => filter ?? everyEvent);
@@ -41,7 +41,7 @@ function named<const E extends Readonly<Record<string, number>>>(numbers: E, lab
   return z.number().transform((number, context): Names<E> => {
     const name = number > 0 ? names.get(number) : undefined;
     if (name !== undefined) return name as Names<E>;
-    context.addIssue({ code: 'custom', message: `${number} is no ${label}` });
+    context.addIssue({ code: 'custom', message: `${number} is not a valid ${label}` });
     return z.NEVER;
   });
 }

@@ -41,8 +41,8 @@ const definition = {
 /** Creates the event service. */
 export function provisioningEventService(options: EventsServiceOptions): EventsService {
   const { events, clock, log } = options;
-  const turns = new TimeSlicer(clock);
-  const watches = new EventWatches({ log: events, clock, turns });
+  const timeSlicer = new TimeSlicer(clock);
+  const watches = new EventWatches({ log: events, clock, timeSlicer });
   return {
     definition,
     implementation: {
@@ -52,7 +52,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
         { buffered: false },
       ),
       listEvents: unary(log, (request: ListEventsRequest, { signal }) =>
-        withRpcErrors(() => listEvents({ log: events, turns }, request, signal)),
+        withRpcErrors(() => listEvents({ log: events, timeSlicer }, request, signal)),
       ),
     },
     access: eventsAccess,
@@ -63,7 +63,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
   };
 }
 
-const unreadable = 'the event log cannot be read at this moment: try again';
+const unreadable = 'the event log is temporarily unreadable; try again';
 
 /**
  * Maps a StoreError to UNAVAILABLE. The log is briefly unreadable while it is reopened after a failed write.

@@ -38,11 +38,13 @@ export function getHost(
 /** Builds the NOT_FOUND error. The node may exist, so the message lists anything that blocks admission. */
 function notFoundError(identity: string, { pause, readiness, dropped }: ProvisionerStatus): RpcError {
   const reasons = [
-    'it was not sighted since the provisioner started, and the event log has nothing of it; ask discovery whether it is there (slipway nodes)',
-    ...(pause === undefined ? [] : ['the provisioner is paused and admits no host']),
+    'it has not been sighted since the provisioner started and is not in the event log; run "slipway nodes" to check whether discovery lists it',
+    ...(pause === undefined ? [] : ['the provisioner is paused and admits no hosts']),
     ...(readiness.ready ? [] : [`the provisioner is not ready: ${readiness.why}`]),
-    ...(dropped === 0 ? [] : [`${dropped} sightings did not fit into the queue, of which it may be one`]),
+    ...(dropped === 0
+      ? []
+      : [`${dropped} sightings were dropped because the queue was full, possibly including this host`]),
   ];
-  const message = `nothing is known of ${identity}: ${reasons.join('; ')}`;
+  const message = `host ${identity} was not found: ${reasons.join('; ')}`;
   return new RpcError(status.NOT_FOUND, message, { reason: 'HOST_NOT_FOUND' });
 }

@@ -5,7 +5,7 @@ import { type Identity, parseIdentity } from '../../../shared/model/identity.js'
 
 const maxIdentityLength = 253;
 
-export const invalidIdentityMessage = `is no identity: 1 to ${maxIdentityLength} of a-z, 0-9, dot, hyphen and underscore`;
+export const invalidIdentityMessage = `is not a valid identity: expected 1 to ${maxIdentityLength} characters from a-z, 0-9, dot, hyphen and underscore`;
 
 /** A required identity. The error message describes the valid format. */
 export const identityArgument = z.string().transform((text, context): Identity => {
@@ -19,5 +19,5 @@ export const identityArgument = z.string().transform((text, context): Identity =
 /** An identity prefix. Its length is limited because a watch keeps it in memory until the watch ends. */
 export const identityPrefixArgument = z
   .string()
-  .max(maxIdentityLength, `is longer than any identity: at most ${maxIdentityLength} characters`)
+  .max(maxIdentityLength, `is too long: an identity has at most ${maxIdentityLength} characters`)
   .transform((prefix) => prefix.toLowerCase());

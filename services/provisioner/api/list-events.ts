@@ -25,13 +25,13 @@ const requestSchema = z.object({
  * @throws RpcError INVALID_ARGUMENT, FAILED_PRECONDITION; the signal's reason
  */
 export async function listEvents(
-  { log, turns }: { readonly log: EventLogReader; readonly turns: TimeSlicer },
+  { log, timeSlicer }: { readonly log: EventLogReader; readonly timeSlicer: TimeSlicer },
   request: ListEventsRequest,
   signal: AbortSignal,
 ): Promise<Buffer> {
   const { pageSize: size, pageToken, filter, newestFirst: order } = parseRequest(requestSchema, request);
   const cursor = pageToken === '' ? firstCursor(log, order) : cursorOf(pageToken, log.logId, order);
-  const { events, gaps, next } = await list({ log, turns, filter, cursor, size, signal });
+  const { events, gaps, next } = await list({ log, timeSlicer, filter, cursor, size, signal });
   const nextPageToken = next === undefined ? '' : tokenOf(log.logId, next);
   return encodePage({ logId: log.logId, events, gaps, nextPageToken });
 }
@@ -44,13 +44,16 @@ function tokenOf(logId: string, { order, at, oldest }: Cursor): string {
 
 function cursorOf(token: string, logId: string, order: Order): Cursor {
   const parts = tokenPattern.exec(Buffer.from(token, 'base64url').toString())?.groups;
-  if (parts === undefined) throw invalidToken('is none that ListEvents gave');
+  if (parts === undefined) throw invalidToken('is not a token returned by ListEvents');
   if (parts.logId !== logId) {
-    const message = 'page_token: is of a log that is no more: list from the first page';
+    const message =
+      'page_token: refers to an event log that has been replaced; start again from the first page';
     throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'LOG_REPLACED' });
   }
   if (parts.order !== order)
-    throw invalidToken('is of a listing in the other order: leave newest_first as it was');
+    throw invalidToken(
+      'belongs to a listing in the opposite order; keep newest_first the same on every page',
+    );
   return { order, at: Number(parts.at), oldest: Number(parts.oldest) };
 }
 

@@ -21,14 +21,14 @@ const requestSchema = z.object({
   pageToken: z.string().transform((token, context) => {
     const after = decodePageToken(token);
     if (after !== undefined) return after;
-    context.addIssue({ code: 'custom', message: 'is none that ListHosts gave' });
+    context.addIssue({ code: 'custom', message: 'is not a token returned by ListHosts' });
     return z.NEVER;
   }),
   states: choices(
     z.number().transform((number, context) => {
       const state = stateByNumber.get(number);
       if (state !== undefined) return state;
-      context.addIssue({ code: 'custom', message: `${number} is no state` });
+      context.addIssue({ code: 'custom', message: `${number} is not a valid state` });
       return z.NEVER;
     }),
   ),

@@ -116,6 +116,6 @@ describe('a history loaded from the event log', () => {
     const warn = (fields: unknown) => warnings.push(fields);
     const loadHistory = createHistoryLoader({ events: { last: 1, readOf }, instance: 'this', log: { warn } });
     expect(loadHistory(node)).toBeUndefined();
-    expect(warnings).toEqual([{ err: error, identity: node }]);
+    expect(warnings).toEqual([{ event: 'history_load_failed', err: error, identity: node }]);
   });
 });

@@ -29,7 +29,10 @@ export function createHistoryLoader({ events, instance, log }: HistoryLoaderOpti
       return historyFromEvents(identity, found.reverse(), instance);
     } catch (err) {
       // The caller may be investigating this very failure, so GetHost still answers from memory.
-      log.warn({ err, identity }, 'the event log cannot be asked for the past of a node');
+      log.warn(
+        { event: 'history_load_failed', err, identity },
+        'cannot read the node’s history from the event log',
+      );
       return undefined;
     }
   };

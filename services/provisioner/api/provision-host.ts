@@ -29,6 +29,6 @@ export async function provisionHost(
     ...(address !== '' && { address }),
     ...(force && { force }),
   };
-  context.log.info(fields, 'host is to be provisioned, as an operator wants');
+  context.log.info({ event: 'provision_requested', ...fields }, 'provisioning requested by an operator');
   return { host: host && toHost(host) };
 }

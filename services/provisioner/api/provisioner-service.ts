@@ -59,7 +59,7 @@ export interface ProvisionerServiceOptions {
 /** Creates the provisioner service. */
 export function provisionerService(options: ProvisionerServiceOptions): ServedService {
   const { pause, overview, control, loadHistory, log, clock = systemClock } = options;
-  const turns = new TimeSlicer(clock);
+  const timeSlicer = new TimeSlicer(clock);
   const pauseHandler = (apply: (by: string, message: string) => Promise<void>) =>
     unary(log, async (request: { message: string }, context: CallContext) => {
       const { message } = parseRequest(messageSchema, request);
@@ -69,7 +69,7 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
   const implementation: ProvisionerServiceServer = {
     getStatus: unary(log, () => toStatus(overview.status())),
     listHosts: unary(log, (request: ListHostsRequest, { signal }) =>
-      turns.run(() => {
+      timeSlicer.run(() => {
         signal.throwIfAborted();
         return listHosts(overview.hosts, request);
       }),

@@ -23,7 +23,7 @@ export async function releaseHost(
   const { identity } = parseRequest(requestSchema, request);
   const { previous, run } = await withRpcErrors(() => control.release(identity));
   const fields = { identity, state: previous, by: callerOf(context), ...(run && { run_id: run.runId }) };
-  context.log.info(fields, 'host is released, as an operator wants');
+  context.log.info({ event: 'release_requested', ...fields }, 'host released by an operator');
   const outcome = run && (await abortable(run.outcome, context.signal));
   return {
     previousState: HostState[previous],

@@ -25,7 +25,10 @@ export async function reprovisionHost(
     control.reprovision(identity, address, context.signal),
   );
   const fields = { identity, run_id: runId, by: callerOf(context), ...(address !== '' && { address }) };
-  context.log.info(fields, 'node goes back into provisioning mode, as an operator wants');
+  context.log.info(
+    { event: 'reprovision_requested', ...fields },
+    'node returned to provisioning mode by an operator',
+  );
   return {
     runId,
     message,

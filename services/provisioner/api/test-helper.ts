@@ -34,7 +34,7 @@ export async function testHelper(
   const { outcome, reason } = run;
   const fields = { by: callerOf(context), outcome, ...(reason !== '' && { reason }) };
   const identity = input.kind === 'HOST' && { identity: input.identity };
-  context.log.info({ ...identity, ...fields }, 'the helper was tried out by an operator');
+  context.log.info({ event: 'helper_tested', ...identity, ...fields }, 'helper tested by an operator');
   return toTestHelperResponse(run);
 }
 
@@ -45,6 +45,6 @@ function inputOf({ input }: TestHelperRequest): DryRunInput {
     case 'inputJson':
       return { kind: 'GIVEN', json: parseRequest(inputSchema, { inputJson: input.value }).inputJson };
     case undefined:
-      throw invalid([{ field: 'input', description: 'is missing: name a host, or give an input' }]);
+      throw invalid([{ field: 'input', description: 'is missing: set identity or input_json' }]);
   }
 }

@@ -33,17 +33,21 @@ const requestSchema = z.object({ after: positionSchema.optional(), filter: filte
 export class EventWatches {
   readonly #log: EventLogReader;
   readonly #clock: Clock;
-  readonly #turns: TimeSlicer;
+  readonly #timeSlicer: TimeSlicer;
   readonly #passages: SliceCache;
   readonly #commits: CommitNotifier;
   /** Caches encoded batches, so that a batch sent to several watches is encoded once. */
   readonly #encoded = new WeakMap<Batch, Buffer>();
   #open = 0;
 
-  constructor(options: { readonly log: EventLogReader; readonly clock: Clock; readonly turns: TimeSlicer }) {
+  constructor(options: {
+    readonly log: EventLogReader;
+    readonly clock: Clock;
+    readonly timeSlicer: TimeSlicer;
+  }) {
     this.#log = options.log;
     this.#clock = options.clock;
-    this.#turns = options.turns;
+    this.#timeSlicer = options.timeSlicer;
     this.#passages = new SliceCache(options.log);
     this.#commits = new CommitNotifier(options.log, options.clock);
   }
@@ -75,7 +79,7 @@ export class EventWatches {
         log: this.#log,
         slices: this.#passages,
         notifier: this.#commits,
-        timeSlicer: this.#turns,
+        timeSlicer: this.#timeSlicer,
         clock: this.#clock,
         start: beginning,
         filter,
@@ -124,6 +128,6 @@ function startOf(kind: 'earliest' | 'after' | 'now' | undefined, position: Posit
 }
 
 function watchLimitError(): RpcError {
-  const message = `${maxWatches} watches are open, which is as many as are served: end some, or watch later`;
+  const message = `the limit of ${maxWatches} open watches is reached; close one or try again later`;
   return new RpcError(status.RESOURCE_EXHAUSTED, message, { reason: 'WATCHES_LIMIT' });
 }

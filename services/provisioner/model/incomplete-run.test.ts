@@ -123,7 +123,7 @@ describe('a run is not incomplete', () => {
       'is refused at Configure',
       (bench: RunBench) => bench.node.fault('configure', refusal('ARGUMENT_INVALID')),
     ],
-    ['fails before', (bench: RunBench) => bench.node.fault('getInventory', ...always(unanswered))],
+    ['fails before Configure', (bench: RunBench) => bench.node.fault('getInventory', ...always(unanswered))],
   ])('if it %s', async (_name, prepare) => {
     const bench = new RunBench();
     prepare(bench);

@@ -44,10 +44,10 @@ describe('releases', () => {
   });
 
   it.each([
-    ['a colon behind more than digits is no epoch', 'x:1.0', '1.0', -1],
-    ['a colon in the release neither', '1-2:3', '2', -1],
-    ['an epoch may stand alone', '1:', '5.0', 1],
-    ['a sign makes no number', '-1:5', '0', -1],
+    ['do not take non-digits before a colon as an epoch', 'x:1.0', '1.0', -1],
+    ['do not take a colon in the revision as an epoch', '1-2:3', '2', -1],
+    ['may consist of an epoch only', '1:', '5.0', 1],
+    ['do not take a signed number as an epoch', '-1:5', '0', -1],
   ])('%s', (_, a, b, order) => {
     expect(compareReleases(a, b)).toBe(order);
   });

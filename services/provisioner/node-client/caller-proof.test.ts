@@ -18,7 +18,7 @@ const caller: Caller = {
 
 function nameOf(text: string) {
   const identity = parseIdentity(text);
-  if (identity === undefined) throw new Error(`${text} is no identity`);
+  if (identity === undefined) throw new Error(`${text} is not a valid identity`);
   return identity;
 }
 
@@ -31,7 +31,7 @@ test.each<[string, Partial<Caller>, string]>([
   ['the fence', { fence: 2n }, certificate],
   ['the boot', { bootId: newBootId() }, certificate],
   ['the secret', { secret: new Secret('an older one') }, certificate],
-  ['the secret, of which there is none any more', { secret: undefined }, certificate],
+  ['the secret to none', { secret: undefined }, certificate],
   ['the challenge', { challenge: Buffer.alloc(32, 8) }, certificate],
   ['the run', { runId: newRunId() }, certificate],
   ['the identity', { identity: nameOf('n2.example.net') }, certificate],

@@ -52,12 +52,12 @@ describe('a reply to Identify', () => {
   });
 
   it.each([
-    ['no node name', { identity: 'a b' }],
+    ['an invalid identity', { identity: 'a b' }],
     ['no identity', { identity: '' }],
-    ['no boot', { bootId: 'boot' }],
+    ['an invalid boot ID', { bootId: 'boot' }],
     ['a short challenge', { challenge: Buffer.alloc(31) }],
     ['no challenge', { challenge: Buffer.alloc(0) }],
-    ['a version that is none', { version: 'v'.repeat(257) }],
+    ['an overlong version', { version: 'v'.repeat(257) }],
   ])('is rejected with %s', (_name, junk) => {
     expect(() => toNodeDescription({ ...identified, ...junk })).toThrow(ReplyError);
   });
@@ -97,11 +97,11 @@ describe('a token', () => {
 
 const badPaths: [string, string][] = [
   ['a relative path', 'etc/node'],
-  ['a path relative to where a drive is', 'C:node'],
+  ['a drive-relative path', 'C:node'],
   ['a path with a line break', '/etc/node\nkey=value'],
   ['a path with a NUL', '/etc/node\0'],
   ['a path with a line separator', '/etc/\u2028node'],
-  ['an endless path', `/${'a'.repeat(5_000)}`],
+  ['an overlong path', `/${'a'.repeat(5_000)}`],
 ];
 
 describe('a key', () => {
@@ -142,7 +142,7 @@ describe('a certificate signing request', () => {
   });
 
   it.each<[string, object]>([
-    ['nothing in it', { csrPem: '' }],
+    ['an empty PEM', { csrPem: '' }],
     ...badPaths.map(([name, sslDir]): [string, object] => [name, { sslDir }]),
   ])('is rejected with %s', (_name, junk) => {
     expect(() => toNodeCsr({ ...csr, ...junk })).toThrow(ReplyError);
@@ -156,11 +156,11 @@ describe('an inventory', () => {
   });
 
   it.each([
-    ['facts that are no JSON', { factsJson: '{' }],
-    ['facts that are no object', { factsJson: '[]' }],
+    ['facts that are not JSON', { factsJson: '{' }],
+    ['facts that are not an object', { factsJson: '[]' }],
     ['facts that are null', { factsJson: 'null' }],
-    ['machines that are no JSON', { machinesJson: '[1,]' }],
-    ['JSON with more behind it', { factsJson: '{} {}' }],
+    ['machines that are not JSON', { machinesJson: '[1,]' }],
+    ['trailing text after the JSON', { factsJson: '{} {}' }],
   ])('is rejected with %s', (_name, junk) => {
     expect(() => toInventory({ ...inventory, ...junk })).toThrow(ReplyError);
   });

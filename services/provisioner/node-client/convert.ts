@@ -50,9 +50,9 @@ const maxMessageLength = 2_048;
 /** @throws ReplyError */
 export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
   const identity = parseIdentity(reply.identity);
-  if (identity === undefined) throw new ReplyError('its identity is no node name');
+  if (identity === undefined) throw new ReplyError('identity is not a valid node name');
   const bootId = parseBootId(reply.bootId);
-  if (bootId === undefined) throw new ReplyError('its boot_id is no UUID');
+  if (bootId === undefined) throw new ReplyError('boot_id is not a UUID');
   checkLength(reply.challenge, challengeBytes, 'challenge');
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
@@ -63,9 +63,9 @@ export function toNodeDescription(reply: IdentifyResponse): NodeDescription {
 
 /** @throws ReplyError */
 export function toNodeToken(reply: GetJwtResponse): NodeToken {
-  if (reply.jwt === '') throw new ReplyError('it holds no token');
+  if (reply.jwt === '') throw new ReplyError('jwt is empty');
   const ecdhPublic = bytesOf(reply.ecdhPublic, publicKeyBytes, 'ecdh_public');
-  if (isLowOrder(ecdhPublic)) throw new ReplyError('its ecdh_public is a point of low order');
+  if (isLowOrder(ecdhPublic)) throw new ReplyError('ecdh_public is a point of low order');
   return { jwt: new Secret(reply.jwt), ecdhPublic };
 }
 
@@ -80,7 +80,7 @@ export function toNodeKey(reply: GenerateEd25519KeyResponse): NodeKey {
 
 /** @throws ReplyError */
 export function toNodeCsr({ csrPem, publicKeyPem, sslDir }: GenerateCsrResponse): NodeCsr {
-  if (csrPem === '') throw new ReplyError('it holds no certificate signing request');
+  if (csrPem === '') throw new ReplyError('csr_pem is empty');
   if (sslDir !== '') checkPath(sslDir, 'ssl_dir');
   return { csrPem, publicKeyPem, sslDir };
 }
@@ -90,7 +90,7 @@ export function toInventory(reply: GetInventoryResponse): Inventory {
   checkJson(reply.machinesJson, 'machines_json');
   const facts = checkJson(reply.factsJson, 'facts_json');
   if (facts !== undefined && (typeof facts !== 'object' || facts === null || Array.isArray(facts))) {
-    throw new ReplyError('its facts_json is no JSON object');
+    throw new ReplyError('facts_json is not a JSON object');
   }
   return {
     version: checkVersion(reply.version),
@@ -124,7 +124,7 @@ export function toRestartNotice({ message, restartingIn }: ReprovisionResponse):
 /** @throws ReplyError */
 export function toRunStatus(reply: GetRunStatusResponse): RunStatus {
   const stage = stages.get(reply.stage);
-  if (stage === undefined) throw new ReplyError('its stage is none that is known here');
+  if (stage === undefined) throw new ReplyError('stage has an unknown value');
   return { stage, configurationDigest: hex(reply.configurationDigest) };
 }
 
@@ -192,13 +192,14 @@ function toCallCode(code: number): CallCode {
 }
 
 function checkVersion(version: string): string {
-  if (version.length > maxVersionLength) throw new ReplyError('its version is no version, but a long text');
+  if (version.length > maxVersionLength)
+    throw new ReplyError(`version is longer than ${maxVersionLength} characters`);
   return version;
 }
 
 function checkLength(bytes: Uint8Array, expected: number, field: string): void {
   if (bytes.length === expected) return;
-  throw new ReplyError(`its ${field} has ${bytes.length} bytes, not ${expected}`);
+  throw new ReplyError(`${field} has ${bytes.length} bytes, not ${expected}`);
 }
 
 /** Returns a copy, so that a small value cached per host does not retain the whole receive buffer. */
@@ -213,7 +214,7 @@ function bytesOf(bytes: Uint8Array, expected: number, field: string): Uint8Array
  */
 function checkPath(path: string, field: string): void {
   if (path.length <= maxPathLength && /^(?:\/|[A-Za-z]:[\\/])[^\p{Cc}\u2028\u2029]*$/u.test(path)) return;
-  throw new ReplyError(path === '' ? `it names no ${field}` : `its ${field} is no absolute path`);
+  throw new ReplyError(path === '' ? `${field} is empty` : `${field} is not a valid absolute path`);
 }
 
 /** Parses only to validate. The original text is passed on, to preserve large integers and key order. */
@@ -223,7 +224,7 @@ function checkJson(text: string, field: string): unknown {
     return JSON.parse(text);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    throw new ReplyError(`its ${field} is no JSON: ${why.slice(0, 200)}`);
+    throw new ReplyError(`${field} is not valid JSON: ${why.slice(0, 200)}`);
   }
 }
 

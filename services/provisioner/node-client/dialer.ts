@@ -50,7 +50,7 @@ export function createDialer(options: DialerOptions): Dial {
     const { clock, clientCertificate, tlsMode } = options;
     if (certificateSha256 === '') {
       if (tlsMode === 'insecure') return insecure;
-      throw notSent(`${address} is not dialled: its certificate is not known, and tls.mode is required`);
+      throw notSent(`cannot connect to ${address}: its certificate is not known, and tls.mode is required`);
     }
     if (!anyBoot) {
       const credentials = pinnedNodeCredentials(certificateSha256, { clock, clientCertificate });

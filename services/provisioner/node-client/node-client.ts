@@ -245,7 +245,7 @@ function read<Req, T>({ rpc, maxBytes = maxReplyBytes, read }: Exchange<Req, T>,
   } catch (error) {
     const why = error instanceof ReplyError ? error.message : 'it cannot be decoded';
     throw new NodeCallError(
-      { kind: 'REPLY_INVALID', message: `the reply to ${rpc}: ${why}` },
+      { kind: 'REPLY_INVALID', message: `the reply to ${rpc} is invalid: ${why}` },
       { cause: error },
     );
   }

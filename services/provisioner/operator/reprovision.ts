@@ -7,7 +7,7 @@ import { type Identity, newRunId, type RunId } from '../../../shared/model/ident
 import type { Secret } from '../../../shared/trust/secret.js';
 import { type CallFailure, NodeCallError, type RestartNotice } from '../model/node-agent.js';
 import type { Fences } from '../run/fences.js';
-import { judge, mayHaveHadEffect } from '../run/retry/retry-policy.js';
+import { classifyFailure, mayHaveHadEffect } from '../run/retry/retry-policy.js';
 import { Session } from '../run/session.js';
 import { ControlError } from './control-error.js';
 import {
@@ -61,7 +61,7 @@ export async function reprovision(
         const message = `${identity} is already in provisioning mode`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);
       }
-      session.meet(identified.found);
+      session.setNode(identified.found);
       return await callWithRetries(options, session, identified, signal);
     });
   let answer = await identifyAndCall();
@@ -89,7 +89,7 @@ async function callWithRetries(
   for (let attempt = 1; ; attempt += 1) {
     const answer = await once(() => identified.agent.reprovision(session.caller(), limits));
     if (!('kind' in answer)) return answer;
-    const verdict = judge(answer, {
+    const verdict = classifyFailure(answer, {
       step: 'RESTART',
       hasNextToken: session.hasNextToken,
       atFirstFencedCall: session.atFirstFencedCall,

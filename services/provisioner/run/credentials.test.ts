@@ -119,7 +119,7 @@ describe('a run without usable signing credentials', () => {
     expect(ended()).toBeUndefined();
     expect(signing.asked).toBeGreaterThan(8);
     expect(signing.asked).toBeLessThan(13);
-    expect(bench.infos).toEqual([`waits for signing credentials: jwt_signing_key ${why}`]);
+    expect(bench.infos).toEqual([`waiting for signing credentials: jwt_signing_key ${why}`]);
   });
 
   it('continues when they become usable, with a token issued at that time', async () => {
@@ -223,9 +223,9 @@ describe('a key from the helper', () => {
   });
 
   it.each([
-    ['that is no PEM', new Secret('s3cret stuff that is no key, and much too long'), /PEM/],
+    ['that is not PEM', new Secret('s3cret stuff that is no key, and much too long'), /PEM/],
     [
-      'in another form',
+      'in PKCS#8 format',
       new Secret(createPrivateKey(pkcs1.reveal()).export({ type: 'pkcs8', format: 'pem' }).toString()),
       /openssl rsa -traditional/,
     ],

@@ -117,7 +117,7 @@ describe('upgrades', () => {
   });
 
   test.each<[string, Partial<HelperReply>, Partial<DecisionContext>]>([
-    ['none is wanted', {}, {}],
+    ['no upgrade is requested', {}, {}],
     ['the versions are equal', { upgrade: '0.29.4' }, { node: { version: '0.29.4', upgradable: false } }],
     ['the versions are equal by comparison', { upgrade: '0:0.29.4' }, {}],
     ['the feature is off', { upgrade: '9' }, { features: { jwt: true, ed25519: true, upgrades: false } }],
@@ -126,11 +126,11 @@ describe('upgrades', () => {
   });
 
   test.each<[string, Partial<DecisionContext>]>([
-    ['the node did not say which one it has', { node: { version: '', upgradable: true } }],
+    ['the node did not report its version', { node: { version: '', upgradable: true } }],
     ['the node cannot upgrade itself', { node: { version: '0.29.4', upgradable: false } }],
     ['upgrades_repository is not set', { upgradesRepository: undefined }],
   ])('%s: refused, or skipped if upgrades are optional', (why, change) => {
-    const message = `the helper wants release 0.30.0, and ${why}`;
+    const message = `cannot upgrade to release 0.30.0: ${why}`;
     expect(decided({ upgrade: '0.30.0' }, change)).toEqual({
       kind: 'UPGRADE_FAILED',
       reason: 'UPGRADE_REFUSED',
@@ -147,7 +147,7 @@ describe('upgrades', () => {
     ['a line break', '2.0\n', 'it has a control character'],
     ['a secret in its place', '-----BEGIN PRIVATE KEY-----\nMC4CAQ', 'it has a control character'],
   ])('an invalid version, such as %s, is not quoted in the message', (_what, upgrade, why) => {
-    const message = `what the helper gives as upgrade is no version: ${why}`;
+    const message = `the helper’s upgrade field is not a valid version: ${why}`;
     expect(decided({ upgrade })).toEqual({ kind: 'UPGRADE_FAILED', reason: 'UPGRADE_REFUSED', message });
     expect(decided({ upgrade }, { upgradesOptional: true })).toMatchObject({
       kind: 'CONFIGURE',
@@ -160,12 +160,15 @@ describe('upgrades', () => {
   });
 
   test.each<[string, string[]]>([
-    ['three that started where the node is now', ['0.29.4', '0.29.4', '0.29.4']],
-    ['under whatever name', ['0.29.4', '0:0.29.4', '0.29.04']],
-    ['also with others in between', ['0.29.4', '0.30.0', '0.29.4', '0.30.0', '0.29.4']],
+    ['three upgrades from the current version', ['0.29.4', '0.29.4', '0.29.4']],
+    ['three upgrades from equivalent versions', ['0.29.4', '0:0.29.4', '0.29.04']],
+    [
+      'three upgrades from the current version among others',
+      ['0.29.4', '0.30.0', '0.29.4', '0.30.0', '0.29.4'],
+    ],
   ])('%s count as a loop, or are skipped if upgrades are optional', (_what, upgradedFrom) => {
     const message =
-      'the helper wants release 0.31.0, and the node is at 0.29.4 again, from which 3 upgrades in a row have started';
+      'cannot upgrade to release 0.31.0: the node is at 0.29.4 again after 3 upgrades from that version';
     expect(decided({ upgrade: '0.31.0' }, { upgradedFrom })).toEqual({
       kind: 'UPGRADE_FAILED',
       reason: 'UPGRADE_LOOP',
@@ -190,7 +193,7 @@ describe('upgrades', () => {
     expect(decided({ upgrade: '0.30.0' }, { upgradedFrom })).toEqual({
       kind: 'UPGRADE_FAILED',
       reason: 'UPGRADE_LOOP',
-      message: 'the helper wants release 0.30.0, and 16 upgrades in a row have not brought the node there',
+      message: 'cannot upgrade to release 0.30.0: 16 consecutive upgrades have not reached it',
     });
   });
 

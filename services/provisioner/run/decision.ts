@@ -132,7 +132,7 @@ export function configurationRefusal(
     return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
   }
   if (configuration.size > 0 || files.length > 0) return undefined;
-  return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper gave no configuration' };
+  return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper returned no configuration' };
 }
 
 /** Returns the node's credentials, or the reason why they cannot be issued. */
@@ -153,9 +153,13 @@ export function decideCredentials(
   if (reply.key === undefined) return { server, key: undefined };
   if (context.encryptKey === undefined) {
     const why = features.jwt
-      ? 'the node gave no key to exchange with'
-      : 'without features.jwt nothing encrypts it';
-    return { kind: 'FAILED', reason: 'KEY_INVALID', message: `the helper gave a key, and ${why}` };
+      ? 'the node sent no public key to encrypt it with'
+      : 'it cannot be encrypted unless features.jwt is on';
+    return {
+      kind: 'FAILED',
+      reason: 'KEY_INVALID',
+      message: `the helper returned a private key, but ${why}`,
+    };
   }
   try {
     return { server, key: context.encryptKey(reply.key) };
@@ -195,25 +199,25 @@ export function decideUpgrade(target: string, context: UpgradeContext): UpgradeD
   if (target === '') return none;
   const problem = versionProblem(target);
   if (problem !== undefined) {
-    const message = `what the helper gives as upgrade is no version: ${problem}`;
+    const message = `the helper’s upgrade field is not a valid version: ${problem}`;
     return { kind: 'UPGRADE_FAILED', reason: 'UPGRADE_REFUSED', message };
   }
   if (isSameRelease(node.version, target)) return none;
   const failed = (reason: UpgradeFailure['reason'], why: string): UpgradeFailure => ({
     kind: 'UPGRADE_FAILED',
     reason,
-    message: `the helper wants release ${target}, and ${why}`,
+    message: `cannot upgrade to release ${target}: ${why}`,
   });
-  if (node.version === '') return failed('UPGRADE_REFUSED', 'the node did not say which one it has');
+  if (node.version === '') return failed('UPGRADE_REFUSED', 'the node did not report its version');
   if (!node.upgradable) return failed('UPGRADE_REFUSED', 'the node cannot upgrade itself');
   if (repository === undefined) return failed('UPGRADE_REFUSED', 'upgrades_repository is not set');
   const repeats = upgradedFrom.filter((version) => isSameRelease(version, node.version)).length;
   if (repeats >= maxUpgradesFromSameVersion) {
-    const why = `the node is at ${node.version} again, from which ${repeats} upgrades in a row have started`;
+    const why = `the node is at ${node.version} again after ${repeats} upgrades from that version`;
     return failed('UPGRADE_LOOP', why);
   }
   if (upgradedFrom.length >= maxConsecutiveUpgrades) {
-    const why = `${upgradedFrom.length} upgrades in a row have not brought the node there`;
+    const why = `${upgradedFrom.length} consecutive upgrades have not reached it`;
     return failed('UPGRADE_LOOP', why);
   }
   return { kind: 'UPGRADE', target, repository };

@@ -28,6 +28,8 @@ export interface RunLog {
 }
 
 export interface RunLogFields {
+  /** Stable snake_case name of the log line. */
+  readonly event: string;
   readonly identity: Identity;
   readonly run_id: RunId;
   readonly step?: StepName;

@@ -219,7 +219,7 @@ describe('the helper', () => {
     const bench = new RunBench();
     bench.helper.replies({ shutdown: true });
     expect((await bench.run()).outcome).toEqual({ kind: 'SHUT_DOWN', message: '' });
-    expect(bench.warnings).toEqual([expect.stringContaining('gives no reason')]);
+    expect(bench.warnings).toEqual([expect.stringContaining('without a reason')]);
   });
 
   it('fails the run before Configure if it returns no configuration', async () => {

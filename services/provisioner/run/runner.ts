@@ -126,7 +126,10 @@ function warnOfIncompleteRun(
   by: RunId,
 ): void {
   const fields = { identity: node.identity, run_id: session.runId };
-  log.warn(fields, `run ${by} sent this node its configuration and could not restart it: it is run again`);
+  log.warn(
+    { event: 'incomplete_run_retried', ...fields },
+    `run ${by} sent this node its configuration and could not restart it: it is run again`,
+  );
 }
 
 /**
@@ -147,7 +150,7 @@ function outcomeOfError(
     return { kind: 'FAILED', reason: 'UNREACHABLE', message };
   }
   const fields = { identity: task.node.identity, run_id: session.runId, err: error };
-  log.error(fields, 'a run ended by a fault of its own');
+  log.error({ event: 'run_internal_error', ...fields }, 'run failed: internal error');
   return { kind: 'FAILED', reason: 'RPC_FAILED', message: 'internal error' };
 }
 

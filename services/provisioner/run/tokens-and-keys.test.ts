@@ -93,7 +93,7 @@ describe('a provisioning token', () => {
     ['of another site', (now) => new SiteKeys().token(now), /not signed by the key/],
     ['that has expired', (now) => site.token(now, { expiresAt: now - 1 }), /expired/],
     [
-      'of nobody (alg none)',
+      'without a signature (alg none)',
       () => forge(claims, { alg: 'none', typ: 'JWT' }, () => ''),
       /none|signature|alg/,
     ],
@@ -105,7 +105,7 @@ describe('a provisioning token', () => {
         ),
       /HS256|alg/,
     ],
-    ['that is none', () => 'no token at all', /token/],
+    ['that is malformed', () => 'no token at all', /token/],
   ];
   it.each(invalidTokens)('%s fails the run without appearing in events', async (_name, make, rule) => {
     const { bench, now } = await tokenBench();
@@ -123,9 +123,9 @@ describe('a provisioning token', () => {
   });
 
   it.each([
-    ['another secret', ['s3cret'], new Secret('other'), /another secret/],
-    ['no secret', ['s3cret'], new Secret(''), /holds no secret/],
-    ['a secret where the site has none', [], new Secret('s3cret'), /set token or token_file/],
+    ['another secret', ['s3cret'], new Secret('other'), /different secret/],
+    ['no secret', ['s3cret'], new Secret(''), /contains no secret/],
+    ['a secret although the site has none', [], new Secret('s3cret'), /set token or token_file/],
   ])('with %s fails the run', async (_name, tokens, secret, message) => {
     const { bench, now } = await tokenBench({ tokens });
     bench.node.keys.jwt = await site.token(now, { secret });

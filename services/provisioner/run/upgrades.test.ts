@@ -60,15 +60,15 @@ describe('a node whose helper requests another release', () => {
 describe('an upgrade that is not attempted', () => {
   const cases: readonly (readonly [string, (bench: RunBench) => void, string, string])[] = [
     [
-      'of a node that does not say its version',
+      'of a node that does not report its version',
       ({ node }) => {
         node.inventory = { ...node.inventory, version: '' };
       },
       'UPGRADE_REFUSED',
-      'the node did not say which one it has',
+      'the node did not report its version',
     ],
     [
-      'of a node that cannot upgrade itself, whatever it says of itself to anybody',
+      'of a node whose inventory is not upgradable, regardless of its features',
       ({ node }) => {
         node.inventory = { ...node.inventory, upgradable: false };
       },
@@ -80,7 +80,7 @@ describe('an upgrade that is not attempted', () => {
   it.each(cases)('%s: fails the run without calling UpdateRelease', async (_name, change, reason, why) => {
     const bench = upgradeBench();
     change(bench);
-    const message = `the helper wants release 2.0.0, and ${why}`;
+    const message = `cannot upgrade to release 2.0.0: ${why}`;
     expect((await bench.run()).outcome).toEqual({ kind: 'UPGRADE_FAILED', reason, message });
     expect(rpcs(bench)).toEqual([]);
     expect(bench.story.at(-1)).toBe(`UPDATE_RELEASE ${reason}`);
@@ -131,7 +131,7 @@ describe('an upgrade that fails', () => {
     expect((await bench.run()).outcome).toEqual({
       kind: 'UPGRADE_FAILED',
       reason: 'UPGRADE_RPC_FAILED',
-      message: 'the node did not change from 1.0.0 to 2.0.0: INTERNAL: no space left on device',
+      message: 'the node failed to upgrade from 1.0.0 to 2.0.0: INTERNAL: no space left on device',
     });
     expect(rpcs(bench)).toEqual(Array.from({ length: 3 }, () => ['updateRelease', 'getRunStatus']).flat());
   });
@@ -144,9 +144,9 @@ describe('an upgrade that fails', () => {
   });
 
   it.each<[string, CallFailure]>([
-    ['refused for its arguments', status('INVALID_ARGUMENT', { reason: 'ARGUMENT_INVALID' })],
-    ['unknown to the node', status('UNIMPLEMENTED')],
-    ['too much for the node', status('RESOURCE_EXHAUSTED')],
+    ['rejected as invalid', status('INVALID_ARGUMENT', { reason: 'ARGUMENT_INVALID' })],
+    ['not implemented', status('UNIMPLEMENTED')],
+    ['too large', status('RESOURCE_EXHAUSTED')],
     ['forbidden', status('PERMISSION_DENIED')],
   ])('is not retried if it is %s', async (_name, failure) => {
     const bench = upgradeBench();
@@ -156,9 +156,9 @@ describe('an upgrade that fails', () => {
   });
 
   it.each<[string, Fault]>([
-    ['by the node', broken],
-    ['for want of a connection', undone(refused)],
-    ['for its arguments', undone(status('INVALID_ARGUMENT', { reason: 'ARGUMENT_INVALID' }))],
+    ['on the node', broken],
+    ['without a connection', undone(refused)],
+    ['with invalid arguments', undone(status('INVALID_ARGUMENT', { reason: 'ARGUMENT_INVALID' }))],
   ])('%s logs a warning and configures the node if upgrades are optional', async (_name, fault) => {
     const bench = upgradeBench({ upgrades: { optional: true } });
     bench.node.fault('updateRelease', fault, fault, fault);
@@ -178,7 +178,7 @@ describe('an upgrade that fails', () => {
         ],
         ['configured', precondition('NOT_PROVISIONING'), { kind: 'FAILED', reason: 'NOT_PROVISIONING' }],
         [
-          'of another secret',
+          'a different secret',
           status('UNAUTHENTICATED', { reason: 'PROOF_INVALID' }),
           { kind: 'FAILED', reason: 'PROOF_INVALID' },
         ],
@@ -186,12 +186,12 @@ describe('an upgrade that fails', () => {
         ['rebooted', precondition('REBOOTED'), { kind: 'SUPERSEDED', by: 'BOOT' }],
         ['another boot', anotherCertificate, { kind: 'SUPERSEDED', by: 'BOOT' }],
         [
-          'in the hands of another',
+          'owned by another provisioner',
           status('ABORTED', { reason: 'STALE_FENCE' }),
           { kind: 'SUPERSEDED', by: 'FENCE' },
         ],
         [
-          'asking for patience',
+          'requesting a long delay',
           status('UNAVAILABLE', { retryAfterMs: 60_000 }),
           { kind: 'DEFERRED', by: 'NODE', retryAfterMs: 60_000 },
         ],

@@ -71,13 +71,13 @@ describe('a discovery event', () => {
 
   const broken: [string, Parameters<typeof wireEvent>[0]][] = [
     ['without a node', { node: undefined }],
-    ['of a type that is not known', { type: 99 as never }],
-    ['of no type', { type: NodeEventType.UNSPECIFIED }],
-    ['of something that is no identity', { node: wireNode({ identity: 'a b' }) }],
-    ['of something that is no boot', { node: wireNode({ bootId: '1' }) }],
-    ['at a name', { node: wireNode({ address: 'a.example.net:1' }) }],
+    ['of an unknown type', { type: 99 as never }],
+    ['without a type', { type: NodeEventType.UNSPECIFIED }],
+    ['with an invalid identity', { node: wireNode({ identity: 'a b' }) }],
+    ['with an invalid boot ID', { node: wireNode({ bootId: '1' }) }],
+    ['with a host name as its address', { node: wireNode({ address: 'a.example.net:1' }) }],
     ['at port 0', { node: wireNode({ address: '127.0.0.1:0' }) }],
-    ['at no address', { node: wireNode({ address: '' }) }],
+    ['without an address', { node: wireNode({ address: '' }) }],
     ['with half a certificate hash', { node: wireNode({ certificateSha256: bytes.subarray(16) }) }],
   ];
   for (const [name, over] of broken) {

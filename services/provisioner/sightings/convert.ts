@@ -48,7 +48,7 @@ export function toNodeEvent(event: WireEvent, discovery: string): NodeEvent {
         newcomerBootId: parseBootId(event.newcomer?.bootId ?? ''),
       };
     default:
-      throw new InvalidEventError(`its type ${event.type} is not known`);
+      throw new InvalidEventError(`unknown event type ${event.type}`);
   }
 }
 
@@ -61,17 +61,17 @@ function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFai
 }
 
 function toNode({ node, epoch }: WireEvent, discovery: string): SightedNode {
-  if (node === undefined) throw new InvalidEventError('it has no node');
+  if (node === undefined) throw new InvalidEventError('the event has no node');
   const identity = parseIdentity(node.identity);
-  if (identity === undefined) throw new InvalidEventError(`${quote(node.identity)} is no identity`);
+  if (identity === undefined) throw new InvalidEventError(`${quote(node.identity)} is not a valid identity`);
   const bootId = parseBootId(node.bootId);
-  if (bootId === undefined) throw new InvalidEventError(`${quote(node.bootId)} is no boot id`);
+  if (bootId === undefined) throw new InvalidEventError(`${quote(node.bootId)} is not a valid boot ID`);
   if (!isIpAndPort(node.address)) {
-    throw new InvalidEventError(`${quote(node.address)} is no IP address and port`);
+    throw new InvalidEventError(`${quote(node.address)} is not an IP address and port`);
   }
   const hash = node.certificateSha256;
   if (hash.length !== 0 && hash.length !== 32) {
-    throw new InvalidEventError(`its certificate_sha256 has ${hash.length} bytes`);
+    throw new InvalidEventError(`certificate_sha256 has ${hash.length} bytes, not 32`);
   }
   return {
     identity,

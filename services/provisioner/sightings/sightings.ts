@@ -52,8 +52,8 @@ export class Sightings {
           await watch.discover(discoverTimeoutMs);
         } catch (error) {
           this.#log.warn(
-            { discovery: watch.discovery, err: error },
-            'a discovery cycle could not be asked for',
+            { event: 'discovery_cycle_failed', discovery: watch.discovery, err: error },
+            'cannot request a discovery cycle',
           );
         }
       }),

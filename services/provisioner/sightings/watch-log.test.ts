@@ -4,7 +4,7 @@ import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { watchLog } from './watch-log.js';
 
 function lines() {
-  const written: { level: string; msg: string; attempts?: number; skipped?: number }[] = [];
+  const written: { level: string; event: string; attempts?: number; skipped?: number }[] = [];
   const log = loggerTo(
     { write: (line) => written.push(JSON.parse(line)) },
     { service: 'provisioner', site: 'lab', level: 'debug' },
@@ -23,12 +23,12 @@ describe('the watch log', () => {
     }
     listener.synced('d:1', 60_000);
     listener.lost('d:1', 'gone', true);
-    expect(written.map(({ level, msg, attempts }) => [level, msg.split(';')[0], attempts])).toEqual([
-      ['warn', 'lost a discovery service', 1],
-      ['warn', 'cannot watch a discovery service', 61],
-      ['warn', 'cannot watch a discovery service', 121],
-      ['info', 'watching a discovery service', undefined],
-      ['warn', 'lost a discovery service', 1],
+    expect(written.map(({ level, event, attempts }) => [level, event, attempts])).toEqual([
+      ['warn', 'discovery_lost', 1],
+      ['warn', 'discovery_unreachable', 61],
+      ['warn', 'discovery_unreachable', 121],
+      ['info', 'discovery_connected', undefined],
+      ['warn', 'discovery_lost', 1],
     ]);
   });
 

@@ -19,16 +19,23 @@ export function watchLog(log: Logger, clock: Clock): WatchLog {
       const text = wasSynced
         ? 'lost a discovery service; trying again'
         : 'cannot watch a discovery service; trying again';
-      log.warn({ discovery, why, attempts }, text);
+      const event = wasSynced ? 'discovery_lost' : 'discovery_unreachable';
+      log.warn({ event, discovery, why, attempts }, text);
     },
     synced: (discovery, intervalMs) => {
       failures.forget(discovery);
-      log.info({ discovery, interval_ms: intervalMs }, 'watching a discovery service');
+      log.info(
+        { event: 'discovery_connected', discovery, interval_ms: intervalMs },
+        'watching a discovery service',
+      );
     },
     skipped: (discovery, why) => {
       const skipped = skips.add(discovery);
       if (skipped === undefined) return;
-      log.warn({ discovery, why, skipped }, 'an event of a discovery service was passed over');
+      log.warn(
+        { event: 'discovery_event_skipped', discovery, why, skipped },
+        'skipped an invalid event from a discovery service',
+      );
     },
   };
 }

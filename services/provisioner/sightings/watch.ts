@@ -93,7 +93,7 @@ export class Watch {
   /** Why the watch is not connected; undefined if it is. */
   get disconnectedReason(): string | undefined {
     if (this.#synced) return undefined;
-    return this.#lastError === '' ? 'it was not reached yet' : this.#lastError;
+    return this.#lastError === '' ? 'not connected yet' : this.#lastError;
   }
 
   get status(): WatchStatus {
@@ -168,11 +168,14 @@ export class Watch {
         (error) => {
           firstMessageTimer.cancel();
           signal.removeEventListener('abort', cancel);
-          resolve(why ?? (error === undefined ? 'it ended the stream' : describeCallFailure(error.message)));
+          resolve(
+            why ??
+              (error === undefined ? 'the service closed the stream' : describeCallFailure(error.message)),
+          );
         },
       );
       const firstMessageTimer = clock.setTimer(firstMessageTimeoutMs, () => {
-        why = `it did not answer within ${formatDuration(firstMessageTimeoutMs)}`;
+        why = `no response within ${formatDuration(firstMessageTimeoutMs)}`;
         cancel();
       });
       signal.addEventListener('abort', cancel, { once: true });
@@ -188,7 +191,7 @@ export class Watch {
         this.#handleSynced(message.value);
         return;
       default:
-        this.#skip('the message cannot be read');
+        this.#skip('the message cannot be decoded');
     }
   }
 

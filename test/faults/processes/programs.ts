@@ -104,7 +104,7 @@ async function runFault(fault: FaultName, scene: Scene, signing: SigningFile): P
       scene.helperDoes('HELPER', 1, 'exit 1');
       signing.remove();
       await scene.startNodes();
-      await untilSaid(scene, 'CREDENTIALS', ({ msg }) => msg.startsWith('waits for signing credentials'));
+      await untilSaid(scene, 'CREDENTIALS', ({ msg }) => msg.startsWith('waiting for signing credentials'));
       signing.mend();
       return;
     case 'lost reply': {

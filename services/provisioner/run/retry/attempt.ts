@@ -75,5 +75,5 @@ const shutdownTimeout: CallFailure = {
   reason: '',
   metadata: {},
   retryAfterMs: undefined,
-  message: 'cut short: the service is stopping',
+  message: 'the call was aborted because the provisioner is stopping',
 };

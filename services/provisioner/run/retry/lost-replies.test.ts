@@ -19,7 +19,7 @@ const losses: readonly (readonly [string, CallFailure])[] = [
   ['UNKNOWN', status('UNKNOWN')],
   ['CANCELLED', status('CANCELLED')],
   ['RESOURCE_EXHAUSTED', status('RESOURCE_EXHAUSTED')],
-  ['a reply that is junk', { kind: 'REPLY_INVALID', message: 'junk' }],
+  ['an invalid reply', { kind: 'REPLY_INVALID', message: 'junk' }],
   ['a reply that is too large', { kind: 'REPLY_TOO_LARGE', message: '2 MiB' }],
 ];
 
@@ -320,7 +320,7 @@ describe("a different certificate at the node's address", () => {
     expect((await bench.run()).outcome).toMatchObject({
       kind: 'SUPERSEDED',
       by: 'BOOT',
-      message: expect.stringContaining('another certificate'),
+      message: expect.stringContaining('different certificate'),
     });
     expect(bench.node.calls).toHaveLength(1);
     expect(bench.story).toEqual(['IDENTIFY UNAVAILABLE']);

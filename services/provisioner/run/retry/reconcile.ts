@@ -157,6 +157,6 @@ function restartedUnconfigured(): Reconciliation {
 }
 
 function digestMismatch(committed: string): Reconciliation {
-  const message = `the node committed another configuration than it was sent (digest ${committed || 'missing'})`;
+  const message = `the node committed a different configuration than it was sent (digest ${committed || 'missing'})`;
   return { kind: 'END', outcome: { kind: 'FAILED', reason: 'REPLY_INVALID', message } };
 }

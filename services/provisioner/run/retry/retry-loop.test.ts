@@ -40,7 +40,7 @@ describe('a failed call', () => {
     ['ABORTED of an unknown kind', status('ABORTED'), 'RPC_FAILED'],
     ['RESOURCE_EXHAUSTED without RetryInfo', status('RESOURCE_EXHAUSTED'), 'MESSAGE_TOO_LARGE'],
     ['a reply that is too large', { kind: 'REPLY_TOO_LARGE', message: '2 MiB' }, 'MESSAGE_TOO_LARGE'],
-    ['junk', { kind: 'REPLY_INVALID', message: 'junk' }, 'REPLY_INVALID'],
+    ['an invalid reply', { kind: 'REPLY_INVALID', message: 'junk' }, 'REPLY_INVALID'],
     [
       'IDENTITY_MISMATCH',
       status('FAILED_PRECONDITION', { reason: 'IDENTITY_MISMATCH' }),

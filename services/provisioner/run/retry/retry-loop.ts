@@ -213,7 +213,7 @@ class RetryLoop<T> {
   async #rebooted(failure: CallFailure): Promise<CallResult<T>> {
     const { reconciler, step } = this.#call;
     const message = showsAnotherCertificate(failure)
-      ? 'another certificate is shown at its address: the node has rebooted, or somebody else is there'
+      ? 'the node presented a different certificate: it has rebooted, or another machine has its address'
       : 'the node has rebooted';
     const outcome: Outcome = { kind: 'SUPERSEDED', by: 'BOOT', message };
     const superseded: CallEnd = { kind: 'ENDED', outcome, failure };

@@ -42,7 +42,7 @@ const farAheadMs = 24 * 3_600_000;
 export const takenOver: Outcome = {
   kind: 'SUPERSEDED',
   by: 'FENCE',
-  message: 'another provisioner of this site runs the node with a higher fence',
+  message: 'another provisioner of this site has taken over the node with a higher fence',
 };
 
 /** The outcome if the node is stopping or restarting for a reason other than this run. */

@@ -28,7 +28,7 @@ export async function configure(run: RunContext, maxAttempts: number): Promise<S
   const attempt = async (caller: Caller, limits: CallLimits) => {
     const committed = await run.agent.configure(caller, configuration, limits);
     if (committed !== digest) {
-      const message = `the node says that it committed another configuration than it was sent (digest ${committed})`;
+      const message = `the node committed a different configuration than it was sent (digest ${committed})`;
       throw new NodeCallError({ kind: 'REPLY_INVALID', message });
     }
   };

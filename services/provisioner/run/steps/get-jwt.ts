@@ -39,7 +39,7 @@ export async function getJwt(run: RunContext, maxAttempts: number): Promise<Step
 
 async function verified(run: RunContext, jwt: Secret): Promise<ProvisioningClaims | TrustError> {
   try {
-    return await required(run.enrolment.tokens, 'what verifies tokens').verify(jwt.reveal(), seconds(run));
+    return await required(run.enrolment.tokens, 'the token verifier').verify(jwt.reveal(), seconds(run));
   } catch (error) {
     if (error instanceof TrustError) return error;
     throw error;
@@ -60,9 +60,9 @@ function isSame(one: Secret | undefined, other: Secret | undefined): boolean {
 }
 
 function mismatchOf(inToken: Secret | undefined, used: Secret | undefined): string {
-  if (inToken === undefined) return 'the provisioning token of the node holds no secret';
+  if (inToken === undefined) return 'the node’s provisioning token contains no secret';
   if (used === undefined) {
-    return 'the provisioning token of the node holds a secret, but the provisioner has none: set token or token_file';
+    return 'the node’s provisioning token contains a secret, but the provisioner has none: set token or token_file';
   }
-  return 'the provisioning token of the node holds another secret than the one that the node has accepted';
+  return 'the node’s provisioning token contains a different secret than the one its agent accepted';
 }

@@ -43,7 +43,7 @@ function check(run: RunContext, node: NodeDescription): Extract<Outcome, { kind:
   const missing = features.filter((feature) => run.settings.features[feature] && !node.features[feature]);
   if (missing.length > 0) {
     const settings = missing.map((feature) => `features.${feature}`).join(' and ');
-    const message = `the node lacks ${missing.join(' and ')}, which ${settings} of the provisioner asks for`;
+    const message = `the node does not support ${missing.join(' and ')}, required by ${settings}; update the node or turn the feature off`;
     return { kind: 'FAILED', reason: 'FEATURE_MISSING', message };
   }
   return undefined;

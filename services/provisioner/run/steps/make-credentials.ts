@@ -34,7 +34,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
   let serverJwt = '';
   if (decided.server !== undefined) {
     try {
-      serverJwt = await required(issuer, 'what signs').mint(decided.server.claims, now);
+      serverJwt = await required(issuer, 'the token signer').mint(decided.server.claims, now);
     } catch (error) {
       return fail('SIGNING_FAILED', error instanceof Error ? error.message : String(error));
     }
@@ -55,7 +55,7 @@ export function encryptFor(nodeEcdhPublic: Uint8Array): (key: Secret) => Encrypt
 /** Waits until the signing credentials are usable. Returns undefined if the run must end first. */
 async function usableIssuer(run: RunContext): Promise<ServerTokenIssuer | undefined> {
   const { cancellation, log, task, session, progress } = run;
-  const signing = required(run.enrolment.signing, 'what signs');
+  const signing = required(run.enrolment.signing, 'the token signer');
   let loggedReason = '';
   cancellation.pauseTimeout();
   try {
@@ -67,7 +67,10 @@ async function usableIssuer(run: RunContext): Promise<ServerTokenIssuer | undefi
       progress.waitForCredentials(`${state.setting} ${state.why}`);
       if (state.why !== loggedReason) {
         const fields = { identity: task.node.identity, run_id: session.runId, step: 'CREDENTIALS' } as const;
-        log.info(fields, `waits for signing credentials: ${state.setting} ${state.why}`);
+        log.info(
+          { event: 'signing_awaited', ...fields },
+          `waiting for signing credentials: ${state.setting} ${state.why}`,
+        );
         loggedReason = state.why;
       }
       await wait(run, pollIntervalMs);

@@ -10,7 +10,8 @@ import { type RunContext, required, type StepResult } from '../run-context.js';
 
 export async function shutDown(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const message = helperMessage(required(run.reply, 'the helper’s reply'));
-  if (message === '') warn(run, 'the helper wants the node shut down and gives no reason');
+  if (message === '')
+    warn(run, 'shutdown_reason_missing', 'the helper requested a shutdown without a reason');
   const outcome: Outcome = { kind: 'SHUT_DOWN', message };
   const result = await callNode(run, {
     step: 'SHUTDOWN',
@@ -23,13 +24,13 @@ export async function shutDown(run: RunContext, maxAttempts: number): Promise<St
   if (result.kind === 'REPLY') return { kind: 'COMPLETED', tries: result.tries, outcome };
   if (result.kind === 'ENDED' && result.failure !== undefined && result.failure.kind !== 'NOT_SENT') {
     if (result.outcome.kind !== 'FAILED') return result;
-    warn(run, `the node refused to shut down: ${describe(result.failure)}`);
+    warn(run, 'shutdown_refused', `the node refused to shut down: ${describe(result.failure)}`);
     return { kind: 'ENDED', outcome };
   }
   return result;
 }
 
-function warn(run: RunContext, message: string): void {
+function warn(run: RunContext, event: string, message: string): void {
   const fields = { identity: run.task.node.identity, run_id: run.session.runId, step: 'SHUTDOWN' } as const;
-  run.log.warn(fields, message);
+  run.log.warn({ event, ...fields }, message);
 }

@@ -51,7 +51,7 @@ async function upgrade(
   // A FAILED outcome here means that the upgrade did not happen, because lost replies are already reconciled.
   const { failure, outcome: ended } = { failure: undefined, ...result };
   if (ended.kind !== 'FAILED' || failure === undefined || !isOperationFailure(failure)) return result;
-  const message = `the node did not change from ${from} to ${release.version}: ${ended.message}`;
+  const message = `the node failed to upgrade from ${from} to ${release.version}: ${ended.message}`;
   const failed: UpgradeFailure = { kind: 'UPGRADE_FAILED', reason: 'UPGRADE_RPC_FAILED', message };
   return skipIfOptional(run, failed) ?? { kind: 'ENDED', outcome: failed };
 }
@@ -60,6 +60,7 @@ async function upgrade(
 function skipIfOptional(run: RunContext, { reason, message }: UpgradeFailure): StepResult | undefined {
   if (!run.settings.upgrades.optional) return undefined;
   const fields = {
+    event: 'upgrade_skipped',
     identity: run.task.node.identity,
     run_id: run.session.runId,
     step: 'UPDATE_RELEASE',
