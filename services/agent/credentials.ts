@@ -41,7 +41,7 @@ export async function readCredentials(
     const date = new Date(claims.expiresAt * 1000).toISOString();
     warn(`jwt_file: the token expired at ${date}; replace it and restart the agent`);
   }
-  await warnIfWorldReadable('jwt_file', config.jwt_file, { warn });
+  await warnIfWorldReadable('jwt_file', config.jwt_file, { warn: (_fields, message) => warn(message) });
   return { token, claims, caPem };
 }
 

@@ -1,4 +1,4 @@
-// The service: discovery behind its two listeners and the monitor port.
+// Wires the discovery service to its files, listeners and metrics.
 
 import { readFile } from 'node:fs/promises';
 import { systemClock } from '../../shared/async/clock.js';
@@ -15,16 +15,16 @@ import { openFiles } from './files.js';
 import { registerExpiryMetric } from './metrics.js';
 import { GrpcProber } from './probes/identify.js';
 
-/** A discovery service that runs. */
+/** A running discovery service. */
 export interface DiscoveryApp extends App, AsyncDisposable {
   readonly addresses: Addresses;
 }
 
 /**
- * Starts the service: when the promise resolves, it is ready.
+ * Starts the service and resolves when it is ready.
  *
- * @param overrides what tests put in the place of the real surroundings
- * @throws ListenError where a port is taken; ConfigError where a file that a setting names cannot be used
+ * @param overrides replaces real dependencies in tests
+ * @throws ListenError if an address cannot be bound; ConfigError if a configured file cannot be used
  */
 export async function createApp(
   config: DiscoveryConfig,

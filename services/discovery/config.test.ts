@@ -19,7 +19,7 @@ function load(yaml: string, env: NodeJS.ProcessEnv = {}) {
   return loadDiscoveryConfig({ file, env });
 }
 
-test('the defaults are those of the manual', () => {
+test('uses the documented defaults', () => {
   const { config, warnings } = load('tls: {mode: insecure}');
   expect(config).toEqual({
     site: 'default',
@@ -49,12 +49,12 @@ test('the defaults are those of the manual', () => {
   expect(warnings.join()).toMatch(/tls\.mode is insecure.*provisioning tokens are not checked/);
 });
 
-test('targets are addresses, or files beside the configuration', () => {
+test('resolves target files relative to the configuration file', () => {
   const { config } = load('tls: {mode: insecure}\ntargets: ["10.0.0.1:7430", "nodes.txt", "/etc/nodes"]');
   expect(config.targets).toEqual(['10.0.0.1:7430', join(folder, 'nodes.txt'), '/etc/nodes']);
 });
 
-test('every problem is told at once, with its path', () => {
+test('reports all problems together, each with its path', () => {
   const yaml = [
     'intervall: 1m',
     'interval: 10ms',
@@ -75,7 +75,7 @@ test('every problem is told at once, with its path', () => {
   for (const pattern of expected) expect(() => load(yaml)).toThrow(pattern);
 });
 
-test('the key that tokens are verified with is a file beside the configuration, or is written there', () => {
+test('accepts jwt_verify_cert as a relative path or an inline key', () => {
   const tls = 'tls: {mode: insecure}\n';
   const hex = 'ab'.repeat(32);
   expect(load(`${tls}jwt_verify_cert: keys/site.pem`).config.jwt_verify_cert).toBe(
@@ -86,7 +86,7 @@ test('the key that tokens are verified with is a file beside the configuration, 
   expect(warnings.join()).not.toMatch(/tokens are not checked/);
 });
 
-test('the environment wins over the file', () => {
+test('environment variables override the file', () => {
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_NODE_NETWORKS: '10.0.0.0/8,127.0.0.0/8' };
   expect(load('node_networks: []', env).config.node_networks).toEqual(['10.0.0.0/8', '127.0.0.0/8']);
 });

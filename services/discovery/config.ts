@@ -1,4 +1,4 @@
-// The settings of discovery: names, defaults and meanings (design, section 11).
+// Discovery's configuration schema and defaults.
 
 import { z } from 'zod';
 import { commonFields, insecureWarnings } from '../../shared/config/common.js';
@@ -17,41 +17,40 @@ import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/
 
 export const discoverySchema = z.object({
   ...commonFields({ listen: '0.0.0.0:7412', monitorPort: 7411 }),
-  /** Where nodes report. */
+  /** The address on which nodes report. */
   listen_nodes: listenAddress().default('0.0.0.0:7410'),
-  /** Every live node is sighted, and every static target probed, once in it. */
+  /** Each live node is sighted, and each static target probed, once per interval. */
   interval: duration({ min: '1s', max: '1d' }).prefault('1m'),
-  /** How often a node reports, unless there are so many that the fleet must be paced. */
+  /** How often a node reports. Large fleets get a longer interval to stay within the rate limit. */
   report_interval: duration({ min: '1s', max: '1d' }).prefault('10s'),
-  /** Reports that are taken in a second. Nodes are told to report so seldom that they fit in. */
+  /** The global rate limit. Report intervals are lengthened so that the fleet stays within it. */
   max_reports_per_second: wholeNumber(1).default(500),
-  /** Nodes in provisioning mode that are known at once, and as many configured ones. */
+  /** Applies separately to nodes in provisioning mode and to configured nodes. */
   max_nodes: wholeNumber(1).default(200_000),
-  /** Nodes from one IP address, or IPv6 network of 64 bits. 0: no limit. */
+  /** The node limit per source, which is an IPv4 address or an IPv6 /64. 0 means no limit. */
   max_nodes_per_source: wholeNumber().default(0),
-  /** Reports from one such source in a second. 0: no limit. */
+  /** The rate limit per source, in reports per second. 0 means no limit. */
   max_reports_per_source: wholeNumber().default(0),
-  /** Events that are kept, so that a watcher that was away can resume. */
+  /** The number of events that are buffered so that a disconnected watcher can resume. */
   event_ring: wholeNumber(1, 10_000_000).default(100_000),
-  /** How long a watcher that was away still hears that a node came up configured. */
+  /** How long a PROVISIONED event is included in the snapshot for new watchers. */
   provisioned_retention: duration({ max: '1d' }).prefault('10m'),
-  /** Agents that cannot report: host:port each, or files of them, which are read again every interval. */
+  /** Agents that cannot report. Each entry is host:port, or a file of such lines that is reread every interval. */
   targets: listOf(hostPortOrFile()).default([]),
-  /** How long a probe may take. */
   probe_timeout: duration({ min: '10ms', max: '1m' }).prefault('2s'),
-  /** Static targets that are probed at once. Incumbents of a contested identity have eight times as many. */
+  /** Concurrent probes of static targets. Probes that resolve identity conflicts have eight times this limit. */
   probe_concurrency: wholeNumber(1, 10_000).default(64),
-  /** Whether a node may name the host at which it is dialled. */
+  /** Whether to dial the host named in a report instead of the address that the report came from. */
   trust_advertised_host: flag().default(false),
-  /** Networks in which nodes may be. Empty: everywhere but on loopback. */
+  /** The networks in which nodes may be dialled. An empty list allows any network except loopback. */
   node_networks: listOf(network()).default([]),
-  /** The public key that provisioning tokens are verified with. Without it, whoever reaches listen_nodes can report. */
+  /** The public key that verifies provisioning tokens. If unset, any client of listen_nodes can report. */
   jwt_verify_cert: verificationKey().optional(),
 });
 
 export type DiscoveryConfig = DeepReadonly<z.output<typeof discoverySchema>>;
 
-/** @throws ConfigError with every problem */
+/** @throws ConfigError listing every problem */
 export function loadDiscoveryConfig(source: ConfigSource): Loaded<DiscoveryConfig> {
   return loadConfig({
     schema: discoverySchema,
@@ -64,7 +63,7 @@ export function loadDiscoveryConfig(source: ConfigSource): Loaded<DiscoveryConfi
 function tokenWarnings({ jwt_verify_cert }: DiscoveryConfig): string[] {
   if (jwt_verify_cert !== undefined) return [];
   return [
-    'jwt_verify_cert is not set, so provisioning tokens are not checked: whoever reaches listen_nodes can report, ' +
-      'in the name of any node that is not there',
+    'jwt_verify_cert is not set, so provisioning tokens are not checked: any client that reaches listen_nodes can ' +
+      'report under any identity that is not in use',
   ];
 }

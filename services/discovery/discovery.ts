@@ -1,4 +1,4 @@
-// Discovery without its listeners: the registry with all that feeds it and reads it, wired together.
+// The core of the discovery service: the registry, report intake, probes and event log, without the listeners.
 
 import { setMaxListeners } from 'node:events';
 import { v4 } from 'uuid';
@@ -28,23 +28,23 @@ import { originOf, SourceRateLimiter } from './reports/source-rates.js';
 import { ReportTrust } from './reports/trust.js';
 import { EventLog } from './watch/event-log.js';
 
-/** What discovery reaches the world through. */
+/** External dependencies, which tests can replace. */
 export interface Dependencies {
   readonly clock: Clock;
   readonly lookup: Lookup;
   readonly readText: ReadText;
   readonly prober: Prober;
   readonly busyMs: BusyTime;
-  /** Undefined where provisioning tokens are not checked. */
+  /** Undefined if provisioning tokens are not verified. */
   readonly tokens: Pick<TokenVerifier, 'verify'> | undefined;
 }
 
-/** Incumbents that are asked at once, for each static target that is: nodes wait for the answer. */
-const incumbentsPerTarget = 8;
+/** Conflict probes get this multiple of probe_concurrency, because nodes are waiting for their results. */
+const conflictProbeFactor = 8;
 
-/** The interval is done in parts of about this length: milliseconds. */
-const partMs = 100;
-const mostParts = 1000;
+/** The interval is divided into slots of about this length. */
+const slotMs = 100;
+const maxSlots = 1000;
 
 const secondMs = 1000;
 
@@ -64,11 +64,11 @@ export class Discovery {
     const { clock, prober, readText, tokens } = dependencies;
     const { signal } = this.#stopped;
     this.#estimator = new CapacityEstimator(dependencies.busyMs);
-    // Every probe under way listens to it, and takes its listener off again: that is no leak.
+    // Every probe in flight adds an abort listener and removes it later, so many listeners are not a leak.
     setMaxListeners(0, signal);
     const lookup = cachedLookup(dependencies.lookup, clock);
     const nodeNetworks = config.node_networks.map(parseCidr);
-    const slots = new SightingSlots(Math.min(Math.ceil(config.interval / partMs), mostParts));
+    const slots = new SightingSlots(Math.min(Math.ceil(config.interval / slotMs), maxSlots));
     this.events = new EventLog(v4(), config.event_ring);
     this.registry = new Registry({
       clock,
@@ -77,7 +77,7 @@ export class Discovery {
       provisionedRetentionMs: config.provisioned_retention,
       slots,
       prober,
-      limiter: new Semaphore(config.probe_concurrency * incumbentsPerTarget),
+      limiter: new Semaphore(config.probe_concurrency * conflictProbeFactor),
       conflictIntervalMs: config.interval,
       signal,
       emit: (event) => {
@@ -87,6 +87,7 @@ export class Discovery {
       onTakeover: ({ identity, address, bootId }, newcomer) =>
         log.info(
           {
+            event: 'node_moved',
             identity,
             address: newcomer.address,
             boot_id: newcomer.bootId,
@@ -99,7 +100,7 @@ export class Discovery {
     this.metrics = discoveryMetrics(metrics, this.registry);
     this.trust = new ReportTrust({
       clock,
-      mostBoots: config.max_nodes,
+      maxBoots: config.max_nodes,
       certificateNeeded: config.tls.mode === 'required',
       tokens,
     });
@@ -120,7 +121,9 @@ export class Discovery {
     this.cycles = new Cycles({
       clock,
       registry: this.registry,
-      targets: new Targets(config.targets, readText, (problem) => log.warn(`targets: ${problem}`)),
+      targets: new Targets(config.targets, readText, (problem) =>
+        log.warn({ event: 'targets_invalid' }, `targets: ${problem}`),
+      ),
       probes: new TargetProbes({
         registry: this.registry,
         prober,
@@ -131,7 +134,7 @@ export class Discovery {
         signal,
         failed: (target, why) => {
           this.metrics.probeFailed();
-          log.debug({ target }, `probe failed: ${why}`);
+          log.debug({ event: 'probe_failed', target }, `probe failed: ${why}`);
         },
       }),
       intervalMs: config.interval,
@@ -150,19 +153,19 @@ export class Discovery {
     await this.cycles.start();
   }
 
-  /** A report was refused: counted, and told of in a while. */
+  /** Counts a refused report and includes it in the next log summary. */
   refused(reason: RefusalReason, peerIp: string, message: string): void {
     this.metrics.reportRefused(reason);
     this.#refusals.count(reason, originOf(peerIp), message);
   }
 
-  /** A node's connection was closed because more came than could be served. */
-  turnedAway(): void {
-    this.metrics.nodeTurnedAway();
+  /** Records a node connection that was closed because of overload. */
+  recordShed(): void {
+    this.metrics.connectionShed();
     this.#estimator.recordShed();
   }
 
-  /** Ends cycles and probes. */
+  /** Stops the cycles and cancels probes. */
   stop(): void {
     this.#stopped.abort(new Error('discovery is stopping'));
     this.#ticker.stop();
@@ -171,7 +174,9 @@ export class Discovery {
 }
 
 function logRefusals(log: Logger, summaries: readonly RefusalSummary[]): void {
-  for (const { message, ...facts } of summaries) log.warn(facts, `reports are refused: ${message}`);
+  for (const { message, ...fields } of summaries) {
+    log.warn({ event: 'reports_refused', ...fields }, `reports are refused: ${message}`);
+  }
 }
 
 function logEvent(log: Logger, event: NodeEvent): void {
@@ -180,10 +185,11 @@ function logEvent(log: Logger, event: NodeEvent): void {
   if (type === 'CONFLICT') {
     const { newcomer } = event;
     log.warn(
-      { ...fields, newcomer: newcomer.address, newcomer_boot_id: newcomer.bootId },
+      { event: 'node_conflict', ...fields, newcomer: newcomer.address, newcomer_boot_id: newcomer.bootId },
       'two machines report under one name; the one that was there first keeps it while it answers',
     );
   } else if (type !== 'SIGHTED' && log.isLevelEnabled('debug')) {
-    log.debug(type === 'PROVISIONED' ? { ...fields, run_id: event.runId } : fields, type);
+    const run = type === 'PROVISIONED' ? { run_id: event.runId } : {};
+    log.debug({ event: `node_${type.toLowerCase()}`, ...fields, ...run }, type);
   }
 }

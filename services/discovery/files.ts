@@ -1,5 +1,4 @@
-// The files that discovery's settings name, opened before it starts, so that what cannot be used is told then, all of
-// it at once: certificates, the key of tokens, lists of targets.
+// Opens the TLS files, token verification key and target lists at startup, and reports all problems together.
 
 import type { Clock } from '../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
@@ -11,11 +10,11 @@ import { isFile, type ReadText } from './probes/targets.js';
 import { openTokens } from './reports/tokens.js';
 
 export interface Files {
-  /** undefined where tls.mode is insecure. */
+  /** Undefined if tls.mode is insecure. */
   readonly tls: Tls | undefined;
-  /** undefined where tokens are not verified. */
+  /** Undefined if tokens are not verified. */
   readonly tokens: TokenVerifier | undefined;
-  /** Looks at no file any more. */
+  /** Stops watching the files for changes. */
   close(): void;
 }
 
@@ -25,13 +24,13 @@ export interface FilesOptions {
   readonly readText: ReadText;
 }
 
-/** @throws ConfigError naming every setting whose file cannot be used, and what to do */
+/** @throws ConfigError listing every setting whose file cannot be used */
 export async function openFiles(config: DiscoveryConfig, options: FilesOptions): Promise<Files> {
   const problems: Problem[] = [];
   const [tls, tokens] = await Promise.all([
-    collecting(problems, loadTls(config.tls, { service: 'discovery', ...options })),
-    collecting(problems, openTokens(config.jwt_verify_cert, options)),
-    collecting(problems, checkTargets(config.targets, options.readText)),
+    collectProblems(problems, loadTls(config.tls, { service: 'discovery', ...options })),
+    collectProblems(problems, openTokens(config.jwt_verify_cert, options)),
+    collectProblems(problems, checkTargets(config.targets, options.readText)),
   ]);
   const close = () => tls?.files.close();
   if (problems.length === 0) return { tls, tokens, close };
@@ -39,8 +38,8 @@ export async function openFiles(config: DiscoveryConfig, options: FilesOptions):
   throw new ConfigError('the configuration of discovery', problems);
 }
 
-/** @returns undefined where opening failed; its problems are with the others then */
-async function collecting<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
+/** Appends the problems of a ConfigError to `problems` and returns undefined instead of throwing. */
+async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Promise<T | undefined> {
   try {
     return await opening;
   } catch (error) {
@@ -50,7 +49,7 @@ async function collecting<T>(problems: Problem[], opening: Promise<T>): Promise<
   }
 }
 
-/** @throws ConfigError: at start, a file that is not there is more likely a mistyped address */
+/** An unreadable file is an error at startup, because the entry is probably a mistyped address. */
 async function checkTargets(targets: readonly string[], readText: ReadText): Promise<void> {
   const problems: Problem[] = [];
   for (const [index, target] of targets.entries()) {
@@ -61,7 +60,7 @@ async function checkTargets(targets: readonly string[], readText: ReadText): Pro
       const why = error instanceof Error ? error.message : String(error);
       problems.push({
         path: `targets[${index}]`,
-        message: `is neither host:port nor a file that can be read: ${why}`,
+        message: `is neither host:port nor a readable file: ${why}`,
       });
     }
   }

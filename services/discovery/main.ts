@@ -1,4 +1,4 @@
-// The discovery service's process: the only place of it that touches `process`.
+// The entry point of the discovery service.
 
 import { exitOnSignals } from '../../shared/process/early-signals.js';
 

@@ -1,62 +1,62 @@
-// What discovery counts (design, section 11).
+// Discovery's Prometheus metrics.
 
 import type { Metrics } from '../../shared/telemetry/metrics.js';
 import { type RefusalReason, type ReportType, refusalReasons, reportTypes } from './model/announcement.js';
 
-/** What the gauges read when they are asked. */
+/** The values that the gauges read on each scrape. */
 export interface Readings {
   readonly liveCount: number;
   readonly configuredCount: number;
 }
 
-/** Seconds until the service's own certificate expires; undefined where it has none. */
+/** Returns the seconds until the service's certificate expires, or undefined if it has none. */
 export type CertificateExpiry = () => number | undefined;
 
 export interface DiscoveryMetrics {
-  reportTaken(type: ReportType): void;
+  reportAccepted(type: ReportType): void;
   reportRefused(reason: RefusalReason): void;
-  /** A node's connection was closed because more came than could be served. */
-  nodeTurnedAway(): void;
+  /** Counts a node connection that was closed because of overload. */
+  connectionShed(): void;
   cycleCompleted(): void;
   probeFailed(): void;
-  watching(change: 1 | -1): void;
+  onWatcherChange(change: 1 | -1): void;
 }
 
-/** Makes the metric that shows when certificates end. */
+/** Registers the certificate expiry gauge. */
 export function registerExpiryMetric(metrics: Metrics, certificate: CertificateExpiry): void {
   metrics.gauge({
     name: 'credential_expiry_seconds',
-    help: 'Seconds until a credential expires, below 0 once it has; +Inf where there is none.',
+    help: 'Seconds until a credential expires. Negative after expiry; +Inf if there is none.',
     labels: { name: ['tls'] },
     read: (set) => set({ name: 'tls' }, certificate() ?? Number.POSITIVE_INFINITY),
   });
 }
 
-/** Makes the metrics of what discovery does, at zero. */
+/** Registers the metrics for reports, cycles, probes and watches, starting at zero. */
 export function discoveryMetrics(metrics: Metrics, readings: Readings): DiscoveryMetrics {
   const reports = metrics.counter({
     name: 'reports_total',
-    help: 'Reports that were taken, by what they say.',
+    help: 'Accepted reports, by type.',
     labels: { type: reportTypes },
   });
   const refused = metrics.counter({
     name: 'reports_refused_total',
-    help: 'Reports that were refused, by why. OVERLOADED: connections that were closed before they were served.',
+    help: 'Refused reports, by reason. OVERLOADED counts connections that were closed without being served.',
     labels: { reason: [...refusalReasons, 'OVERLOADED'] },
   });
   const cycles = metrics.counter({
     name: 'cycles_total',
-    help: 'Discovery cycles that were completed, those that were asked for among them.',
+    help: 'Completed discovery cycles, including on-demand ones.',
   });
   const probeErrors = metrics.counter({
     name: 'probe_errors_total',
     help: 'Probes of static targets that found no agent.',
   });
   let watchers = 0;
-  metrics.gauge({ name: 'watchers', help: 'Watches that are open.', read: () => watchers });
+  metrics.gauge({ name: 'watchers', help: 'Open WatchNodes streams.', read: () => watchers });
   metrics.gauge({
     name: 'nodes',
-    help: 'Nodes that hold a lease: in provisioning mode, or configured and still reporting so.',
+    help: 'Nodes that hold a lease, by state.',
     labels: { state: ['PROVISIONING', 'CONFIGURED'] },
     read: (set) => {
       set({ state: 'PROVISIONING' }, readings.liveCount);
@@ -64,12 +64,12 @@ export function discoveryMetrics(metrics: Metrics, readings: Readings): Discover
     },
   });
   return {
-    reportTaken: (type) => reports.inc({ type }),
+    reportAccepted: (type) => reports.inc({ type }),
     reportRefused: (reason) => refused.inc({ reason }),
-    nodeTurnedAway: () => refused.inc({ reason: 'OVERLOADED' }),
+    connectionShed: () => refused.inc({ reason: 'OVERLOADED' }),
     cycleCompleted: () => cycles.inc(),
     probeFailed: () => probeErrors.inc(),
-    watching: (change) => {
+    onWatcherChange: (change) => {
       watchers += change;
     },
   };

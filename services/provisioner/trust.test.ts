@@ -98,8 +98,8 @@ describe('openTrust', () => {
     const { trust, lines } = open({ features: { ed25519: true }, ...keys, token_file: 'tokens' });
     (await trust).close();
     expect(lines).toEqual([
-      expect.stringMatching(/token_file: .*tokens may be read by every user/),
-      expect.stringMatching(/jwt_signing_key: .*signing\.seed may be read by every user/),
+      expect.stringMatching(/token_file: .*tokens is readable by every user/),
+      expect.stringMatching(/jwt_signing_key: .*signing\.seed is readable by every user/),
     ]);
   });
 

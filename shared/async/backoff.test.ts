@@ -12,18 +12,18 @@ describe('backoffMs', () => {
     expect(waits).toEqual([500, 1000, 2000, 4000]);
   });
 
-  it('spreads a wait from half to one and a half of it', () => {
+  it('applies jitter of 0.5 to 1.5 by default', () => {
     const options = { initialMs: 500, maxMs: 60_000 };
     expect(backoffMs(1, options, () => 0)).toBe(250);
     expect(backoffMs(1, options, () => 0.999999)).toBeCloseTo(750, 2);
   });
 
-  it('takes the factor and the jitter it is given', () => {
+  it('uses a custom factor and jitter', () => {
     const options = { initialMs: 100, maxMs: 60_000, factor: 3, jitter: [1, 1] as const };
     expect(backoffMs(3, options, Math.random)).toBe(900);
   });
 
-  it('never waits longer than the limit, and is spread below it however many failures there were', () => {
+  it('never exceeds the maximum, and keeps jitter at the maximum', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5000 }),
@@ -39,7 +39,7 @@ describe('backoffMs', () => {
     expect(new Set(atTheLimit).size).toBe(3);
   });
 
-  it('does not wait where the wait is nothing', () => {
+  it('returns 0 if the initial delay is 0', () => {
     expect(backoffMs(5000, { initialMs: 0, maxMs: 5000 }, middle)).toBe(0);
   });
 });

@@ -1,6 +1,5 @@
-// Time as an argument: domain code takes a Clock, so that tests can run hours in milliseconds.
+// An injectable clock, so that tests can simulate hours in milliseconds.
 
-/** A timer that can be taken back. */
 export interface Timer {
   cancel(): void;
 }
@@ -8,15 +7,15 @@ export interface Timer {
 export interface Clock {
   /** Wall-clock time, Unix milliseconds. It may jump. */
   now(): number;
-  /** Milliseconds since some moment. Never goes back; for ages and timeouts. */
+  /** Monotonic milliseconds from an arbitrary origin. Use it for durations and timeouts. */
   monotonic(): number;
   /** Calls back once after `ms` milliseconds. The timer does not keep the process alive. */
   setTimer(ms: number, callback: () => void): Timer;
 }
 
-const longestTimerMs = 2 ** 31 - 1;
+const maxTimerMs = 2 ** 31 - 1;
 
-/** The machine's own clock. */
+/** The real clock. */
 export const systemClock: Clock = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
@@ -24,8 +23,8 @@ export const systemClock: Clock = {
     let handle: NodeJS.Timeout;
     // setTimeout overflows after 24.8 days, so a longer delay is split.
     const start = (leftMs: number) => {
-      const next = leftMs > longestTimerMs ? () => start(leftMs - longestTimerMs) : callback;
-      handle = setTimeout(next, Math.min(Math.max(leftMs, 0), longestTimerMs)).unref();
+      const next = leftMs > maxTimerMs ? () => start(leftMs - maxTimerMs) : callback;
+      handle = setTimeout(next, Math.min(Math.max(leftMs, 0), maxTimerMs)).unref();
     };
     start(ms);
     return { cancel: () => clearTimeout(handle) };

@@ -1,7 +1,7 @@
-// Randomness as an argument: domain code takes a Random, so that a test can say what comes.
+// An injectable source of random numbers, so that tests can be deterministic.
 
-/** Gives a number in [0, 1). Not for secrets. */
+/** Returns a number in [0, 1). Not cryptographically secure. */
 export type Random = () => number;
 
-/** The machine's own randomness. */
+/** The default source, `Math.random`. */
 export const systemRandom: Random = () => Math.random();

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
 import { TimeSlicer } from './time-slicer.js';
 
-/** Turns whose moments are the test's. */
+/** Sets up a slicer whose clock and event-loop iterations the test controls. */
 function setUp() {
   let now = 0;
   const clock = new FakeClock();
@@ -16,37 +16,37 @@ function setUp() {
       now += ms;
     });
   };
-  const turn = () => {
+  const iteration = () => {
     deferred.shift()?.();
     return done.splice(0);
   };
-  return { slicer, work, turn, deferred };
+  return { slicer, work, iteration, deferred };
 }
 
-test('what takes no time is done in one turn, first come, first served', () => {
-  const { work, turn, deferred } = setUp();
+test('runs quick tasks in one iteration, in FIFO order', () => {
+  const { work, iteration, deferred } = setUp();
   for (const name of ['a', 'b', 'c']) work(name);
-  expect(turn()).toEqual(['a', 'b', 'c']);
+  expect(iteration()).toEqual(['a', 'b', 'c']);
   expect(deferred).toEqual([]);
 });
 
-test('once the share of a turn is used up, the rest waits for the next one', () => {
-  const { work, turn, deferred } = setUp();
+test('defers the remaining tasks when the time budget is used up', () => {
+  const { work, iteration, deferred } = setUp();
   for (const name of ['a', 'b', 'c', 'd', 'e']) work(name, 1);
-  expect(turn()).toEqual(['a', 'b']);
+  expect(iteration()).toEqual(['a', 'b']);
   work('f', 1);
-  expect(turn()).toEqual(['c', 'd']);
-  expect(turn()).toEqual(['e', 'f']);
+  expect(iteration()).toEqual(['c', 'd']);
+  expect(iteration()).toEqual(['e', 'f']);
   expect(deferred).toEqual([]);
 });
 
-test('what throws is told so, and the next has its turn all the same', async () => {
-  const { slicer, work, turn } = setUp();
+test('rejects for a task that throws, and still runs the next one', async () => {
+  const { slicer, work, iteration } = setUp();
   const failed = slicer.run(() => {
     throw new Error('disk');
   });
   work('b');
-  const told = expect(failed).rejects.toThrow('disk');
-  expect(turn()).toEqual(['b']);
-  await told;
+  const rejected = expect(failed).rejects.toThrow('disk');
+  expect(iteration()).toEqual(['b']);
+  await rejected;
 });

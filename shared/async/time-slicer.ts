@@ -1,15 +1,13 @@
-// Those who ask for much take turns, so that many of them at once do not keep a service from its work, and from whoever
-// asks for little: in each turn of the event loop they have little time together.
+// Time-slices expensive reads: together they get 2 ms per event-loop iteration, so they cannot starve other work.
 
 import type { Clock } from './clock.js';
 
-/** Calls back soon, after whatever else waits to be done. */
+/** Schedules a callback for a later event-loop iteration. */
 type Defer = (callback: () => void) => void;
 
-/** Time for all of them in one turn of the event loop: milliseconds. */
-const shareMs = 2;
+const budgetMs = 2;
 
-/** One for all who ask for the same kind of thing. */
+/** Callers that share an instance share its time budget. */
 export class TimeSlicer {
   readonly #clock: Clock;
   readonly #defer: Defer;
@@ -22,9 +20,9 @@ export class TimeSlicer {
   }
 
   /**
-   * Does a short piece of work when it is its turn: first come, first served.
+   * Queues a short synchronous task. Tasks run in FIFO order.
    *
-   * @throws what the work throws
+   * @throws any error from `work`
    */
   run<T>(work: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -50,7 +48,7 @@ export class TimeSlicer {
   }
 
   #runSlice(): void {
-    const end = this.#clock.monotonic() + shareMs;
+    const end = this.#clock.monotonic() + budgetMs;
     const waiting = this.#waiting;
     let done = 0;
     for (const work of waiting) {

@@ -1,10 +1,11 @@
-// Whether a file is still as it was when it was read, told without reading it.
+// Detects changes to a file from its metadata, without reading it.
 
 import { stat } from 'node:fs/promises';
 
 /**
- * @returns a text that is another one whenever the file was written or replaced
- * @throws the system's error where there is no such file
+ * Returns a string that changes whenever the file is written or replaced.
+ *
+ * @throws a file system error if the file does not exist
  */
 export async function fileVersion(path: string): Promise<string> {
   const { dev, ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true });

@@ -1,13 +1,16 @@
-// Warns of a file with a secret in it that every user of the machine may read. Whether it can be used at all is told
-// by those who read it.
+// Warns about secret files that every local user can read.
 
 import { stat } from 'node:fs/promises';
 
-/** @param setting names the file, in the warning; one that is not there is passed over */
+/**
+ * Ignores a missing or inaccessible file, which the code that reads it reports.
+ *
+ * @param setting the setting that names the file, for the warning
+ */
 export async function warnIfWorldReadable(
   setting: string,
   path: string,
-  log: { warn(message: string): void },
+  log: { warn(fields: { event: string }, message: string): void },
 ): Promise<void> {
   const mode = await stat(path).then(
     (stats) => stats.mode,
@@ -15,6 +18,7 @@ export async function warnIfWorldReadable(
   );
   if ((mode & 0o004) === 0) return;
   log.warn(
-    `${setting}: ${path} may be read by every user of this machine; take that right away: chmod o-rwx ${path}`,
+    { event: 'file_world_readable' },
+    `${setting}: ${path} is readable by every user of this machine; restrict it with: chmod o-rwx ${path}`,
   );
 }

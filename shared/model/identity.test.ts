@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { newBootId, newRunId, parseBootId, parseIdentity, parseRunId } from './identity.js';
 
 describe('an identity', () => {
-  it('is folded to lower case', () => {
+  it('is converted to lower case', () => {
     expect(parseIdentity('Node-1.EXAMPLE.net')).toBe('node-1.example.net');
   });
 
@@ -11,7 +11,7 @@ describe('an identity', () => {
   });
 
   it.each([
-    ['nothing', ''],
+    ['an empty string', ''],
     ['254 characters', 'a'.repeat(254)],
     ['a trailing dot', 'a.example.net.'],
     ['a leading dot', '.a'],
@@ -21,13 +21,13 @@ describe('an identity', () => {
     ['a slash', '../a'],
     ['a line feed at the end', 'a\n'],
     ['a letter outside ASCII', 'ä.example.net'],
-    ['a Kelvin sign, which folds to k', '\u212a.example.net'],
-  ])('is not %s', (_what, text) => {
+    ['a Kelvin sign, which lower-cases to k', '\u212a.example.net'],
+  ])('is rejected for %s', (_what, text) => {
     expect(parseIdentity(text)).toBeUndefined();
   });
 });
 
-describe('boot ids and run ids', () => {
+describe('boot IDs and run IDs', () => {
   it('are UUIDs in lower case', () => {
     const text = '0190A5C2-3F4B-7D11-9A5E-0123456789AB';
     expect(parseBootId(text)).toBe(text.toLowerCase());
@@ -36,7 +36,7 @@ describe('boot ids and run ids', () => {
     expect(parseRunId('')).toBeUndefined();
   });
 
-  it('are new each time, and run ids are of version 7', () => {
+  it('are generated afresh, and run IDs are UUIDv7', () => {
     expect(newBootId()).not.toBe(newBootId());
     expect(parseRunId(newRunId())?.charAt(14)).toBe('7');
   });

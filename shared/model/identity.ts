@@ -1,49 +1,48 @@
-// The names of things that must not be mixed up: nodes, boots and runs. What a name means is DESIGN's
-// matter; this file only says which strings are names.
+// Branded types and parsers for node identities, boot IDs and run IDs.
 
 import { v4, v7 } from 'uuid';
 
-/** A node's name, checked and folded by {@link parseIdentity}. */
+/** A node's name, validated and lower-cased by {@link parseIdentity}. */
 export type Identity = string & { readonly __brand: 'Identity' };
 
-/** One life of an agent process: a UUID, lower case. */
+/** Identifies one lifetime of an agent. A lower-case UUID. */
 export type BootId = string & { readonly __brand: 'BootId' };
 
-/** One pass of the sequence over one host: a UUIDv7, lower case. */
+/** Identifies one provisioning run for one host. A lower-case UUIDv7. */
 export type RunId = string & { readonly __brand: 'RunId' };
 
-// Checked before it is folded: folding makes ASCII letters of some that are none, such as the Kelvin sign.
+// Validate before lower-casing, which turns some non-ASCII characters, such as the Kelvin sign, into ASCII.
 const identityPattern = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,251}[A-Za-z0-9_-])?$/;
 const uuidPattern = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
 /**
- * Folds upper case and checks: 1 to 253 of `[a-z0-9._-]`, first a letter or digit, no trailing dot
- * (design, section 1).
+ * Validates and lower-cases an identity: 1 to 253 characters of `[a-z0-9._-]`, starting with a letter or digit and
+ * not ending in a dot.
  *
- * @returns the identity, or undefined where the text is none
+ * @returns undefined if the text is invalid
  */
 export function parseIdentity(text: string): Identity | undefined {
   return identityPattern.test(text) ? (text.toLowerCase() as Identity) : undefined;
 }
 
-/** @returns the boot id in lower case, or undefined where the text is no UUID */
+/** Returns the boot ID in lower case, or undefined if the text is not a UUID. */
 export function parseBootId(text: string): BootId | undefined {
-  const folded = text.toLowerCase();
-  return uuidPattern.test(folded) ? (folded as BootId) : undefined;
+  const lowerCase = text.toLowerCase();
+  return uuidPattern.test(lowerCase) ? (lowerCase as BootId) : undefined;
 }
 
-/** @returns the run id in lower case, or undefined where the text is no UUID */
+/** Returns the run ID in lower case, or undefined if the text is not a UUID. */
 export function parseRunId(text: string): RunId | undefined {
-  const folded = text.toLowerCase();
-  return uuidPattern.test(folded) ? (folded as RunId) : undefined;
+  const lowerCase = text.toLowerCase();
+  return uuidPattern.test(lowerCase) ? (lowerCase as RunId) : undefined;
 }
 
-/** Makes a boot id: random. */
+/** Generates a random boot ID. */
 export function newBootId(): BootId {
   return v4() as BootId;
 }
 
-/** Makes a run id: UUIDv7, so that run ids sort by the time of their start. */
+/** Generates a run ID. It is a UUIDv7, so run IDs sort by start time. */
 export function newRunId(): RunId {
   return v7() as RunId;
 }

@@ -1,9 +1,9 @@
-// Addresses as text: hosts with ports, and IP addresses without the disguises that they come in.
+// Parses and formats host:port pairs and IP addresses.
 
 import { isIP } from 'node:net';
 import ipaddr from 'ipaddr.js';
 
-/** A text that is no address. The message is a sentence for people. */
+/** An invalid address. The message can be shown to users. */
 export class AddressError extends Error {
   override readonly name = 'AddressError';
 }
@@ -18,8 +18,8 @@ const hostNamePattern =
   /^(?=.{1,253}$)[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?(?:\.[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?)*\.?$/i;
 
 /**
- * Reads `host:port`, IPv6 in brackets. Port 0 passes: whoever dials must refuse it, whoever listens means
- * any free port.
+ * Parses `host:port`, with IPv6 in brackets. Port 0 is accepted because listeners use it for any free port;
+ * callers that dial must reject it.
  *
  * @throws AddressError
  */
@@ -39,7 +39,7 @@ export function parseHostPort(text: string): HostPort {
   }
   if (bracketed === null ? !isHost(host) : !isIpv6(host)) {
     throw new AddressError(
-      `${quote(text)}: ${quote(host)} is no ${bracketed ? 'IPv6 address' : 'host name or IP address'}`,
+      `${quote(text)}: ${quote(host)} is not a valid ${bracketed ? 'IPv6 address' : 'host name or IP address'}`,
     );
   }
   return { host, port: parsePort(portText, text) };
@@ -48,17 +48,19 @@ export function parseHostPort(text: string): HostPort {
 function parsePort(portText: string, text: string): number {
   const port = /^\d{1,5}$/.test(portText) ? Number(portText) : Number.NaN;
   if (!(port <= 65535)) {
-    throw new AddressError(`${quote(text)}: ${quote(portText)} is no port: write a number from 0 to 65535`);
+    throw new AddressError(
+      `${quote(text)}: ${quote(portText)} is not a valid port: write a number from 0 to 65535`,
+    );
   }
   return port;
 }
 
-/** A name that looks like an IPv4 address must be one: some resolvers read `127.1` and `010.0.0.1` oddly. */
+/** Rejects malformed IPv4 addresses such as `127.1` and `010.0.0.1`, which resolvers interpret inconsistently. */
 function isHost(host: string): boolean {
   return isIP(host) === 4 || (hostNamePattern.test(host) && !/(?:^|\.)(?:\d+|0x[0-9a-f]*)\.?$/i.test(host));
 }
 
-/** Writes host and port, IPv6 in brackets. */
+/** Formats `host:port`, with IPv6 in brackets. */
 export function formatHostPort(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
@@ -69,17 +71,17 @@ export function isIpv6(host: string): boolean {
 }
 
 /**
- * Reads an IP address in its strict forms; an IPv4 address that came mapped into IPv6, as dual-stack
- * sockets show it, is given as the IPv4 address that it is.
+ * Parses an IP address strictly. An IPv4-mapped IPv6 address, as dual-stack sockets report it, is returned as
+ * IPv4.
  *
- * @returns undefined where the text is no IP address
+ * @returns undefined if the text is not an IP address
  */
 export function parseIp(text: string): ipaddr.IPv4 | ipaddr.IPv6 | undefined {
   if (isIP(text) === 0 || text.includes('%')) return undefined;
   return ipaddr.process(text);
 }
 
-/** @returns the IP address without its IPv6 disguise; the text as it is where it is no IP address */
+/** Converts an IPv4-mapped IPv6 address to IPv4 and normalises other IPv6 addresses. Other text is unchanged. */
 export function unmapIp(text: string): string {
   return text.includes(':') ? (parseIp(text)?.toString() ?? text) : text;
 }

@@ -37,7 +37,7 @@ test.each([
   expect(dialRefusal(ip, networks(...list)) === undefined).toBe(dialable);
 });
 
-test('a refusal is a sentence that names the setting', () => {
+test('names the setting in a refusal', () => {
   expect(dialRefusal('11.1.2.3', networks('10.0.0.0/8'))).toBe('11.1.2.3 is outside node_networks');
   expect(dialRefusal('::ffff:127.0.0.1', [])).toBe(
     '127.0.0.1 is a loopback address and node_networks does not list it',
@@ -45,13 +45,13 @@ test('a refusal is a sentence that names the setting', () => {
 });
 
 test.each(['', '10.0.0.0/33', '10.0.0/8', 'fd00::/129', '10.0.0.0/', '10.0.0.0/-1', 'example.net/8'])(
-  '%j is no network',
+  'rejects the network %j',
   (text) => {
     expect(() => parseCidr(text)).toThrow(AddressError);
   },
 );
 
-test('an address needs no resolver', async () => {
+test('does not look up an IP address', async () => {
   expect(await resolveDialable('10.1.2.3:7430', [], nowhere)).toEqual({
     ok: true,
     ip: '10.1.2.3',
@@ -63,13 +63,13 @@ test('an address needs no resolver', async () => {
   });
 });
 
-test('a mapped address is dialled as what it is', async () => {
+test('returns an IPv4-mapped address as IPv4', async () => {
   expect(await resolveDialable('[::ffff:10.1.2.3]:7430', [], nowhere)).toMatchObject({
     address: '10.1.2.3:7430',
   });
 });
 
-test('a name is judged by the addresses that it has, and the one that passes is dialled', async () => {
+test('returns the first allowed address of a name', async () => {
   const lookup = () => Promise.resolve(['127.0.0.1', '10.1.2.3', '10.1.2.4']);
   expect(await resolveDialable('node.example.net:7430', [], lookup)).toMatchObject({
     ok: true,
@@ -77,7 +77,7 @@ test('a name is judged by the addresses that it has, and the one that passes is 
   });
 });
 
-test('a name with none but refused addresses is refused', async () => {
+test('refuses a name that has no allowed address', async () => {
   const lookup = () => Promise.resolve(['127.0.0.1', '169.254.169.254']);
   expect(await resolveDialable('node.example.net:7430', [], lookup)).toEqual({
     ok: false,
@@ -86,7 +86,7 @@ test('a name with none but refused addresses is refused', async () => {
   });
 });
 
-test('a name that does not resolve says so', async () => {
+test('reports a name that does not resolve', async () => {
   expect(await resolveDialable('node.example.net:7430', [], nowhere)).toEqual({
     ok: false,
     kind: 'UNRESOLVED',

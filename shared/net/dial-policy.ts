@@ -1,5 +1,5 @@
-// Which addresses may be dialled. What a node reports is a claim: without this, whoever can report could
-// point Slipway at anything that it can reach (design, section 4).
+// Restricts the addresses that Slipway dials. Reported addresses are untrusted, so without this check a node could
+// direct Slipway at any reachable service (SSRF).
 
 import type ipaddr from 'ipaddr.js';
 import { AddressError, formatHostPort, type HostPort, parseHostPort, parseIp } from './addresses.js';
@@ -8,31 +8,33 @@ import { AddressError, formatHostPort, type HostPort, parseHostPort, parseIp } f
 export type Cidr = readonly [address: ipaddr.IPv4 | ipaddr.IPv6, bits: number];
 
 /**
- * Reads a network, as in `10.0.0.0/8`; an address alone stands for itself.
+ * Parses CIDR notation such as `10.0.0.0/8`. A bare address matches only itself.
  *
  * @throws AddressError
  */
 export function parseCidr(text: string): Cidr {
   const [, host = '', bitsText] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
   const address = parseIp(host);
-  const most = address?.kind() === 'ipv4' ? 32 : 128;
-  const bits = bitsText === undefined ? most : Number(bitsText);
-  if (address === undefined || bits > most) {
-    throw new AddressError(`${JSON.stringify(text)} is no network: write it as in 10.0.0.0/8 or fd00::/8`);
+  const maxBits = address?.kind() === 'ipv4' ? 32 : 128;
+  const bits = bitsText === undefined ? maxBits : Number(bitsText);
+  if (address === undefined || bits > maxBits) {
+    throw new AddressError(
+      `${JSON.stringify(text)} is not a valid network: use CIDR notation, such as 10.0.0.0/8 or fd00::/8`,
+    );
   }
   return [address, bits];
 }
 
 /**
- * Judges an IP address: unspecified, link-local, multicast and broadcast addresses are refused always,
- * loopback unless it is listed, and all else where there is a list that it is not on.
+ * Checks whether an IP address may be dialled. Unspecified, link-local, multicast and broadcast addresses are
+ * always refused. Loopback must be listed in `networks`, and so must any other address unless the list is empty.
  *
- * @param ip without brackets; an IPv4 address mapped into IPv6 is judged as IPv4
- * @returns why it may not be dialled, for people; undefined where it may
+ * @param ip without brackets; an IPv4-mapped address is treated as IPv4
+ * @returns a human-readable reason for refusing, or undefined if the address is allowed
  */
 export function dialRefusal(ip: string, networks: readonly Cidr[]): string | undefined {
   const address = parseIp(ip);
-  if (address === undefined) return `${JSON.stringify(ip)} is no IP address`;
+  if (address === undefined) return `${JSON.stringify(ip)} is not an IP address`;
   const kind = refusedKinds[address.range()];
   if (kind !== undefined) return `${address} is ${kind} and is never dialled`;
   const listed = networks.some((network) => contains(network, address));
@@ -54,7 +56,7 @@ function contains([network, bits]: Cidr, address: ipaddr.IPv4 | ipaddr.IPv6): bo
   return network.kind() === address.kind() && address.match(network, bits);
 }
 
-/** Gives all IP addresses of a host name; rejects where there are none. */
+/** Resolves a host name to all of its IP addresses. Rejects if there are none. */
 export type Lookup = (host: string) => Promise<readonly string[]>;
 
 export type DialTarget =
@@ -62,15 +64,15 @@ export type DialTarget =
   | { readonly ok: true; readonly ip: string; readonly port: number; readonly address: string }
   | {
       readonly ok: false;
-      /** No host and port; a name without addresses; addresses that may not be dialled. */
+      /** Respectively: a malformed address, a failed DNS lookup, or no address that the policy allows. */
       readonly kind: 'INVALID' | 'UNRESOLVED' | 'REFUSED';
-      /** A sentence for people. */
+      /** Human-readable. */
       readonly message: string;
     };
 
 /**
- * Turns `host:port` into an IP address and port that may be dialled. Names are resolved here, and what is
- * dialled is the address that was judged, not the name, which might resolve to another one a moment later.
+ * Resolves `host:port` to an allowed IP address and port. Dial the returned address and not the name, which could
+ * resolve differently a moment later (DNS rebinding).
  */
 export async function resolveDialable(
   address: string,

@@ -1,26 +1,27 @@
-// Why a program cannot listen where it should, in a sentence for whoever chose the address.
+// Turns a failure to bind an address into an error for operators.
 
-/** The message names the address and says why; `cause` is the system's error. */
+/** The message gives the address and the reason. `cause` is the system error. */
 export class ListenError extends Error {
   override readonly name = 'ListenError';
 }
 
 /**
- * The error for an address that could not be listened on.
+ * Builds the error for an address that could not be bound.
  *
  * @param address `host:port`
- * @param cause the system's error, or one whose message has the system's code in it, as gRPC gives them
+ * @param cause the system error, or a gRPC error whose message contains the system error code
  */
 export function listenError(address: string, cause: Error): ListenError {
-  return new ListenError(`cannot listen on ${address}: ${whyNot(cause.message)}`, { cause });
+  return new ListenError(`cannot listen on ${address}: ${describeCause(cause.message)}`, { cause });
 }
 
-function whyNot(message: string): string {
+function describeCause(message: string): string {
   if (message.includes('EADDRINUSE')) {
-    return 'another program listens there already; stop it or configure another address';
+    return 'the address is already in use; stop the other program or configure another address';
   }
-  if (message.includes('EACCES')) return 'this user may not listen on that port';
-  if (message.includes('EADDRNOTAVAIL')) return 'it is no address of this machine';
-  if (message.includes('ENOTFOUND') || message.includes('EAI_AGAIN')) return 'that name has no address';
+  if (message.includes('EACCES'))
+    return 'permission denied; use a port above 1023 or grant CAP_NET_BIND_SERVICE';
+  if (message.includes('EADDRNOTAVAIL')) return 'the address does not belong to this machine';
+  if (message.includes('ENOTFOUND') || message.includes('EAI_AGAIN')) return 'the host name does not resolve';
   return message;
 }

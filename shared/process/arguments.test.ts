@@ -2,9 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { parseCommand } from './arguments.js';
 
 describe('parseCommand', () => {
-  it.each([[['--config', 'a.yaml']], [['--config=a.yaml']]])('takes the configuration from %j', (words) => {
-    expect(parseCommand('discovery', words)).toEqual({ kind: 'run', config: 'a.yaml' });
-  });
+  it.each([[['--config', 'a.yaml']], [['--config=a.yaml']]])(
+    'reads the configuration path from %j',
+    (args) => {
+      expect(parseCommand('discovery', args)).toEqual({ kind: 'run', config: 'a.yaml' });
+    },
+  );
 
   it('needs no argument', () => {
     expect(parseCommand('discovery', [])).toEqual({ kind: 'run', config: undefined });
@@ -21,9 +24,9 @@ describe('parseCommand', () => {
     });
   });
 
-  it.each([[['--confg', 'a.yaml']], [['--config']], [['--config=']], [['a.yaml']]])('refuses %j', (words) => {
-    expect(parseCommand('discovery', words)).toMatchObject({
-      kind: 'wrong',
+  it.each([[['--confg', 'a.yaml']], [['--config']], [['--config=']], [['a.yaml']]])('refuses %j', (args) => {
+    expect(parseCommand('discovery', args)).toMatchObject({
+      kind: 'invalid',
       text: expect.stringMatching(/./),
     });
   });

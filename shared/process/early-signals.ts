@@ -1,12 +1,12 @@
-// Loading a program takes most of a second on a busy machine. A signal that comes meanwhile finds nothing to
-// stop: it ends the process, and that is in order. Imports nothing, so that it can come before all that.
+// Exits cleanly on a stop signal that arrives while modules are loading, which can take most of a second. This
+// file has no imports, so that it can run first.
 
-/** What tells a process to stop. */
+/** The signals that request a shutdown. */
 export const stopSignals = ['SIGTERM', 'SIGINT'] as const;
 
 /**
- * Lets a stop signal exit the process with 0, until runProcess (run-process.ts) takes over. To be called first,
- * before the rest of the program is imported.
+ * Makes a stop signal exit with code 0 until `runProcess` installs its own handlers. Call it before importing the
+ * rest of the program.
  */
 export function exitOnSignals(process: NodeJS.Process): void {
   for (const signal of stopSignals) process.once(signal, () => process.exit(0));

@@ -1,15 +1,15 @@
-// How busy the event loop of this process is.
+// Measures event-loop utilisation.
 
 import { performance } from 'node:perf_hooks';
 
 export interface EventLoopUsage {
-  /** For how long it was busy: milliseconds. What others take of its core counts, too. */
+  /** Wall-clock time spent busy, including time during which other processes had the CPU. */
   readonly activeMs: number;
-  /** Which share of the time that was: 0 to 1. */
+  /** The busy fraction of the elapsed time, from 0 to 1. */
   readonly share: number;
 }
 
-/** @returns what tells the use since it was last asked, the first time since now */
+/** Returns a function that measures usage since its previous call, or since this call the first time. */
 export function eventLoopMeter(): () => EventLoopUsage {
   let before = performance.eventLoopUtilization();
   return () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runScript } from '../../test/support/script.js';
 
-/** Keeps 80 MB in use, which are replaced over and over, as hosts and events are; prints how large the heap was at the most. */
+/** Keeps replacing 80 MB of live objects, as a service does with hosts and events, and prints the peak heap size. */
 const work = `
   async function work() {
     const kept = 80_000;
@@ -33,7 +33,7 @@ async function largestHeap(script: string): Promise<number> {
   return Number((await runScript(script).end()).stdout);
 }
 
-it('a service lets its heap grow much less beyond what is in use than a program does by default', {
+it('a service has a much lower peak heap size than with the V8 defaults', {
   timeout: 60_000,
 }, async () => {
   const [service, usual] = await Promise.all([largestHeap(asService), largestHeap(`${work}; await work();`)]);

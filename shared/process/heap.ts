@@ -1,14 +1,14 @@
-// How far the heap of a service grows before it is collected.
+// Limits how far V8 lets the heap grow between garbage collections.
 
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * The heap is collected when it is larger than what was in use after the last time, by so much of it. On a machine with
- * much memory V8 lets it become four times as large: a service of which 60 MB are in use then takes 250.
+ * Growth allowed over the live heap size at the last collection. On a machine with plenty of memory, V8's default
+ * lets the heap quadruple, so a service with 60 MB of live data would use 250 MB.
  */
 const growthPercent = 60;
 
-/** To be called before the heap has grown. It holds for the process. */
+/** Applies to the whole process. Call it at startup, before the heap grows. */
 export function limitHeapGrowth(): void {
   setFlagsFromString(`--heap-growing-percent=${growthPercent}`);
 }

@@ -1,13 +1,13 @@
-// Starting another program of this product in a process of its own.
+// Builds the Node.js arguments for running another Slipway module as a child process.
 
 import { createRequire } from 'node:module';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 /**
- * What `node` is to be called with to run a module as the caller itself runs: compiled, or from source under tsx.
+ * Returns the arguments for `node` that run a module the way the caller runs: compiled, or from source under tsx.
  *
- * @param caller import.meta.url of the module that asks
- * @param module the module's place from there, without its extension: `./main`
+ * @param caller the caller's `import.meta.url`
+ * @param module a path relative to the caller and without an extension, such as `./main`
  */
 export function nodeArgsFor(caller: string, module: string): readonly string[] {
   if (!caller.endsWith('.ts')) return [fileURLToPath(new URL(`${module}.js`, caller))];

@@ -13,11 +13,11 @@ describe('openFilesLimit', () => {
     expect(openFilesLimit(limits('1024'))).toBe(1024);
   });
 
-  it('knows that there may be none', () => {
+  it('returns Infinity if it is unlimited', () => {
     expect(openFilesLimit(limits('unlimited'))).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it('does not guess', () => {
+  it('returns undefined if the limit is missing', () => {
     expect(openFilesLimit('')).toBeUndefined();
   });
 });
@@ -30,13 +30,13 @@ describe('warnIfFileLimitLow', () => {
     return lines.map((line) => JSON.parse(line).msg);
   }
 
-  it('says what is there, what is needed and where to raise it', () => {
+  it('logs the limit, the required value and how to raise it', () => {
     expect(warnings(2048, limits('1024'))).toEqual([
-      expect.stringMatching(/only 1024 .* need 2048: raise nofile/),
+      expect.stringMatching(/is 1024, .* need 2048; raise nofile/),
     ]);
   });
 
-  it('says nothing where it is enough or unknown', () => {
+  it('logs nothing if the limit is sufficient or unknown', () => {
     expect(warnings(1024, limits('1024'))).toEqual([]);
     expect(warnings(1024, limits('unlimited'))).toEqual([]);
     expect(warnings(1024, '')).toEqual([]);

@@ -1,12 +1,12 @@
-// How many files, sockets among them, this process may have open. Node.js cannot ask; Linux tells in /proc.
+// Checks the open file limit. Node.js has no API for it, so it is read from /proc on Linux.
 
 import { readFileSync } from 'node:fs';
 import type { Logger } from '../telemetry/logger.js';
 
 /**
- * The soft limit in the text of /proc/self/limits.
+ * Parses the soft limit from the content of /proc/self/limits.
  *
- * @returns infinity where there is none; undefined where the text does not say
+ * @returns Infinity if it is unlimited; undefined if it is missing
  */
 export function openFilesLimit(limits: string): number | undefined {
   const soft = /^Max open files\s+(\S+)/m.exec(limits)?.[1];
@@ -14,7 +14,7 @@ export function openFilesLimit(limits: string): number | undefined {
   return soft !== undefined && /^\d+$/.test(soft) ? Number(soft) : undefined;
 }
 
-/** Warns where this process may open fewer files than it is likely to need. */
+/** Logs a warning if the open file limit is below `minimum`. */
 export function warnIfFileLimitLow(
   minimum: number,
   log: Logger,
@@ -23,13 +23,13 @@ export function warnIfFileLimitLow(
   const limit = openFilesLimit(readLimits());
   if (limit === undefined || limit >= minimum) return;
   log.warn(
-    { nofile: limit, needed: minimum },
-    `this process may open only ${limit} files and sockets but may need ${minimum}: raise nofile ` +
+    { event: 'file_limit_low', nofile: limit, needed: minimum },
+    `the open file limit is ${limit}, but this process may need ${minimum}; raise nofile ` +
       '(ulimit -n; LimitNOFILE in a systemd unit; ulimits in a compose file)',
   );
 }
 
-/** Empty on systems other than Linux: then nothing is known, and nothing is warned about. */
+/** Returns an empty string on systems other than Linux, which skips the check. */
 function systemLimits(): string {
   try {
     return readFileSync('/proc/self/limits', 'utf8');

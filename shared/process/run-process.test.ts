@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { runScript, started } from '../../test/support/script.js';
 
-/** A script that runs an app; `app` is the source of it. */
+/** Builds a script that runs an app. `app` is the app's source code. */
 function script(app: string): string {
   return `
     import { createLogger } from '${new URL('../telemetry/logger.ts', import.meta.url).href}';
@@ -15,7 +15,7 @@ function script(app: string): string {
 
 const idle = `{ addresses: { api: '127.0.0.1:1' }, stop: async () => log.info('cleaned up') }`;
 
-// Each starts a program, which takes seconds on a busy machine.
+// Each test starts a process, which takes seconds on a busy machine.
 describe('runProcess', { timeout: 30_000 }, () => {
   it.each(['SIGTERM', 'SIGINT'] as const)('stops the app on %s and exits with 0', async (signal) => {
     const run = runScript(script(idle));
@@ -36,10 +36,10 @@ describe('runProcess', { timeout: 30_000 }, () => {
     run.kill('SIGINT');
     const { code, messages } = await run.end();
     expect(code).toBe(1);
-    expect(messages.at(-1)).toMatch(/told a second time/);
+    expect(messages.at(-1)).toMatch(/second stop signal/);
   });
 
-  it('is preceded by nothing to stop: a signal exits with 0', async () => {
+  it('exits with 0 on a signal while modules are loading', async () => {
     const early = new URL('./early-signals.ts', import.meta.url).href;
     const run = runScript(`
       import { exitOnSignals } from '${early}';
@@ -51,14 +51,14 @@ describe('runProcess', { timeout: 30_000 }, () => {
     expect((await run.end()).code).toBe(0);
   });
 
-  it('takes over from what was done on signals before', async () => {
+  it('replaces earlier signal handlers', async () => {
     const run = runScript(`process.once('SIGTERM', () => process.exit(0));${script(idle)}`);
     await run.line(started);
     run.kill('SIGTERM');
     expect((await run.end()).messages.at(-1)).toBe('stopped');
   });
 
-  it('loses no signal that comes in the moment in which it takes over', async () => {
+  it('does not lose a signal that arrives while the handlers are replaced', async () => {
     const early = `process.once('SIGTERM', () => process.exit(7)); process.kill(process.pid, 'SIGTERM');`;
     const { code, messages } = await runScript(
       script(idle).replace('await runProcess', `${early} await runProcess`),
@@ -79,7 +79,7 @@ describe('runProcess', { timeout: 30_000 }, () => {
     });
   });
 
-  it('exits with 0 where a start that was told to stop never comes to an end', async () => {
+  it('exits with 0 if startup hangs after a stop signal', async () => {
     const run = runScript(
       script(`(log.info('half'), await new Promise((resolve) => setInterval(resolve, 60_000)))`),
     );
@@ -88,18 +88,15 @@ describe('runProcess', { timeout: 30_000 }, () => {
     expect((await run.end()).code).toBe(0);
   });
 
-  it('stops an app that comes to its end by itself', async () => {
+  it('stops an app that finishes by itself', async () => {
     const run = runScript(script(`{ addresses: {}, done: Promise.resolve(), stop: async () => {} }`));
     expect(await run.end()).toMatchObject({ code: 0, messages: ['started', 'stopping', 'stopped'] });
   });
 
   it.each([
-    ['an exception that nobody caught', `(setImmediate(() => { throw new Error('oops') }), ${idle})`],
-    [
-      'a rejection that nobody handled',
-      `(void setImmediate(() => Promise.reject(new Error('oops'))), ${idle})`,
-    ],
-    ['a start that fails for no known reason', `(() => { throw new Error('oops') })()`],
+    ['an uncaught exception', `(setImmediate(() => { throw new Error('oops') }), ${idle})`],
+    ['an unhandled rejection', `(void setImmediate(() => Promise.reject(new Error('oops'))), ${idle})`],
+    ['an unexpected startup error', `(() => { throw new Error('oops') })()`],
     [
       'a stop that fails',
       `{ addresses: {}, done: Promise.resolve(), stop: () => Promise.reject(new Error('oops')) }`,
@@ -113,14 +110,14 @@ describe('runProcess', { timeout: 30_000 }, () => {
     expect((await run.end()).code).toBe(1);
   });
 
-  it('says in a sentence what keeps it from starting, and exits with 1', async () => {
-    const taken = `(() => { throw new ListenError('cannot listen on 0.0.0.0:7: it is no address of this machine') })()`;
+  it('prints a ListenError without a stack trace and exits with 1', async () => {
+    const taken = `(() => { throw new ListenError('cannot listen on 0.0.0.0:7: the address does not belong to this machine') })()`;
     const { code, stderr, messages } = await runScript(script(taken)).end();
-    const sentence = 'cannot start: cannot listen on 0.0.0.0:7: it is no address of this machine';
+    const sentence = 'cannot start: cannot listen on 0.0.0.0:7: the address does not belong to this machine';
     expect({ code, stderr, messages }).toEqual({ code: 1, stderr: `${sentence}\n`, messages: [sentence] });
   });
 
-  it('shows a StartError as it is', async () => {
+  it('prints a StartError without a stack trace', async () => {
     const { code, stderr } = await runScript(script(`(() => { throw new StartError('no helper') })()`)).end();
     expect({ code, stderr }).toEqual({ code: 1, stderr: 'cannot start: no helper\n' });
   });

@@ -21,7 +21,7 @@ function fileWith(yaml: string): string {
 
 const source = (file: string) => new URL(file, import.meta.url).href;
 
-/** A service as small as one can be: the common settings, and a monitor port. */
+/** A minimal service with the common settings and a monitor port. */
 const service = `
   import { z } from 'zod';
   import { commonFields, insecureWarnings } from '${source('../config/common.ts')}';
@@ -43,9 +43,9 @@ const service = `
     },
   }, process);`;
 
-// Each starts programs, which takes seconds on a busy machine.
+// Each test starts processes, which takes seconds on a busy machine.
 describe('runService', { timeout: 30_000 }, () => {
-  it('runs a service with its configuration until it is told to stop', async () => {
+  it('runs a service with its configuration until it receives a stop signal', async () => {
     const file = fileWith('tls: {mode: insecure}\nsite: lab\n');
     const run = runScript(service, { args: ['--config', file], env: { SLIPWAY_LOGLEVEL: 'debug' } });
     const { addresses } = (await run.line(started)) as { addresses: { monitor: string } };
@@ -56,7 +56,7 @@ describe('runService', { timeout: 30_000 }, () => {
     expect(messages).toEqual([
       'starting',
       expect.stringMatching(/^tls\.mode is insecure: /),
-      expect.stringMatching(/^this process may open only \d+ files/),
+      expect.stringMatching(/^the open file limit is \d+/),
       expect.stringMatching(/^serving /),
       'started',
       'stopping',
@@ -77,7 +77,7 @@ describe('runService', { timeout: 30_000 }, () => {
     ]);
   });
 
-  it('exits with 2 where the configuration, the log file or an argument cannot be used', async () => {
+  it('exits with 2 if the configuration, the log file or an argument cannot be used', async () => {
     const file = fileWith('tls: {mode: insecure}\nlogfile: /no/such.log\n');
     const ends = await Promise.all([
       runScript(service, { args: ['--config', '/no/such.yaml'] }).end(),
@@ -88,11 +88,11 @@ describe('runService', { timeout: 30_000 }, () => {
     expect(ends.map(({ stderr }) => stderr)).toEqual([
       'test: 1 problem in /no/such.yaml (named by --config):\n  the configuration file does not exist\n',
       expect.stringMatching(/^test: logfile: cannot be opened: ENOENT/),
-      expect.stringMatching(/^test: Unknown option '--verbose'.* \(--help tells more\)\n$/),
+      expect.stringMatching(/^test: Unknown option '--verbose'.* \(see --help\)\n$/),
     ]);
   });
 
-  it('says that a port is in use, by whom it is wanted and what to do, and exits with 1', async () => {
+  it('prints the address and a remedy if a port is in use, and exits with 1', async () => {
     const other = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => other.once('listening', resolve));
     const { port } = other.address() as { port: number };
@@ -101,7 +101,7 @@ describe('runService', { timeout: 30_000 }, () => {
     other.close();
     expect({ code, stderr }).toEqual({
       code: 1,
-      stderr: `cannot start: cannot listen on 127.0.0.1:${port}: another program listens there already; stop it or configure another address\n`,
+      stderr: `cannot start: cannot listen on 127.0.0.1:${port}: the address is already in use; stop the other program or configure another address\n`,
     });
   });
 

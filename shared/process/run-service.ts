@@ -1,5 +1,5 @@
-// What main.ts of a service calls: command line, configuration, logger, then the app for as long as the process
-// lives. A service is a value of type Service; nothing here knows any of them.
+// The startup sequence that services share: parse the command line, load the configuration, open the log, run the
+// app.
 
 import type { ConfigSource, Loaded } from '../config/load.js';
 import { withVariableOrigins } from '../config/origin.js';
@@ -12,30 +12,32 @@ import { limitHeapGrowth } from './heap.js';
 import { warnIfFileLimitLow } from './nofile.js';
 import { type App, runProcess } from './run-process.js';
 
-/** Of a service's configuration, what holds for its whole process. */
+/** The settings that apply to the whole process. */
 interface ProcessConfig {
   readonly logfile: string;
   readonly tls?: { readonly groups: readonly string[] };
 }
 
 export interface Service<Config> {
-  /** `discovery`: names the default configuration file. */
+  /** For example `discovery`. It also names the default configuration file. */
   readonly name: string;
   /** @throws ConfigError */
   load(source: ConfigSource): Loaded<Config>;
   logging(config: Config): LoggerOptions;
-  /** How many files and sockets the service may need; with fewer it warns. */
+  /** Estimates the file descriptors needed. A lower limit causes a warning. */
   nofile?(config: Config): number;
   /**
-   * @throws ListenError, StartError where whoever runs the service can mend it: shown as a sentence, exit 1
-   * @throws ConfigError exit 2
+   * Starts the service.
+   *
+   * @throws ListenError or StartError for a problem that the operator can fix; shown without a stack, exit code 1
+   * @throws ConfigError exit code 2
    */
   start(config: Config, log: Logger): Promise<App>;
 }
 
 /**
- * Runs a service until it is told to stop; never returns otherwise. Exit codes: 0 stopped as asked, 1 crashed
- * or could not start, 2 bad configuration or command line (design, section 11).
+ * Runs a service until a stop signal arrives, then exits. The exit code is 0 for a clean stop, 1 for a crash or
+ * failed start, and 2 for an invalid configuration or command line.
  */
 export async function runService<Config extends ProcessConfig>(
   service: Service<Config>,
@@ -46,16 +48,16 @@ export async function runService<Config extends ProcessConfig>(
     case 'print':
       process.stdout.write(`${command.text}\n`);
       return;
-    case 'wrong':
-      process.stderr.write(`${service.name}: ${command.text} (--help tells more)\n`);
+    case 'invalid':
+      process.stderr.write(`${service.name}: ${command.text} (see --help)\n`);
       process.exit(2);
       break;
     case 'run': {
       limitHeapGrowth();
       const { config, warnings } = loadOrExit(service, command.config, process);
       const log = loggerOrExit(service.logging(config), process);
-      log.info({ version: productVersion(), node: process.version }, 'starting');
-      for (const warning of warnings) log.warn(warning);
+      log.info({ event: 'starting', version: productVersion(), node: process.version }, 'starting');
+      for (const warning of warnings) log.warn({ event: 'config_warning' }, warning);
       useGroups(config.tls?.groups ?? []);
       if (service.nofile !== undefined) warnIfFileLimitLow(service.nofile(config), log);
       const start = () => withVariableOrigins(process.env, () => service.start(config, log));

@@ -6,7 +6,7 @@ import { ShutdownPhases } from './shutdown.js';
 
 const log = silentLogger();
 
-test('phases run one after the other, each with the time that is left', async () => {
+test('runs phases in order, each with the remaining time', async () => {
   const clock = new FakeClock();
   const seen: [string, number][] = [];
   const phases = new ShutdownPhases(clock)
@@ -27,7 +27,7 @@ test('phases run one after the other, each with the time that is left', async ()
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('a phase that fails does not keep the next from running', async () => {
+test('continues after a phase fails', async () => {
   const ran: string[] = [];
   const failed = await new ShutdownPhases(new FakeClock())
     .add('rejects', () => Promise.reject(new Error('disk is full')))
@@ -42,7 +42,7 @@ test('a phase that fails does not keep the next from running', async () => {
   expect(ran).toEqual(['flush']);
 });
 
-test('a phase that takes too long is left, and the next still has half a second', async () => {
+test('abandons a phase that times out, and gives the next one 500 ms', async () => {
   const clock = new FakeClock();
   let left = 0;
   const done = new ShutdownPhases(clock)
@@ -56,7 +56,7 @@ test('a phase that takes too long is left, and the next still has half a second'
   expect(left).toBe(500);
 });
 
-test('a second call joins the first', async () => {
+test('runs the phases only once if it is called twice', async () => {
   let times = 0;
   const phases = new ShutdownPhases(new FakeClock()).add('once', () => {
     times++;

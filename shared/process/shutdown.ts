@@ -1,14 +1,13 @@
-// An orderly end: named phases, one after the other, within one span of time. What a phase does is the
-// matter of whoever adds it.
+// Graceful shutdown as a sequence of named phases that share one grace period.
 
 import { type Clock, systemClock } from '../async/clock.js';
 import type { Logger } from '../telemetry/logger.js';
 
-/** Does one phase. @param leftMs the time that it has, in milliseconds: then it is left to itself */
+/** Runs one phase. After `leftMs`, shutdown continues without waiting for it. */
 export type Phase = (leftMs: number) => void | Promise<void>;
 
-/** What a phase has at least, however long those before it took: milliseconds. */
-const leastMs = 500;
+/** Each phase gets at least this long, even if earlier phases used up the grace period. */
+const minPhaseMs = 500;
 
 export class ShutdownPhases {
   readonly #clock: Clock;
@@ -19,17 +18,17 @@ export class ShutdownPhases {
     this.#clock = clock;
   }
 
-  /** Adds a phase after those that are there. */
+  /** Appends a phase. */
   add(name: string, run: Phase): this {
     this.#phases.push({ name, run });
     return this;
   }
 
   /**
-   * Runs the phases in order. One that fails or takes too long is logged and does not keep the next from
-   * running. Never rejects; a second call joins the first.
+   * Runs the phases in order. A phase that fails or times out is logged, and the next one still runs. Never
+   * rejects. A second call returns the same promise.
    *
-   * @returns the names of the phases that did not end well
+   * @returns the names of the phases that failed or timed out
    */
   run(graceMs: number, log: Logger): Promise<readonly string[]> {
     this.#running ??= this.#runAll(this.#clock.monotonic() + graceMs, log);
@@ -40,25 +39,29 @@ export class ShutdownPhases {
     const failed: string[] = [];
     for (const { name, run } of this.#phases) {
       const start = this.#clock.monotonic();
-      const leftMs = Math.max(end - start, leastMs);
+      const leftMs = Math.max(end - start, minPhaseMs);
       try {
-        const inTime = await this.#within(leftMs, run);
+        const inTime = await this.#runWithTimeout(leftMs, run);
         const duration_ms = Math.round(this.#clock.monotonic() - start);
-        if (inTime) log.debug({ phase: name, duration_ms }, 'shutdown phase done');
+        if (inTime)
+          log.debug({ event: 'shutdown_phase_done', phase: name, duration_ms }, 'shutdown phase done');
         else {
           failed.push(name);
-          log.warn({ phase: name, duration_ms }, 'shutdown phase took too long and was left');
+          log.warn(
+            { event: 'shutdown_phase_timeout', phase: name, duration_ms },
+            'shutdown phase timed out and was abandoned',
+          );
         }
       } catch (error) {
         failed.push(name);
-        log.error({ phase: name, err: error }, 'shutdown phase failed');
+        log.error({ event: 'shutdown_phase_failed', phase: name, err: error }, 'shutdown phase failed');
       }
     }
     return failed;
   }
 
-  /** @returns false where the time was over first */
-  #within(ms: number, run: Phase): Promise<boolean> {
+  /** Resolves with false on timeout. */
+  #runWithTimeout(ms: number, run: Phase): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const timer = this.#clock.setTimer(ms, () => resolve(false));
       const done = (async () => run(ms))();

@@ -1,6 +1,6 @@
-// A reason for not starting that whoever runs the program can mend.
+// A startup failure that the operator can fix.
 
-/** The message is a sentence for people; it is shown without a stack. */
+/** The message is shown to the operator without a stack trace. */
 export class StartError extends Error {
   override readonly name = 'StartError';
   readonly reason = 'CANNOT_START';

@@ -20,7 +20,7 @@ function folder(): string {
   return made;
 }
 
-/** What a logger at debug wrote, line by line. */
+/** Returns the parsed lines that a debug-level logger wrote. */
 function lines(write: (log: Logger) => void): Record<string, unknown>[] {
   const written: string[] = [];
   write(
@@ -42,23 +42,27 @@ describe('createLogger', () => {
     });
   });
 
-  it('writes nothing that a terminal would obey, and loses nothing of it', () => {
-    const said = 'node says \u001b[2J\u009b1m\u202e';
+  it('escapes terminal control characters without losing them', () => {
+    const untrusted = 'node says \u001b[2J\u009b1m\u202e';
     const written: string[] = [];
     const log = loggerTo(
       { write: (line) => written.push(line) },
       { service: 'discovery', site: 'lab', level: 'debug' },
     );
-    log.warn({ err: new Error(said), message: said }, said);
+    log.warn({ err: new Error(untrusted), message: untrusted }, untrusted);
     expect(written.join('').trimEnd()).not.toMatch(/[\p{Cc}\p{Cf}]/u);
-    expect(JSON.parse(written.join(''))).toMatchObject({ err: { message: said }, message: said, msg: said });
+    expect(JSON.parse(written.join(''))).toMatchObject({
+      err: { message: untrusted },
+      message: untrusted,
+      msg: untrusted,
+    });
   });
 
-  it('shows on a terminal what it would obey, also in stacks', async () => {
+  it('escapes control characters in pretty output, including stack traces', async () => {
     const terminal = new PassThrough();
     const log = loggerTo(prettyTo(terminal, false), { service: 'discovery', site: 'lab', level: 'debug' });
-    const said = 'node says \u001b[2J\u009b1m\u202e';
-    log.warn({ err: new Error(said), message: said }, said);
+    const untrusted = 'node says \u001b[2J\u009b1m\u202e';
+    log.warn({ err: new Error(untrusted), message: untrusted }, untrusted);
     const shown = String((await once(terminal, 'data'))[0]);
     expect(shown).not.toMatch(/[^\P{Cc}\n]|\p{Cf}/u);
     expect(shown).toContain('WARN: node says \\u{1b}[2J\\u{9b}1m\\u{202e}');
@@ -74,7 +78,7 @@ describe('createLogger', () => {
     expect(lines.map((line) => JSON.parse(line).msg)).toEqual(['first', 'second']);
   });
 
-  it('says at once that a file cannot be opened', () => {
+  it('throws if the log file cannot be opened', () => {
     const logfile = folder();
     expect(() => createLogger({ service: 'x', site: 'lab', level: 'info', logfile })).toThrow(/EISDIR/);
   });
@@ -85,7 +89,7 @@ describe('createLogger', () => {
     expect(readFileSync(logfile, 'utf8')).toBe('');
   });
 
-  it('goes on, and says so once on standard error, where the disk is full', () => {
+  it('keeps running and warns once on standard error if the disk is full', () => {
     const script = `
       import { createLogger } from '${new URL('./logger.ts', import.meta.url).href}';
       const log = createLogger({ service: 'x', site: 'lab', level: 'info', logfile: '/dev/full' });
@@ -115,8 +119,8 @@ describe('createLogger', () => {
   });
 });
 
-describe('what is in a line', () => {
-  it('has no value under a key that names a secret, at any depth and in any spelling', () => {
+describe('a log line', () => {
+  it('redacts secret keys at any depth and in any spelling', () => {
     const secrets = {
       token: 'hidden',
       SECRET: 'hidden',
@@ -134,7 +138,7 @@ describe('what is in a line', () => {
     });
   });
 
-  it('has none in the bindings of a child logger', () => {
+  it('redacts secret keys in child logger bindings', () => {
     const [line] = lines((log) =>
       log.child({ identity: 'n1', token: 'hidden', server_jwt: 'hidden' }).info('x'),
     );
@@ -169,7 +173,7 @@ describe('what is in a line', () => {
     }
   });
 
-  it('shows big integers exactly and bytes by their number', () => {
+  it('shows big integers exactly and buffers by their length', () => {
     const [line] = lines((log) =>
       log.info({ fence: 5n, large: 2n ** 63n, deep: { revision: 7n }, bytes: Buffer.alloc(9) }),
     );
@@ -181,7 +185,7 @@ describe('what is in a line', () => {
     });
   });
 
-  it('keeps dates, nulls and what is missing as JSON does', () => {
+  it('treats dates, null and undefined as JSON does', () => {
     const [line] = lines((log) =>
       log.info({ at: new Date(0), none: null, gone: undefined, list: [1, 'a'] }, 'x'),
     );
@@ -189,7 +193,7 @@ describe('what is in a line', () => {
     expect(line).not.toHaveProperty('gone');
   });
 
-  it('survives an object that contains itself', () => {
+  it('handles circular references', () => {
     const loop: Record<string, unknown> = {};
     loop.self = loop;
     const [line] = lines((log) => log.info({ loop }, 'x'));

@@ -1,11 +1,11 @@
-// The services' logger: pino, JSON lines with service and site on every one. What must not be in a log is taken
-// out here a second time; it should not have been passed in the first place (see Secret).
+// The pino logger for services: JSON lines that include the service and site. Fields with secret names are
+// redacted as a second line of defence; callers should still wrap secrets in `Secret`.
 
 import { writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import pino from 'pino';
 import pretty from 'pino-pretty';
-import { printableJson, shownJson } from './printable.js';
+import { doubleEscapeJson, printableJson } from './printable.js';
 
 export type Logger = pino.Logger;
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
@@ -18,9 +18,9 @@ export interface LoggerOptions {
   readonly logfile: string;
 }
 
-const removed = '[redacted]';
+const redacted = '[redacted]';
 
-/** Compared without case, `_` and `-`. */
+/** Matched ignoring case, `_` and `-`. */
 const secretKeys: ReadonlySet<string> = new Set([
   'authorization',
   'cht',
@@ -38,26 +38,26 @@ const secretKeys: ReadonlySet<string> = new Set([
   'token',
 ]);
 
-/** pino looks serializers up by the exact key; these are the spellings that child bindings might have. */
+/** pino looks up serializers by exact key, so list the spellings that child logger bindings may use. */
 const secretBindings = [...secretKeys, 'configuration_json', 'key_pem', 'private_key', 'server_jwt'];
 
-/** What is kept while the log cannot be written. */
-const mostKeptBytes = 2 ** 20;
+/** The buffer limit while the log cannot be written. */
+const maxBufferedBytes = 2 ** 20;
 
-/** Below this nesting an object in a log line is cut off. */
-const deepest = 6;
+/** Objects nested deeper than this are truncated. */
+const maxDepth = 6;
 
 /**
- * Opens the log. Writing is synchronous: it costs microseconds, and nothing is lost when the process exits.
- * Pretty where standard output is a terminal.
+ * Opens the log, pretty-printed if it goes to a terminal. Writes are synchronous: they take microseconds, and no
+ * lines are lost on exit.
  *
- * @throws the system's error where the log file cannot be opened
+ * @throws a file system error if the log file cannot be opened
  */
 export function createLogger(options: LoggerOptions): Logger {
   return loggerTo(openDestination(options.logfile), options);
 }
 
-/** Logs to a stream of the caller's: what {@link createLogger} does but for opening the destination. */
+/** Like {@link createLogger}, but writes to the given stream. */
 export function loggerTo(
   destination: pino.DestinationStream,
   options: Omit<LoggerOptions, 'logfile'>,
@@ -68,11 +68,11 @@ export function loggerTo(
       base: { service: options.service, site: options.site },
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }), log: cleanObject },
-      // Nodes and helpers have their word in logs, which people read on terminals.
+      // Logs contain untrusted text from nodes and helpers, and are read on terminals.
       hooks: { streamWrite: printableJson },
       serializers: {
-        ...Object.fromEntries(secretBindings.map((key) => [key, () => removed])),
-        // Errors were made objects by `log` above; pino's own serializer would lose their type.
+        ...Object.fromEntries(secretBindings.map((key) => [key, () => redacted])),
+        // The `log` formatter has already converted errors to objects. pino's serializer would lose their type.
         err: (error: unknown) => error,
       },
     },
@@ -80,7 +80,7 @@ export function loggerTo(
   );
 }
 
-/** A logger that says nothing, for tests. */
+/** A logger that discards everything, for tests. */
 export function silentLogger(): Logger {
   return pino({ level: 'silent' });
 }
@@ -90,24 +90,24 @@ function openDestination(logfile: string): pino.DestinationStream {
   return isatty(1) ? prettyTo(1) : openLines(1);
 }
 
-/** Lines for people: what a terminal would obey in them is shown by its number, but for the line breaks of stacks. */
+/** Pretty-prints log lines. Control characters are escaped, except for tabs and the line breaks in stack traces. */
 export function prettyTo(
   destination: number | NodeJS.WritableStream,
   colorize = true,
 ): pino.DestinationStream {
   const lines = pretty({ destination, sync: true, colorize, singleLine: true, ignore: 'service,site' });
-  return { write: (line) => void lines.write(shownJson(line)) };
+  return { write: (line) => void lines.write(doubleEscapeJson(line)) };
 }
 
 /**
- * A log that cannot be written, on a full disk for instance, must not end the work: its lines are kept until
- * there is room, dropped beyond what is kept, and standard error says so once.
+ * A write failure, such as a full disk, must not stop the service. Lines are buffered until writes succeed again
+ * and are dropped if the buffer fills. Each outage is reported once on standard error.
  */
 function openLines(dest: string | number): pino.DestinationStream {
-  const destination = pino.destination({ dest, sync: true, maxLength: mostKeptBytes });
+  const destination = pino.destination({ dest, sync: true, maxLength: maxBufferedBytes });
   let failing = false;
   destination.on('error', (error: Error) => {
-    if (!failing) complain(`the log cannot be written, lines may be lost: ${error.message}\n`);
+    if (!failing) writeToStderr(`the log cannot be written, lines may be lost: ${error.message}\n`);
     failing = true;
   });
   destination.on('write', () => {
@@ -116,18 +116,18 @@ function openLines(dest: string | number): pino.DestinationStream {
   return destination;
 }
 
-function complain(text: string): void {
+function writeToStderr(text: string): void {
   try {
     writeSync(2, text);
   } catch {
-    // Standard error is full as well: nobody is left to tell.
+    // Standard error is not writable either.
   }
 }
 
 function cleanObject(fields: Record<string, unknown>, depth = 0): Record<string, unknown> {
   const cleaned: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(fields)) {
-    cleaned[key] = isSecretKey(key) ? removed : clean(value, depth);
+    cleaned[key] = isSecretKey(key) ? redacted : clean(value, depth);
   }
   return cleaned;
 }
@@ -135,7 +135,7 @@ function cleanObject(fields: Record<string, unknown>, depth = 0): Record<string,
 function clean(value: unknown, depth: number): unknown {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
   if (typeof value !== 'object' || value === null) return value;
-  if (depth >= deepest) return '[deep]';
+  if (depth >= maxDepth) return '[deep]';
   if (value instanceof Error) return cleanObject({ ...pino.stdSerializers.err(value) }, depth + 1);
   if (value instanceof Uint8Array) return `[${value.length} bytes]`;
   if (Array.isArray(value)) return value.map((element) => clean(element, depth + 1));

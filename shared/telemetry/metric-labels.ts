@@ -1,16 +1,16 @@
-// Labels of metrics and the values that they are known to take, so that every series exists, at zero, before
-// something happens: a rate over a series that appears with its first event misses that event.
+// Metric labels with known values, so that every series can start at zero. Prometheus's rate() misses the first
+// event of a series that only appears with that event.
 
-/** Per label, its known values. A label whose values are not known beforehand has {@link anyValue}. */
+/** Maps each label to its known values, or to {@link anyValue}. */
 export type Labels = Readonly<Record<string, readonly string[]>>;
 
 /** One value for each label. */
 export type LabelSet<L extends Labels> = { readonly [Name in keyof L]: L[Name][number] };
 
-/** For a label whose values are not known beforehand: its series exist once they were set. */
+/** Marks a label whose values are not known in advance. Its series appear on first use. */
 export const anyValue: readonly string[] = [];
 
-/** All combinations of the values; none where a label's values are not known. */
+/** Returns every combination of label values. The result is empty if a label has no known values. */
 export function combinations<L extends Labels>(labels: L): LabelSet<L>[] {
   const sets = Object.entries(labels).reduce<Record<string, string>[]>(
     (partial, [name, values]) => partial.flatMap((set) => values.map((value) => ({ ...set, [name]: value }))),

@@ -6,14 +6,14 @@ function create(): Metrics {
   return new Metrics({ site: 'lab', service: 'mock-node' });
 }
 
-/** The lines of one metric, without help and type. */
+/** Returns the sample lines of one metric, without HELP and TYPE. */
 async function series(metrics: Metrics, name: string): Promise<string[]> {
   const text = await metrics.registry.metrics();
   return text.split('\n').filter((line) => line.startsWith(`${name}{`) || line.startsWith(`${name} `));
 }
 
 describe('Metrics', () => {
-  it('has build_info and the metrics of the process', async () => {
+  it('includes build_info and process metrics', async () => {
     const metrics = create();
     expect(await series(metrics, 'slipway_build_info')).toEqual([
       expect.stringMatching(/^slipway_build_info\{version="\d+\.\d+\.\d+.*",node="v\d+\..*",site="lab"\} 1$/),
@@ -21,7 +21,7 @@ describe('Metrics', () => {
     expect(await series(metrics, 'process_open_fds')).toHaveLength(1);
   });
 
-  it('may be made more than once in a process', async () => {
+  it('keeps several registries in one process independent', async () => {
     const [first, second] = [create(), create()];
     first.counter({ name: 'things_total', help: 'Things.' }).inc();
     second.counter({ name: 'things_total', help: 'Things.' });
@@ -35,7 +35,7 @@ describe('Metrics', () => {
 });
 
 describe('a counter', () => {
-  it('exists at zero for every combination of known label values', async () => {
+  it('starts at zero for every combination of known label values', async () => {
     const metrics = create();
     const calls = metrics.counter({
       name: 'calls_total',
@@ -52,7 +52,7 @@ describe('a counter', () => {
     ]);
   });
 
-  it('exists at zero only for the combinations that make sense, where they are named', async () => {
+  it('initialises only the combinations listed in `only`', async () => {
     const metrics = create();
     metrics.counter({
       name: 'runs_total',
@@ -69,7 +69,7 @@ describe('a counter', () => {
     ]);
   });
 
-  it('reads what somebody else counts when it is asked', async () => {
+  it('calls `read` on each scrape', async () => {
     const metrics = create();
     let lost = 0;
     metrics.counter({ name: 'lost_total', help: 'Lost.', read: () => lost });
@@ -83,7 +83,7 @@ describe('a counter', () => {
     ]);
   });
 
-  it('has no series of a label whose values are not known, until one comes', async () => {
+  it('creates series for unknown label values on first use', async () => {
     const metrics = create();
     const seen = metrics.counter({ name: 'seen_total', help: 'Seen.', labels: { source: anyValue } });
     expect(await series(metrics, 'slipway_mock_node_seen_total')).toEqual([]);
@@ -93,7 +93,7 @@ describe('a counter', () => {
 });
 
 describe('a gauge', () => {
-  it('shows what was set', async () => {
+  it('exposes the value that was set', async () => {
     const metrics = create();
     const paused = metrics.gauge({ name: 'paused', help: 'Paused.' });
     const hosts = metrics.gauge({ name: 'hosts', help: 'Hosts.', labels: { state: ['QUEUED', 'HELD'] } });
@@ -108,7 +108,7 @@ describe('a gauge', () => {
     ]);
   });
 
-  it('reads what is the case when it is asked', async () => {
+  it('calls `read` on each scrape', async () => {
     const metrics = create();
     const queue: string[] = [];
     const states = new Map([['QUEUED', 2]]);
@@ -139,7 +139,7 @@ describe('a gauge', () => {
 });
 
 describe('a histogram', () => {
-  it('exists at zero, and counts what it observes', async () => {
+  it('starts at zero and counts observations', async () => {
     const metrics = create();
     const runs = metrics.histogram({ name: 'run_seconds', help: 'Runs.', buckets: [1, 10] });
     const calls = metrics.histogram({
@@ -162,7 +162,7 @@ describe('a histogram', () => {
 });
 
 describe('combinations', () => {
-  it('are all of them, and one where there are no labels', () => {
+  it('returns every combination, or one empty set if there are no labels', () => {
     expect(combinations({ a: ['1', '2'], b: ['x'] })).toEqual([
       { a: '1', b: 'x' },
       { a: '2', b: 'x' },

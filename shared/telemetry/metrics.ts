@@ -1,5 +1,4 @@
-// The metrics of one service: prom-client behind makers that know label values, so that everything is there at
-// zero from the start (design, section 11). Which metrics there are is the services' to say.
+// A typed wrapper around prom-client that initialises every known series to zero.
 
 import * as prometheus from 'prom-client';
 import { combinations, type LabelSet, type Labels } from './metric-labels.js';
@@ -30,29 +29,29 @@ export interface LabelledHistogram<Set> {
 }
 
 interface Description {
-  /** Without the prefix `slipway_SERVICE_`, which is put before it. */
+  /** The prefix `slipway_SERVICE_` is added automatically. */
   readonly name: string;
   readonly help: string;
 }
 
 interface Labelled<L extends Labels> {
-  /** Per label its known values; all their combinations exist at zero. */
+  /** The known values of each label. Every combination starts at zero. */
   readonly labels: L;
-  /** The combinations that exist at zero, where not all of them make sense. */
+  /** Initialises only these combinations. Use it if some cannot occur. */
   readonly only?: readonly LabelSet<L>[];
 }
 
 interface Buckets {
-  /** Upper bounds; default: from 5 ms to 10 s, for seconds. */
+  /** Bucket upper bounds. The default suits durations in seconds, from 5 ms to 10 s. */
   readonly buckets?: readonly number[];
 }
 
 interface Read<Reading> {
-  /** Gives the value when metrics are asked for; without it, `set` does, or `inc`. A count must never go down. */
+  /** Supplies the value on each scrape, instead of `set` or `inc`. A counter's value must never decrease. */
   readonly read?: Reading;
 }
 
-/** Sets the values of a labelled gauge; those that it does not set are zero. */
+/** Sets the series of a labelled gauge. Known series that it does not set are zero. */
 type ReadLabelled<Set> = (set: (labels: Set, value: number) => void) => void;
 
 interface MetricsOptions {
@@ -62,7 +61,7 @@ interface MetricsOptions {
   readonly processMetrics?: boolean;
 }
 
-/** The registry of one service, with `site` on every metric, the process's own metrics and build_info. */
+/** One service's registry. It includes process metrics and build_info, and adds a `site` label to every metric. */
 export class Metrics {
   readonly registry = new prometheus.Registry();
   readonly #prefix: string;
@@ -79,7 +78,7 @@ export class Metrics {
     }).set({ version: productVersion(), node: process.version }, 1);
   }
 
-  /** Counts what happened; its name ends in `_total`. */
+  /** Registers a counter. Its name should end in `_total`. */
   counter<const L extends Labels>(options: Description & Labelled<L>): LabelledCounter<LabelSet<L>>;
   counter(options: Description & Read<() => number>): Counter;
   counter(
@@ -99,7 +98,7 @@ export class Metrics {
     return counter;
   }
 
-  /** Shows what is the case now. */
+  /** Registers a gauge. */
   gauge<const L extends Labels>(
     options: Description & Labelled<L> & Read<ReadLabelled<LabelSet<L>>>,
   ): LabelledGauge<LabelSet<L>>;
@@ -127,7 +126,7 @@ export class Metrics {
     return gauge;
   }
 
-  /** Shows how values, mostly seconds, are distributed. */
+  /** Registers a histogram. */
   histogram<const L extends Labels>(
     options: Description & Labelled<L> & Buckets,
   ): LabelledHistogram<LabelSet<L>>;
@@ -153,7 +152,7 @@ export class Metrics {
   }
 }
 
-/** The series that exist from the start; none where there are no labels, for prom-client makes that one. */
+/** Returns the series to initialise. prom-client initialises a metric without labels itself. */
 function seriesOf({ labels, only }: Partial<Labelled<Labels>>): readonly LabelSet<Labels>[] {
   return only ?? (labels === undefined ? [] : combinations(labels));
 }

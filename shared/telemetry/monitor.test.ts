@@ -29,12 +29,12 @@ async function get(monitor: Monitor, path: string, method = 'GET') {
 }
 
 describe('startMonitor', () => {
-  it('says that the process lives', async () => {
+  it('serves /livez even if the service is not ready', async () => {
     const monitor = await start({ ready: () => ({ ready: false, why: 'starting' }) });
     expect(await get(monitor, '/livez')).toMatchObject({ status: 200, text: 'ok\n' });
   });
 
-  it('says whether the service is ready, and why not', async () => {
+  it('serves readiness with its reason or warning', async () => {
     let readiness: Readiness = { ready: false, why: 'watching no discovery' };
     const monitor = await start({ ready: () => readiness });
     expect(await get(monitor, '/readyz')).toMatchObject({ status: 503, text: 'watching no discovery\n' });
@@ -47,7 +47,7 @@ describe('startMonitor', () => {
     });
   });
 
-  it('serves the metrics as Prometheus reads them', async () => {
+  it('serves metrics in the Prometheus text format', async () => {
     const { status, type, text } = await get(await start(), '/metrics');
     expect(status).toBe(200);
     expect(type).toMatch(/^text\/plain; version=0\.0\.4/);
@@ -62,11 +62,11 @@ describe('startMonitor', () => {
     ['/', 'GET'],
     ['/metrics/', 'GET'],
     ['/livez', 'POST'],
-  ])('has nothing at %s for %s', async (path, method) => {
+  ])('returns 404 at %s for %s', async (path, method) => {
     expect(await get(await start(), path, method)).toMatchObject({ status: 404 });
   });
 
-  it('answers 500 where metrics cannot be collected, and lives on', async () => {
+  it('returns 500 and keeps serving if collecting metrics fails', async () => {
     const metrics = new Metrics({ site: 'lab', service: 'discovery' });
     metrics.gauge({
       name: 'broken',
@@ -80,14 +80,14 @@ describe('startMonitor', () => {
     expect(await get(monitor, '/livez')).toMatchObject({ status: 200 });
   });
 
-  it('says in a sentence that its address is taken', async () => {
+  it('rejects with a clear message if its address is in use', async () => {
     const { port } = await start();
     await expect(start({ port })).rejects.toThrow(
-      `cannot listen on 127.0.0.1:${port}: another program listens there already`,
+      `cannot listen on 127.0.0.1:${port}: the address is already in use`,
     );
   });
 
-  it('closes at once, also with an idle connection open, and twice', async () => {
+  it('closes promptly with an idle connection open, and can be closed twice', async () => {
     const monitor = await start();
     await get(monitor, '/livez');
     await monitor.close();

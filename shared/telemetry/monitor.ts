@@ -1,5 +1,4 @@
-// The HTTP port for those who watch a service: is it alive, is it ready, what does it count. It serves nothing
-// else and takes no input.
+// The HTTP monitor port, which serves liveness, readiness and metrics.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { formatHostPort } from '../net/addresses.js';
@@ -7,14 +6,14 @@ import { listenError } from '../net/listen-error.js';
 import type { Logger } from './logger.js';
 import type { Metrics } from './metrics.js';
 
-/** Whether a service does its job; `why` it does not, and what is wrong although it does, is told to people. */
+/** Readiness, with human-readable text: `why` the service is not ready, or a `warning` if it is ready but degraded. */
 export type Readiness =
   | { readonly ready: true; readonly warning?: string | undefined }
   | { readonly ready: false; readonly why: string };
 
 export interface MonitorOptions {
   readonly host: string;
-  /** 0 takes any free port. That a setting of 0 means "off" is the caller's to know. */
+  /** 0 binds any free port. The caller handles `monitor_port: 0`, which disables the monitor. */
   readonly port: number;
   readonly metrics: Metrics;
   readonly ready: () => Readiness;
@@ -22,10 +21,10 @@ export interface MonitorOptions {
 }
 
 export interface Monitor {
-  /** Host as given and port as bound. */
+  /** The configured host and the bound port. */
   readonly address: string;
   readonly port: number;
-  /** Stops listening and cuts what is open. Never rejects; safe to call twice. */
+  /** Stops listening and closes open connections. Idempotent, and never rejects. */
   close(): Promise<void>;
 }
 
@@ -36,24 +35,27 @@ interface Reply {
 }
 
 /**
- * Serves /livez (200 while the process runs), /readyz (200, or 503 and why) and /metrics.
+ * Serves /livez (always 200), /readyz (200, or 503 with the reason) and /metrics.
  *
- * @throws ListenError where the address is taken, or is none of this machine
+ * @throws ListenError if the address cannot be bound
  */
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const { host, log } = options;
   const server = createServer({ requestTimeout: 10_000, headersTimeout: 10_000 }, (request, response) => {
     void replyTo(request, options)
       .catch((error: unknown): Reply => {
-        log.error({ err: error, url: request.url }, 'the monitor port could not answer');
+        log.error(
+          { event: 'monitor_request_failed', err: error, url: request.url },
+          'monitor request failed',
+        );
         return { status: 500, text: 'internal error' };
       })
       .then((reply) => send(response, reply));
   });
   const port = await listen(server, host, options.port);
   const address = formatHostPort(host, port);
-  server.on('error', (error) => log.error({ err: error }, 'the monitor port has an error'));
-  log.info({ address }, 'serving /livez, /readyz and /metrics');
+  server.on('error', (error) => log.error({ event: 'monitor_error', err: error }, 'monitor server error'));
+  log.info({ event: 'monitor_listening', address }, 'serving /livez, /readyz and /metrics');
   return { address, port, close: () => close(server) };
 }
 

@@ -1,7 +1,7 @@
-// Texts that others wrote, nodes and helpers among them, on a terminal: nothing in them moves its cursor, colours it or
-// turns the direction of writing.
+// Escapes untrusted text, such as node and helper output, so that it cannot move a terminal's cursor, change
+// colours or reverse the text direction.
 
-/** Shows by its number, as `\u{1b}`, whatever a terminal would obey, line breaks among it. */
+/** Replaces control and format characters, including line breaks, with escapes such as `\u{1b}`. */
 export function printable(text: string): string {
   return text.replaceAll(
     /[\p{Cc}\p{Cf}\u2028\u2029]/gu,
@@ -10,8 +10,8 @@ export function printable(text: string): string {
 }
 
 /**
- * Escapes in JSON what a terminal would obey and JSON allows as it is. It says the same to whoever parses it; the
- * white space between its parts is left alone.
+ * Escapes the control and format characters that JSON allows unescaped. The parsed value and the whitespace
+ * between tokens are unchanged.
  */
 export function printableJson(json: string): string {
   return json.replaceAll(/[\u007f-\u009f\p{Cf}\u2028\u2029]/gu, (character) =>
@@ -20,16 +20,16 @@ export function printableJson(json: string): string {
 }
 
 /**
- * Makes the texts in a line of JSON printable, for who shows them as they are; their line breaks and tabs stay.
+ * Rewrites a JSON line so that its strings are still printable after parsing. Line breaks and tabs are preserved.
  *
- * @param line in which all else that a terminal would obey is escaped: that of {@link printableJson}
+ * @param line output of {@link printableJson}
  */
-export function shownJson(line: string): string {
+export function doubleEscapeJson(line: string): string {
   return line.replaceAll(/\\(?:u([0-9a-f]{4})|[^u])/g, (found, unit: string | undefined) => {
-    const number = unit === undefined ? lettered[found] : unit.replace(/^0+(?=.)/, '');
+    const number = unit === undefined ? letterEscapes[found] : unit.replace(/^0+(?=.)/, '');
     return number === undefined ? found : `\\\\u{${number}}`;
   });
 }
 
-/** Escapes of JSON that have a letter and not a number. */
-const lettered: Readonly<Record<string, string>> = { '\\b': '8', '\\f': 'c', '\\r': 'd' };
+/** The hex code points of JSON's single-letter escapes. */
+const letterEscapes: Readonly<Record<string, string>> = { '\\b': '8', '\\f': 'c', '\\r': 'd' };

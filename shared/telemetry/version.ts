@@ -1,11 +1,11 @@
-// Which version of Slipway this is, for metrics, logs and --version.
+// Reads Slipway's version for metrics, logs and --version.
 
 import { readFileSync } from 'node:fs';
 
 /**
- * The version in Slipway's package.json, which stands above the code both in the source tree and in dist/.
+ * Returns the version from package.json, whose relative path differs between the source tree and dist/.
  *
- * @returns `unknown` where it was taken away
+ * @returns `unknown` if the file is missing
  */
 export function productVersion(): string {
   for (const up of ['../../', '../../../']) {

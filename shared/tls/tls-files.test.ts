@@ -111,7 +111,7 @@ describe('TLS files', () => {
     expect((await open(folder)).lines).toEqual([]);
     chmodSync(folder.paths.key, 0o644);
     expect((await open(folder)).lines).toEqual([
-      expect.stringMatching(/^warn: tls\.key: .*key\.pem may be read by every user .*: chmod o-rwx /),
+      expect.stringMatching(/^warn: tls\.key: .*key\.pem is readable by every user .*: chmod o-rwx /),
     ]);
   });
 });

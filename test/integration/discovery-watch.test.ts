@@ -216,14 +216,14 @@ describe('the service', () => {
     const listen = `127.0.0.1:${await freePort()}`;
     const second = startDiscovery({ listen, listen_nodes: app.addresses.nodes });
     await expect(second).rejects.toThrow(
-      `cannot listen on ${app.addresses.nodes}: another program listens there already`,
+      `cannot listen on ${app.addresses.nodes}: the address is already in use`,
     );
     await startDiscovery({ listen });
   });
 
   it('does not start with a target that is neither an address nor a file', async () => {
     await expect(startDiscovery({ targets: ['127.0.0.1:1', '/no/such/file'] })).rejects.toThrow(
-      /targets\[1\]: is neither host:port nor a file that can be read/,
+      /targets\[1\]: is neither host:port nor a readable file/,
     );
   });
 });

@@ -234,9 +234,7 @@ test('a taken port is told in a sentence', async () => {
   const { server } = await startRig();
   const failed = startServer({ listen: server.address, services: [], log });
   await expect(failed).rejects.toThrow(ListenError);
-  await expect(failed).rejects.toThrow(
-    `cannot listen on ${server.address}: another program listens there already`,
-  );
+  await expect(failed).rejects.toThrow(`cannot listen on ${server.address}: the address is already in use`);
 });
 
 test('a host name is listened on at each of its addresses, on one port', async () => {
@@ -250,7 +248,7 @@ test('a host name is listened on at each of its addresses, on one port', async (
 });
 
 test.each([
-  ['192.0.2.1:0', ListenError, 'cannot listen on 192.0.2.1:0: it is no address of this machine'],
+  ['192.0.2.1:0', ListenError, 'cannot listen on 192.0.2.1:0: the address does not belong to this machine'],
   ['localhost', AddressError, '"localhost" has no port: write host:port'],
 ])('an address to listen on that cannot be, %s, is told in a sentence', async (listen, kind, message) => {
   const failed = startServer({ listen, services: [], log });

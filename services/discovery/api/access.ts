@@ -1,13 +1,13 @@
-// Who may call which RPC of discovery (design, section 8, "Transport").
+// The roles that may call each discovery RPC.
 
 import type { AccessTable } from '../../../shared/grpc/server/access.js';
 
-/** slipway.discovery.v1.NodeDiscoveryService: what discovery's consumers call. */
+/** Access rules for slipway.discovery.v1.NodeDiscoveryService. */
 export const discoveryAccess: AccessTable = {
   WatchNodes: ['viewer', 'operator', 'provisioner'],
   ListNodes: ['viewer', 'operator'],
   Discover: ['operator', 'provisioner'],
 };
 
-/** slipway.discovery.v1.NodeRegistryService: nodes have no certificate of the site; their reports say who they are. */
+/** NodeRegistryService is open: nodes have no site certificate, so each report is authenticated on its own. */
 export const registryAccess: AccessTable = { Report: 'OPEN' };

@@ -1,5 +1,5 @@
-// What consumers send, checked: every field that is wrong is named. A message has room for a million choices, and a
-// watch holds its own as long as it lasts, so that there are bounds.
+// Validates the request fields of NodeDiscoveryService. Sizes are limited because a watch keeps its filter in
+// memory until it ends, and one message could hold a million entries.
 
 import { status } from '@grpc/grpc-js';
 import type {
@@ -11,28 +11,29 @@ import type { Position } from '../watch/event-log.js';
 import type { NodeFilter } from '../watch/filter.js';
 import { domainFilter, domainPosition } from './convert.js';
 
-/** The most components, and labels, of a filter. */
-const mostChoices = 100;
+/** Applies separately to a filter's components and to its labels. */
+const maxEntries = 100;
 
-/** Longer than any component, label or epoch: characters. */
-const longestText = 255;
+/** In characters. No valid component, label or epoch is longer. */
+const maxTextLength = 255;
 
 /** @throws RpcError INVALID_ARGUMENT */
 export function filterArgument(filter: WireFilter | undefined): NodeFilter {
-  checkChoices('filter.components', filter?.components ?? []);
+  checkEntries('filter.components', filter?.components ?? []);
   const labels = filter?.labels ?? {};
-  checkChoices('filter.labels', Object.keys(labels));
-  checkChoices('filter.labels', Object.values(labels));
+  checkEntries('filter.labels', Object.keys(labels));
+  checkEntries('filter.labels', Object.values(labels));
   return domainFilter(filter);
 }
 
 /** @throws RpcError INVALID_ARGUMENT */
 export function positionArgument(position: WirePosition | undefined): Position | undefined {
-  if ((position?.epoch.length ?? 0) > longestText) throw invalid('resume.epoch', 'is no epoch');
+  if ((position?.epoch.length ?? 0) > maxTextLength)
+    throw invalid('resume.epoch', `expected at most ${maxTextLength} characters`);
   return domainPosition(position);
 }
 
-/** The refusal of an argument that is wrong. */
+/** Builds the INVALID_ARGUMENT error for one field. */
 export function invalid(field: string, description: string): RpcError {
   return new RpcError(status.INVALID_ARGUMENT, `${field}: ${description}`, {
     reason: 'ARGUMENT_INVALID',
@@ -40,9 +41,9 @@ export function invalid(field: string, description: string): RpcError {
   });
 }
 
-function checkChoices(field: string, texts: readonly string[]): void {
-  if (texts.length > mostChoices) throw invalid(field, `expected at most ${mostChoices} entries`);
-  if (texts.some((text) => text.length > longestText)) {
-    throw invalid(field, `expected at most ${longestText} characters in each`);
+function checkEntries(field: string, texts: readonly string[]): void {
+  if (texts.length > maxEntries) throw invalid(field, `expected at most ${maxEntries} entries`);
+  if (texts.some((text) => text.length > maxTextLength)) {
+    throw invalid(field, `expected at most ${maxTextLength} characters in each`);
   }
 }

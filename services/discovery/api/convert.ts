@@ -1,4 +1,4 @@
-// Between domain types and generated ones, for what discovery's consumers see.
+// Converts between domain types and the generated types of NodeDiscoveryService.
 
 import {
   NodeEventType,
@@ -15,9 +15,9 @@ import type { NodeEvent } from '../model/node-event.js';
 import type { Position } from '../watch/event-log.js';
 import { everyNode, type NodeFilter, newFilter } from '../watch/filter.js';
 
-const none = Buffer.alloc(0);
+const emptyBuffer = Buffer.alloc(0);
 
-/** A node as consumers see it. */
+/** Converts a node to its protobuf form. */
 export function wireNode(node: Node): WireNode {
   return {
     identity: node.identity,
@@ -35,25 +35,25 @@ export function wireNode(node: Node): WireNode {
 }
 
 function wireEvent(epoch: string, revision: number, event: NodeEvent): WireEvent {
-  const arrived = event.type === 'PROVISIONED' ? event : undefined;
+  const provisioned = event.type === 'PROVISIONED' ? event : undefined;
   return {
     epoch,
     revision: BigInt(revision),
     time: toTimestamp(event.time),
     type: NodeEventType[event.type],
     node: wireNode(event.node),
-    runId: arrived?.runId ?? '',
-    configurationDigest: bytes(arrived?.configurationDigest ?? ''),
+    runId: provisioned?.runId ?? '',
+    configurationDigest: bytes(provisioned?.configurationDigest ?? ''),
     newcomer: event.type === 'CONFLICT' ? wireNode(event.newcomer) : undefined,
   };
 }
 
-/** @returns the serialised message of a watch that carries the event */
+/** Serialises an event as a WatchNodesResponse. */
 export function encodeEvent(epoch: string, revision: number, event: NodeEvent): Buffer {
   return encodeMessage({ $case: 'event', value: wireEvent(epoch, revision, event) });
 }
 
-/** @returns the serialised message of a watch that says that it is complete up to a position */
+/** Serialises the WatchNodesResponse that marks a watch as complete up to `position`. */
 export function encodeSynced(position: Position, intervalMs: number): Buffer {
   const { epoch, revision } = position;
   return encodeMessage({
@@ -64,20 +64,20 @@ export function encodeSynced(position: Position, intervalMs: number): Buffer {
 
 function encodeMessage(message: NonNullable<WatchNodesResponse['message']>): Buffer {
   const { buffer, byteOffset, length } = WatchNodesResponse.encode({ message }).finish();
-  // No copy: one would lie in a slab of others, and what is kept would keep all of it.
+  // Do not copy: the copy would come from Node's shared buffer pool, and caching it would retain the whole pool.
   return Buffer.from(buffer, byteOffset, length);
 }
 
-/** A position of another epoch, or beyond what a number holds exactly, is as good as none. */
+/** Does not validate: a watch ignores a position with another epoch or an unknown revision. */
 export function domainPosition(position: WirePosition | undefined): Position | undefined {
   return position && { epoch: position.epoch, revision: Number(position.revision) };
 }
 
-/** A filter that is not set selects every node. */
+/** An unset filter selects every node. */
 export function domainFilter(filter: WireFilter | undefined): NodeFilter {
   return filter === undefined ? everyNode : newFilter(filter.components, filter.labels);
 }
 
 function bytes(hex: string): Buffer {
-  return hex === '' ? none : Buffer.from(hex, 'hex');
+  return hex === '' ? emptyBuffer : Buffer.from(hex, 'hex');
 }

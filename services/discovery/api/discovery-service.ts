@@ -1,4 +1,4 @@
-// slipway.discovery.v1.NodeDiscoveryService: what discovery's consumers call.
+// Implements slipway.discovery.v1.NodeDiscoveryService, the API for provisioners and operators.
 
 import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
@@ -39,30 +39,30 @@ export interface DiscoveryServiceOptions {
   readonly events: EventLog;
   readonly cycles: Cycles;
   readonly intervalMs: number;
-  /** Told when a watch begins (1) and when it ends (-1). */
-  readonly watching: (change: 1 | -1) => void;
+  /** Called with 1 when a watch starts and with -1 when it ends. */
+  readonly onWatcherChange: (change: 1 | -1) => void;
 }
 
-/** The service, but that a watch is written as bytes: watchers share the encoding of what they are told. */
+/** The service definition, with WatchNodes taking serialised messages so that watchers can share one encoding. */
 export const discoveryServiceDefinition = {
   ...NodeDiscoveryServiceService,
   watchNodes: { ...NodeDiscoveryServiceService.watchNodes, responseSerialize: (bytes: Buffer) => bytes },
 } as const;
 
-/** Makes the service, to be served under {@link discoveryServiceDefinition}. */
+/** Creates the handlers for {@link discoveryServiceDefinition}. */
 export function discoveryService(options: DiscoveryServiceOptions) {
   const { log, events, cycles } = options;
   const encoded = new EncodedEvents(events.epoch);
   const slicer = new TimeSlicer(options.clock);
   return {
     watchNodes: serverStream<WatchNodesRequest, Buffer>(log, async (request, { signal }, write) => {
-      options.watching(1);
+      options.onWatcherChange(1);
       try {
         await watchNodes(options, encoded, request, signal, write);
       } catch (error) {
         throw error instanceof OvertakenError ? overtaken(error) : error;
       } finally {
-        options.watching(-1);
+        options.onWatcherChange(-1);
       }
     }),
     listNodes: unary(log, (request: ListNodesRequest, { signal }) =>
@@ -127,11 +127,11 @@ function sizeOf({ pageSize }: ListNodesRequest): number {
 
 function afterOf({ pageToken }: ListNodesRequest): string {
   const after = decodePageToken(pageToken);
-  if (after === undefined) throw invalid('page_token', 'is none that ListNodes gave');
+  if (after === undefined) throw invalid('page_token', 'is not a token that ListNodes returned');
   return after;
 }
 
 function overtaken(cause: OvertakenError): RpcError {
-  const message = 'the watch read so slowly that it was overtaken: watch again';
+  const message = 'the watch fell behind and its next events were overwritten; start a new watch';
   return new RpcError(status.OUT_OF_RANGE, message, { reason: 'WATCH_OVERTAKEN', cause });
 }

@@ -1,12 +1,12 @@
-// The newest events as they go over the wire: watchers that keep up share one encoding of each.
+// Caches the serialised form of recent events, so that each is encoded once for all watchers.
 
 import type { NodeEvent } from '../model/node-event.js';
 import { encodeEvent } from './convert.js';
 
-/** Encodings that are kept. A watcher further behind makes its own. */
-const kept = 4096;
+/** A watcher that is further behind than this encodes its own events. */
+const cacheSize = 4096;
 
-/** Of one epoch, by revision. */
+/** Holds the events of one epoch, keyed by revision. */
 export class EncodedEvents {
   readonly #epoch: string;
   readonly #slots: { readonly revision: number; readonly bytes: Buffer }[] = [];
@@ -15,12 +15,13 @@ export class EncodedEvents {
     this.#epoch = epoch;
   }
 
-  /** @returns the serialised message of a watch for an event of the log */
+  /** Returns the event as a serialised WatchNodesResponse. */
   get(revision: number, event: NodeEvent): Buffer {
-    const slot = this.#slots[revision % kept];
+    const slot = this.#slots[revision % cacheSize];
     if (slot?.revision === revision) return slot.bytes;
     const bytes = encodeEvent(this.#epoch, revision, event);
-    if (slot === undefined || slot.revision < revision) this.#slots[revision % kept] = { revision, bytes };
+    if (slot === undefined || slot.revision < revision)
+      this.#slots[revision % cacheSize] = { revision, bytes };
     return bytes;
   }
 }

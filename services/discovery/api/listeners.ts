@@ -1,4 +1,4 @@
-// Where discovery is reached: the listener for nodes, the one for consumers, and the monitor port.
+// Discovery's three listeners: the gRPC port for nodes, the gRPC port for consumers, and the monitor port.
 
 import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import type { Tls } from '../../../shared/grpc/server/load-tls.js';
@@ -22,26 +22,28 @@ import { registryService } from './registry-service.js';
 
 export type Addresses = Readonly<Record<'nodes' | 'consumers' | 'monitor', string>>;
 
-/** A report is small; of a peer that sends more no more is read: bytes. */
-const largestReport = 65_536;
+/** Reports are small, so larger messages are rejected unread. */
+const maxMessageBytes = 65_536;
 
-/** Reports that one connection has under way: nodes of one process, or behind one proxy, share it. */
-const reportsAtOnce = 256;
-
-/** Connections of nodes, open for a moment each; those that stay make room. With calls on them they are never idle. */
-const mostConnections = 1024;
-
-/** A node that keeps its connection open has it closed when it has said nothing for so long: milliseconds. */
-const longestIdleMs = 60_000;
+/** Nodes in one process, or behind one proxy, share a connection. */
+const maxStreamsPerConnection = 256;
 
 /**
- * Nodes that are connected and have not been answered. Where nodes are far away there have to be many, for a handshake
- * takes three ways there and back; where the processor is what is short, few, for all that come ready in one turn of the
- * loop keep everybody else waiting.
+ * Node connections are normally brief. At this limit, lingering ones are closed to admit new ones. The idle
+ * timeout is not enough, because a connection with an open call is never idle.
  */
-const connectionsAtOnce = { min: 48, max: 256 } as const;
+const maxConnections = 1024;
 
-/** What is kept of the time to stop, to end in good order: milliseconds. */
+const idleTimeoutMs = 60_000;
+
+/**
+ * The range of the adaptive limit on node connections that await their first response. High network latency needs
+ * a high limit, because a handshake takes three round trips. A busy CPU needs a low one, because handshakes that
+ * become ready in the same event-loop iteration delay all other work.
+ */
+const concurrencyRange = { min: 48, max: 256 } as const;
+
+/** The part of the shutdown grace period that is reserved for closing cleanly. */
 const reserveMs = 500;
 
 export class Listeners {
@@ -53,16 +55,16 @@ export class Listeners {
   #monitor: Monitor | undefined;
   #serving = false;
 
-  /** @param tls undefined: without encryption, and everybody may call everything */
+  /** @param tls if undefined, connections are neither encrypted nor authorised */
   constructor(config: DiscoveryConfig, tls: Tls | undefined, metrics: Metrics, log: Logger) {
     this.#config = config;
     this.#tls = tls;
     this.#metrics = metrics;
     this.#log = log;
-    tls?.files.onExpiryChange(() => this.#tellHealth());
+    tls?.files.onExpiryChange(() => this.#updateHealth());
   }
 
-  /** @throws ListenError; what was opened before it stays open */
+  /** @throws ListenError; listeners that were already open stay open */
   async open(discovery: Discovery, { clock }: Pick<Dependencies, 'clock'>): Promise<void> {
     const log = this.#log;
     const { metrics, registry, events, cycles, intake, trust } = discovery;
@@ -84,13 +86,13 @@ export class Listeners {
       events,
       cycles,
       intervalMs: interval,
-      watching: (change) => metrics.watching(change),
+      onWatcherChange: (change) => metrics.onWatcherChange(change),
     });
     const nodes = registryService({
       intake,
       trust,
       log,
-      taken: (type) => metrics.reportTaken(type),
+      accepted: (type) => metrics.reportAccepted(type),
       refused: (reason, peerIp, message) => discovery.refused(reason, peerIp, message),
     });
     const tls = this.#tls;
@@ -109,21 +111,21 @@ export class Listeners {
       {
         ...(tls && { credentials: anchoredServerCredentials(tls.files) }),
         options: {
-          'grpc.max_receive_message_length': largestReport,
-          'grpc.max_concurrent_streams': reportsAtOnce,
-          'grpc.max_connection_idle_ms': longestIdleMs,
+          'grpc.max_receive_message_length': maxMessageBytes,
+          'grpc.max_concurrent_streams': maxStreamsPerConnection,
+          'grpc.max_connection_idle_ms': idleTimeoutMs,
         },
-        maxAnonymousConnections: mostConnections,
+        maxAnonymousConnections: maxConnections,
         acceptQueue: {
-          concurrency: connectionsAtOnce,
+          concurrency: concurrencyRange,
           sourceOf: ({ remoteAddress = '' }) => originOf(unmapIp(remoteAddress)),
-          onShed: () => discovery.turnedAway(),
+          onShed: () => discovery.recordShed(),
         },
       },
     );
   }
 
-  /** Empty for what is not open. */
+  /** A listener that is not open has an empty address. */
   get addresses(): Addresses {
     const [consumers, nodes] = this.#servers;
     return {
@@ -133,13 +135,13 @@ export class Listeners {
     };
   }
 
-  /** What health and readiness say, as long as the certificate is valid. */
+  /** Sets gRPC health and readiness. Both are negative regardless if the certificate has expired. */
   setServing(serving: boolean): void {
     this.#serving = serving;
-    this.#tellHealth();
+    this.#updateHealth();
   }
 
-  /** Ends streams, lets calls finish for as long as there is time, and closes. */
+  /** Ends streams, lets unary calls finish within the grace period, and closes the listeners. */
   async close(graceMs: number): Promise<void> {
     const leftMs = Math.max(graceMs - reserveMs, 0);
     await Promise.all(this.#servers.map((server) => server.stop(leftMs)));
@@ -151,7 +153,7 @@ export class Listeners {
     return why === undefined ? { ready: true } : { ready: false, why };
   }
 
-  #tellHealth(): void {
+  #updateHealth(): void {
     const { ready } = this.#readiness();
     for (const server of this.#servers) server.setServing(ready);
   }

@@ -4,7 +4,7 @@ import { pageOf } from './page.js';
 
 const named = (identity: string) => ({ identity });
 
-test('pages together are all items in order, each once', () => {
+test('returns every item once and in order across all pages', () => {
   const names = fc.uniqueArray(fc.string({ minLength: 1, maxLength: 4 }), { maxLength: 60 });
   fc.assert(
     fc.property(names, fc.integer({ min: 1, max: 20 }), (identities, size) => {
@@ -21,7 +21,7 @@ test('pages together are all items in order, each once', () => {
   );
 });
 
-test('what comes and goes between pages makes no item appear twice or go missing', () => {
+test('neither repeats nor skips items when the collection changes between pages', () => {
   const first = pageOf(['a', 'c', 'e', 'g'].map(named), '', 2);
   expect(first.items.map(({ identity }) => identity)).toEqual(['a', 'c']);
   const second = pageOf(['b', 'e', 'f', 'g'].map(named), 'c', 2);

@@ -1,4 +1,4 @@
-// slipway.discovery.v1.NodeRegistryService: what nodes call.
+// Implements slipway.discovery.v1.NodeRegistryService, which receives reports from nodes.
 
 import { status } from '@grpc/grpc-js';
 import type {
@@ -19,13 +19,13 @@ export interface RegistryServiceOptions {
   readonly intake: Intake;
   readonly trust: ReportTrust;
   readonly log: Logger;
-  /** Told of each report that was taken. */
-  readonly taken: (type: ReportType) => void;
-  /** Told of each report that was refused, by the IP address that it came from, and what its node is told. */
+  /** Called for each accepted report. */
+  readonly accepted: (type: ReportType) => void;
+  /** Called for each refused report, with the sender's IP address and the error message sent to it. */
   readonly refused: (reason: RefusalReason, peerIp: string, message: string) => void;
 }
 
-/** Makes the service. */
+/** Creates the Report handler. */
 export function registryService(options: RegistryServiceOptions): NodeRegistryServiceServer {
   return { report: unary(options.log, (request, context) => report(options, request, context)) };
 }
@@ -36,8 +36,8 @@ async function report(
   { metadata, peerHost }: CallContext,
 ): Promise<ReportResponse> {
   const { intake, trust } = options;
-  const turnedAway = intake.checkSourceRate(peerHost);
-  if (turnedAway !== undefined) throw refuse(options, peerHost, turnedAway);
+  const rateLimited = intake.checkSourceRate(peerHost);
+  if (rateLimited !== undefined) throw refuse(options, peerHost, rateLimited);
   const oversized = oversizedParts(request);
   if (oversized.length > 0) throw invalid(options, peerHost, oversized);
   const authorization = metadata.get('authorization').map(String);
@@ -47,7 +47,7 @@ async function report(
   if (!parsed.ok) throw invalid(options, peerHost, parsed.violations);
   const outcome = await intake.submit(parsed.report, peerHost);
   if (outcome.kind === 'REFUSED') throw refuse(options, peerHost, outcome);
-  options.taken(parsed.report.type);
+  options.accepted(parsed.report.type);
   const { leaseMs, nextReportMs } = outcome.reply;
   return { leaseTtl: toDuration(leaseMs), nextReportIn: toDuration(nextReportMs) };
 }

@@ -5,7 +5,7 @@ import { oversizedParts, parseReport } from './report.js';
 
 const boot = '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01';
 
-const sound: NodeReport = {
+const valid: NodeReport = {
   eventId: '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e02',
   type: ReportType.STARTUP,
   identity: 'Node1.Example',
@@ -21,18 +21,18 @@ const sound: NodeReport = {
   configurationDigest: Buffer.of(),
 };
 
-function parse(over: Partial<NodeReport>, certificateSha256 = '') {
-  return parseReport(NodeReport.encode({ ...sound, ...over }).finish(), certificateSha256);
+function parse(overrides: Partial<NodeReport>, certificateSha256 = '') {
+  return parseReport(NodeReport.encode({ ...valid, ...overrides }).finish(), certificateSha256);
 }
 
-/** The fields that are wrong. */
-function wrong(over: Partial<NodeReport>): string[] {
-  const parsed = parse(over);
+/** Returns the names of the invalid fields. */
+function invalidFields(overrides: Partial<NodeReport>): string[] {
+  const parsed = parse(overrides);
   return parsed.ok ? [] : parsed.violations.map(({ field }) => field);
 }
 
-describe('a sound report', () => {
-  it('is folded and completed', () => {
+describe('a valid report', () => {
+  it('is normalised and gets defaults', () => {
     expect(parse({})).toMatchObject({
       ok: true,
       report: {
@@ -48,23 +48,23 @@ describe('a sound report', () => {
   });
 
   it('needs no time, labels, version or component', () => {
-    expect(wrong({ time: undefined, labels: {}, version: '', component: '' })).toEqual([]);
+    expect(invalidFields({ time: undefined, labels: {}, version: '', component: '' })).toEqual([]);
   });
 
-  it('may name the run and the digest that the node came up with', () => {
+  it('may include a run ID and a configuration digest', () => {
     const runId = '01946b2c-7c1a-7f00-8000-0123456789ab';
-    const over = { type: ReportType.PROVISIONED, runId, configurationDigest: Buffer.alloc(32, 0xab) };
-    expect(parse(over)).toMatchObject({ report: { runId, configurationDigest: 'ab'.repeat(32) } });
+    const overrides = { type: ReportType.PROVISIONED, runId, configurationDigest: Buffer.alloc(32, 0xab) };
+    expect(parse(overrides)).toMatchObject({ report: { runId, configurationDigest: 'ab'.repeat(32) } });
   });
 
-  it('has the hash of the certificate that came with it', () => {
+  it('includes the hash of its certificate', () => {
     const certificateSha256 = 'ab'.repeat(32);
     expect(parse({}, certificateSha256)).toMatchObject({ report: { certificateSha256 } });
   });
 
-  it('differs in its digest from any other', () => {
-    const digest = (over: Partial<NodeReport>) => {
-      const parsed = parse(over);
+  it('has a digest that depends on its content', () => {
+    const digest = (overrides: Partial<NodeReport>) => {
+      const parsed = parse(overrides);
       return parsed.ok ? parsed.report.digest : '';
     };
     expect(digest({})).toBe(digest({}));
@@ -72,7 +72,7 @@ describe('a sound report', () => {
   });
 });
 
-describe('what is wrong is named', () => {
+describe('validation names the invalid field', () => {
   it.each<[string, Partial<NodeReport>]>([
     ['type', { type: ReportType.UNSPECIFIED }],
     ['type', { type: 77 as ReportType }],
@@ -93,15 +93,15 @@ describe('what is wrong is named', () => {
     ['labels.rack', { labels: { rack: 'v'.repeat(256) } }],
     ['run_id', { runId: 'x' }],
     ['configuration_digest', { configurationDigest: Buffer.alloc(31) }],
-  ])('%s', (field, over) => {
-    expect(wrong(over)).toEqual([field]);
+  ])('%s', (field, overrides) => {
+    expect(invalidFields(overrides)).toEqual([field]);
   });
 
-  it('all at once', () => {
-    expect(wrong({ identity: '-', port: 0, sequence: 0n })).toEqual(['identity', 'sequence', 'port']);
+  it('for several fields at once', () => {
+    expect(invalidFields({ identity: '-', port: 0, sequence: 0n })).toEqual(['identity', 'sequence', 'port']);
   });
 
-  it('also where nothing, or too much, came', () => {
+  it('for an empty or oversized envelope', () => {
     const none = Buffer.of();
     const envelope = { report: Buffer.alloc(16_385), certificate: Buffer.alloc(8193), signature: none };
     expect(oversizedParts(envelope)).toMatchObject([{ field: 'report' }, { field: 'certificate' }]);
@@ -110,7 +110,7 @@ describe('what is wrong is named', () => {
   });
 });
 
-it('whatever bytes come, they are refused or taken, and nothing is thrown', () => {
+it('never throws on arbitrary bytes', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
       const parsed = parseReport(bytes, '');
@@ -120,8 +120,8 @@ it('whatever bytes come, they are refused or taken, and nothing is thrown', () =
   );
 });
 
-it('a sound report in which any byte is changed is refused or taken, and nothing is thrown', () => {
-  const bytes = Buffer.from(NodeReport.encode(sound).finish());
+it('never throws on a valid report with one corrupted byte', () => {
+  const bytes = Buffer.from(NodeReport.encode(valid).finish());
   const index = fc.integer({ min: 0, max: bytes.length - 1 });
   fc.assert(
     fc.property(index, fc.integer({ min: 0, max: 255 }), (at, value) => {
@@ -140,7 +140,7 @@ describe('an activation failure', () => {
   });
 
   it('needs a run ID and a message of at most 2,048 bytes', () => {
-    expect(wrong({ activationFailure: { runId: '', message: 'é'.repeat(1_025) } })).toEqual([
+    expect(invalidFields({ activationFailure: { runId: '', message: 'é'.repeat(1_025) } })).toEqual([
       'activation_failure.run_id',
       'activation_failure.message',
     ]);

@@ -1,4 +1,4 @@
-// From the bytes that a node sent to a report, with everything checked: what is wrong is named field by field.
+// Decodes and validates node reports.
 
 import { hash } from 'node:crypto';
 import { z } from 'zod';
@@ -12,9 +12,9 @@ import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/id
 import type { Report, ReportType } from '../model/announcement.js';
 import { defaultComponent, type Labels } from '../model/node.js';
 
-/** One field that is wrong. */
+/** An invalid field. */
 export interface Violation {
-  /** In proto spelling. */
+  /** The proto field name, in snake_case. */
   readonly field: string;
   readonly description: string;
 }
@@ -23,28 +23,27 @@ export type ParsedReport =
   | { readonly ok: true; readonly report: Report }
   | { readonly ok: false; readonly violations: readonly Violation[] };
 
-/** The most bytes of each part of the envelope. */
-const envelopeBytes = { report: 16_384, certificate: 8192, signature: 1024 } as const;
+const maxEnvelopeBytes = { report: 16_384, certificate: 8192, signature: 1024 } as const;
 
-const mostLabels = 16;
+const maxLabels = 16;
 const digestBytes = 32;
-const highestSequence = 2n ** 64n - 1n;
+const maxSequence = 2n ** 64n - 1n;
 
-/** Of most nodes it is kept that they have none: one object does for all, as one text does for the usual component. */
+/** Shared by all nodes without labels, to save memory. */
 const noLabels: Labels = {};
 
 /**
- * Reads and checks a report.
+ * Decodes a report and validates all of its fields.
  *
- * @param bytes as they were signed
- * @param certificateSha256 of the certificate whose key signed them, hex; empty without one
+ * @param bytes the report exactly as it was signed
+ * @param certificateSha256 hex hash of the signer's certificate; empty if the report is unsigned
  */
 export function parseReport(bytes: Uint8Array, certificateSha256: string): ParsedReport {
   let message: NodeReport;
   try {
     message = NodeReport.decode(bytes);
   } catch {
-    return refused('report', 'is no serialised slipway.discovery.v1.NodeReport');
+    return refused('report', 'is not a serialised slipway.discovery.v1.NodeReport');
   }
   const parsed = reportSchema.safeParse(message);
   if (!parsed.success) return { ok: false, violations: parsed.error.issues.map(violationOf) };
@@ -52,14 +51,14 @@ export function parseReport(bytes: Uint8Array, certificateSha256: string): Parse
   return { ok: true, report: { digest, ...parsed.data, certificateSha256 } };
 }
 
-/** What is wrong with the sizes of an envelope's parts: looked at before anything is done with them. */
+/** Checks the size of each envelope part. Call it before verifying or decoding anything. */
 export function oversizedParts(request: ReportRequest): Violation[] {
   const violations: Violation[] = [];
   if (request.report.length === 0) violations.push({ field: 'report', description: 'is empty' });
-  for (const [field, limit] of Object.entries(envelopeBytes)) {
-    const { length } = request[field as keyof typeof envelopeBytes];
+  for (const [field, limit] of Object.entries(maxEnvelopeBytes)) {
+    const { length } = request[field as keyof typeof maxEnvelopeBytes];
     if (length > limit) {
-      violations.push({ field, description: `has ${length} bytes, and at most ${limit} are taken` });
+      violations.push({ field, description: `has ${length} bytes; the limit is ${limit}` });
     }
   }
   return violations;
@@ -77,7 +76,7 @@ const wireTypes: ReadonlyMap<number, ReportType> = new Map([
   [WireType.SHUTDOWN, 'SHUTDOWN'],
 ]);
 
-/** What stays undefined where `parse` finds nothing is a problem. */
+/** Builds a schema that fails validation if `parse` returns undefined. */
 function parsedBy<In, Out>(input: z.ZodType<In>, expected: string, parse: (value: In) => Out | undefined) {
   return input.transform((value, context) => {
     const parsed = parse(value);
@@ -87,11 +86,11 @@ function parsedBy<In, Out>(input: z.ZodType<In>, expected: string, parse: (value
   });
 }
 
-function printable(longest: number) {
-  const expected = `expected at most ${longest} characters, none of them a control character`;
+function printable(maxLength: number) {
+  const expected = `expected at most ${maxLength} characters, none of them a control character`;
   return z
     .string()
-    .max(longest, expected)
+    .max(maxLength, expected)
     .regex(/^\P{Cc}*$/u, expected);
 }
 
@@ -99,7 +98,7 @@ const uuid = parsedBy(z.string(), 'a UUID', parseBootId);
 
 const labelsSchema = z
   .record(z.string().min(1).pipe(printable(63)), printable(255))
-  .refine((labels) => Object.keys(labels).length <= mostLabels, `expected at most ${mostLabels} labels`)
+  .refine((labels) => Object.keys(labels).length <= maxLabels, `expected at most ${maxLabels} labels`)
   .transform((labels) => (Object.keys(labels).length === 0 ? noLabels : labels));
 
 const activationFailureSchema = z.object({
@@ -114,7 +113,7 @@ const reportSchema = z.object({
   eventId: uuid,
   identity: parsedBy(
     z.string(),
-    'an identity: 1 to 253 of [a-z0-9._-], first a letter or digit, no trailing dot',
+    'an identity: 1 to 253 characters of [a-z0-9._-], starting with a letter or digit, without a trailing dot',
     parseIdentity,
   ),
   bootId: uuid,
@@ -122,12 +121,12 @@ const reportSchema = z.object({
     component === '' || component === defaultComponent ? defaultComponent : component,
   ),
   version: printable(128),
-  time: z.date('expected a moment between the years 1 and 9999').optional(),
-  sequence: z.bigint().min(1n, 'expected a sequence of at least 1').max(highestSequence, 'expected 64 bits'),
+  time: z.date('expected a time between the years 1 and 9999').optional(),
+  sequence: z.bigint().min(1n, 'expected a sequence of at least 1').max(maxSequence, 'expected 64 bits'),
   port: z.number().min(1, 'expected a port from 1 to 65535').max(65_535, 'expected a port from 1 to 65535'),
   host: z.string().regex(/^[\w.:-]{0,253}$/, 'expected a host name or an IP address'),
   labels: labelsSchema,
-  runId: parsedBy(z.string(), 'a UUID, or nothing', (text) =>
+  runId: parsedBy(z.string(), 'a UUID or an empty string', (text) =>
     text === '' ? noRun : parseRunId(text),
   ).transform((runId) => (runId === noRun ? undefined : runId)),
   configurationDigest: z
@@ -139,11 +138,11 @@ const reportSchema = z.object({
   activationFailure: activationFailureSchema.optional(),
 });
 
-/** A report that names no run is in order. */
+/** Stands for an empty run ID, which is valid. `parsedBy` would treat undefined as a failure. */
 const noRun = Symbol('noRun');
 
-/** A key is the peer's own text, and goes into logs. */
-function shown(key: string): string {
+/** Truncates and sanitises a label key, which is untrusted and appears in logs. */
+function sanitiseKey(key: string): string {
   return key.slice(0, 64).replaceAll(/\p{C}/gu, '?');
 }
 
@@ -151,7 +150,7 @@ function violationOf(issue: z.core.$ZodIssue): Violation {
   const [field = 'report', ...inner] = issue.path.map(String);
   // Label keys are the node's own text; all other path elements are field names.
   return {
-    field: [snakeCase(field), ...inner.map(field === 'labels' ? shown : snakeCase)].join('.'),
+    field: [snakeCase(field), ...inner.map(field === 'labels' ? sanitiseKey : snakeCase)].join('.'),
     description: issue.message,
   };
 }

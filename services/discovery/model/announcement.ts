@@ -1,11 +1,10 @@
-// One boot speaks for one identity: through a report that was checked, or through its answer to a probe.
+// Reports and announcements. An announcement is a boot's claim to an identity, from a report or a probe response.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Boot } from './boot.js';
 import type { Configured, Labels, NodeSource } from './node.js';
 
-/** What a report can say (design, section 4). */
 export type ReportType = 'STARTUP' | 'ALIVE' | 'PROVISIONED' | 'UPGRADED' | 'SHUTDOWN';
 
 export const reportTypes = [
@@ -16,32 +15,32 @@ export const reportTypes = [
   'SHUTDOWN',
 ] as const satisfies readonly ReportType[];
 
-/** How long a report is good for, and when the next one is wanted. */
+/** The response to a report: the lease duration and the delay until the next report. */
 export interface Reply {
   readonly leaseMs: number;
   readonly nextReportMs: number;
 }
 
-/** What a boot says of itself. */
+/** The fields that reports and announcements share. */
 interface Statement extends Boot, Configured {
   readonly type: ReportType;
-  /** UUID, lower case; a repeat of the same event keeps it. Empty for an answer to a probe. */
+  /** A lower-case UUID that stays the same when an event is resent. Empty for a probe response. */
   readonly eventId: string;
   readonly identity: Identity;
   readonly component: string;
   readonly version: string;
   readonly labels: Labels;
-  /** At least 1; 0 for an answer to a probe. */
+  /** At least 1 in a report; 0 for a probe response. */
   readonly sequence: bigint;
-  /** Hash of the bytes that were sent: tells a repeat from another report with the same sequence. */
+  /** Hash of the report's bytes. It distinguishes a retry from a different report with the same sequence. */
   readonly digest: string;
   readonly activationFailure?: ActivationFailure | undefined;
 }
 
-/** A report whose form was checked. Its address is not known yet. */
+/** A validated report whose address has not been resolved yet. */
 export interface Report extends Statement {
   readonly port: number;
-  /** The host that the node wants to be dialled at; empty where it names none. */
+  /** The host that the node advertises, or empty. */
   readonly host: string;
 }
 
@@ -49,13 +48,13 @@ export interface Announcement extends Statement {
   readonly source: NodeSource;
   /** IP address and port, IPv6 in brackets. */
   readonly address: string;
-  /** Whom the bounds per source count it to; empty for an answer to a probe. */
+  /** The key for per-source limits. Empty for a probe response. */
   readonly origin: string;
-  /** What the node is told; for an answer to a probe, its lease. */
+  /** The response to send to the node. For a probe response, it only sets the lease duration. */
   readonly reply: Reply;
 }
 
-/** Why a report is refused: stable names that nodes are told. */
+/** The stable reason codes that are sent to a node when its report is refused. */
 export const refusalReasons = [
   'ARGUMENT_INVALID',
   'SIGNATURE_INVALID',
@@ -75,9 +74,9 @@ export type RefusalReason = (typeof refusalReasons)[number];
 export interface Refused {
   readonly kind: 'REFUSED';
   readonly reason: RefusalReason;
-  /** A sentence for people. */
+  /** Human-readable. */
   readonly message: string;
-  /** Milliseconds after which another try may succeed; undefined where waiting does not help. */
+  /** The delay after which a retry may succeed. Undefined if waiting does not help. */
   readonly retryAfterMs?: number;
 }
 

@@ -1,20 +1,20 @@
-// What one boot is told apart from another by. The id alone does not do: everybody can ask an agent for it, and
-// put it into a report of his own.
+// Identifies a boot by its ID and certificate. The ID alone is not enough, because any client can read it from the
+// agent and put it in a forged report.
 
 import type { BootId } from '../../../shared/model/identity.js';
 
 export interface Boot {
   readonly bootId: BootId;
-  /** Hex SHA-256 of the certificate (DER) whose key signs for it; empty without one. */
+  /** Hex SHA-256 of the boot's DER certificate. Empty if it has none. */
   readonly certificateSha256: string;
 }
 
-/** Whether both are the same life of the same process (design, section 4, "Whose lease"). */
+/** Returns true if both the boot ID and the certificate match. */
 export function isSameBoot(left: Boot, right: Boot): boolean {
   return left.bootId === right.bootId && left.certificateSha256 === right.certificateSha256;
 }
 
-/** One text for each boot, for use in maps. */
+/** Returns a map key for a boot. */
 export function keyOfBoot({ bootId, certificateSha256 }: Boot): string {
   return `${bootId} ${certificateSha256}`;
 }

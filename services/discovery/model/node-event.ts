@@ -1,34 +1,35 @@
-// What discovery tells its watchers. The revision is the place of the event in the log; it is not part of it.
+// The events that discovery sends to watchers. An event's revision is its position in the log and is not stored
+// here.
 
 import type { Configured, Node } from './node.js';
 
-/** The node is there and wants provisioning. */
+/** The node is in provisioning mode. */
 export interface Sighting {
   readonly type: 'STARTUP' | 'SIGHTED' | 'UPGRADED';
-  /** Unix milliseconds, by discovery's clock; so in all events. */
+  /** Unix milliseconds by discovery's clock, as in all events. */
   readonly time: number;
   readonly node: Node;
 }
 
-/** The boot is gone: it said so, or was not heard of for as long as its lease. */
+/** The boot reported that it is shutting down, or its lease expired. */
 export interface NodeGoneEvent {
   readonly type: 'SHUTDOWN' | 'EXPIRED';
   readonly time: number;
   readonly node: Node;
 }
 
-/** The node came up configured. */
+/** The node started with a configuration. */
 export interface ProvisionedEvent extends Configured {
   readonly type: 'PROVISIONED';
   readonly time: number;
   readonly node: Node;
 }
 
-/** Another machine spoke in the name of a node that is there. */
+/** A second machine claimed the identity of a known node. */
 export interface Conflict {
   readonly type: 'CONFLICT';
   readonly time: number;
-  /** The incumbent. */
+  /** The incumbent, which holds the lease. */
   readonly node: Node;
   readonly newcomer: Node;
 }

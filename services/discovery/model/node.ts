@@ -1,13 +1,13 @@
-// A node as discovery tells others of it: a picture of one moment, which does not change afterwards.
+// An immutable snapshot of a node, as discovery publishes it.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { Boot } from './boot.js';
 
-/** How discovery knows of a node: it reported itself, or it was found at a static target. */
+/** Whether the node sent a report or was found by probing a static target. */
 export type NodeSource = 'REPORTED' | 'PROBED';
 
-/** The component of a node that names none. */
+/** Used if a node reports no component. */
 export const defaultComponent = 'provision_mode_server';
 
 export type Labels = Readonly<Record<string, string>>;
@@ -19,19 +19,19 @@ export interface Node extends Boot {
   readonly version: string;
   readonly component: string;
   readonly labels: Labels;
-  /** When this boot was first heard of: Unix milliseconds, by discovery's clock. */
+  /** When this boot was first seen, in Unix milliseconds by discovery's clock. */
   readonly firstSeen: number;
-  /** When this boot was last heard of: Unix milliseconds, by discovery's clock. */
+  /** When this boot was last seen, in Unix milliseconds by discovery's clock. */
   readonly lastSeen: number;
   readonly source: NodeSource;
   /** Set while the node reports that it rolled back its last configuration. */
   readonly activationFailure?: ActivationFailure | undefined;
 }
 
-/** What a node says that it came up with. */
+/** The configuration that a node reports having started with. */
 export interface Configured {
-  /** Undefined where it named none. */
+  /** Undefined if the node reported none. */
   readonly runId: RunId | undefined;
-  /** Hex SHA-256; empty where it named none. */
+  /** Hex SHA-256. Empty if the node reported none. */
   readonly configurationDigest: string;
 }

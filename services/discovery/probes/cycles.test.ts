@@ -44,7 +44,7 @@ function fleet(bench: RegistryBench, size: number): void {
   bench.told();
 }
 
-test('each live node is sighted once in an interval, spread over it', async () => {
+test('sights each live node once per interval, spread evenly', async () => {
   const { bench, cycles, completed } = setUp();
   fleet(bench, 500);
   await cycles.start();
@@ -59,7 +59,7 @@ test('each live node is sighted once in an interval, spread over it', async () =
   expect(bench.clock.pendingTimers).toBe(1);
 });
 
-test('targets are probed at the start, and then once in an interval, spread over it', async () => {
+test('probes targets at startup and then once per interval, spread evenly', async () => {
   const targets = Array.from({ length: 20 }, (_, index) => `10.0.0.${index}:7430`);
   const { bench, cycles } = setUp(targets);
   await cycles.start();
@@ -71,7 +71,7 @@ test('targets are probed at the start, and then once in an interval, spread over
   expect(bench.prober.probed.splice(0)).toEqual(targets.slice(2));
 });
 
-test('a cycle that was asked for sights every node at once, and says what it does', async () => {
+test('an on-demand cycle sights every node promptly and returns its counts', async () => {
   const { bench, cycles, completed } = setUp(['10.9.0.1:7430']);
   fleet(bench, 1200);
   expect(await cycles.discover()).toEqual({ sighted: 1200, probed: 1 });
@@ -81,7 +81,7 @@ test('a cycle that was asked for sights every node at once, and says what it doe
   expect(completed()).toBe(1);
 });
 
-test('cycles that are asked for while one goes on are one more', async () => {
+test('merges requests during an on-demand cycle into one further cycle', async () => {
   const { bench, cycles } = setUp();
   fleet(bench, 1200);
   for (let time = 0; time < 10; time++) await cycles.discover();
@@ -90,7 +90,7 @@ test('cycles that are asked for while one goes on are one more', async () => {
   expect(bench.clock.pendingTimers).toBe(0);
 });
 
-test('nodes that go during such a cycle are left out', async () => {
+test('skips nodes that shut down during an on-demand cycle', async () => {
   const { bench, cycles } = setUp();
   fleet(bench, 600);
   await cycles.discover();
@@ -102,7 +102,7 @@ test('nodes that go during such a cycle are left out', async () => {
   expect(told.filter((event) => event.startsWith('SIGHTED'))).toHaveLength(599);
 });
 
-test('after the stop nothing is sighted', async () => {
+test('sights nothing after it is stopped', async () => {
   const { bench, cycles } = setUp();
   fleet(bench, 2000);
   await cycles.start();

@@ -1,5 +1,5 @@
-// The cycles: once in every interval each live node is sighted and each static target probed, spread over the
-// interval; and all of it now, when somebody asks (design, section 4).
+// Discovery cycles. A cycle sights every live node and probes every static target. Periodic cycles are spread over
+// the interval; the Discover RPC runs one immediately.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Lease } from '../registry/lease.js';
@@ -14,19 +14,19 @@ export interface CyclesOptions {
   readonly targets: Targets;
   readonly probes: TargetProbes;
   readonly intervalMs: number;
-  /** How many parts the interval is done in; those of the registry. */
+  /** The number of slots per interval. It must equal the registry's. */
   readonly slots: number;
-  /** Told of each cycle that was completed. */
+  /** Called when a cycle completes. */
   readonly completed: () => void;
 }
 
-/** What a cycle does. */
+/** The numbers of nodes and targets that a cycle covers. */
 export interface CycleCounts {
   readonly sighted: number;
   readonly probed: number;
 }
 
-/** How fast a cycle goes that somebody asked for: watchers can follow it, and nothing else waits for it. */
+/** The rate of an on-demand cycle, low enough that watchers keep up and other work is not delayed. */
 const sweep = { nodes: 200, everyMs: 10 } as const;
 
 export class Cycles {
@@ -42,10 +42,10 @@ export class Cycles {
   constructor(options: CyclesOptions) {
     this.#options = options;
     const { clock, intervalMs, slots } = options;
-    this.#ticker = new Ticker(clock, intervalMs / slots, slots, () => this.#beat());
+    this.#ticker = new Ticker(clock, intervalMs / slots, slots, () => this.#tick());
   }
 
-  /** Begins, with the targets. */
+  /** Probes all targets once and starts the periodic cycles. */
   async start(): Promise<void> {
     await this.#readTargets();
     if (this.#stopped) return;
@@ -60,9 +60,9 @@ export class Cycles {
   }
 
   /**
-   * Does a cycle now. Of several that are asked for while one goes on, one more is done.
+   * Starts a cycle now. Requests that arrive during an on-demand cycle are merged into one further cycle.
    *
-   * @returns what it is about to do
+   * @returns the counts at the start, without waiting for the cycle to complete
    */
   async discover(): Promise<CycleCounts> {
     await this.#readTargets();
@@ -74,7 +74,7 @@ export class Cycles {
     return counts;
   }
 
-  #beat(): void {
+  #tick(): void {
     const { registry, probes, slots } = this.#options;
     registry.sightSlot(this.#slot);
     const count = this.#targets.length;
@@ -94,22 +94,22 @@ export class Cycles {
 
   #sweep(): void {
     this.#sweeping = this.#options.registry.live()[Symbol.iterator]();
-    this.#sweepOn();
+    this.#continueSweep();
   }
 
-  #sweepOn(): void {
+  #continueSweep(): void {
     for (let count = 0; count < sweep.nodes; count++) {
       const next = this.#sweeping?.next();
       if (next === undefined || next.done === true) {
-        this.#swept();
+        this.#finishSweep();
         return;
       }
       this.#options.registry.sight(next.value);
     }
-    this.#sweepTimer = this.#options.clock.setTimer(sweep.everyMs, () => this.#sweepOn());
+    this.#sweepTimer = this.#options.clock.setTimer(sweep.everyMs, () => this.#continueSweep());
   }
 
-  #swept(): void {
+  #finishSweep(): void {
     this.#sweeping = undefined;
     this.#options.completed();
     if (!this.#sweepAgain || this.#stopped) return;

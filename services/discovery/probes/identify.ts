@@ -1,4 +1,4 @@
-// Probes over gRPC: one Identify on a channel of its own, which is closed at once.
+// The gRPC prober. Each probe opens a channel, calls Identify once and closes the channel.
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
@@ -17,13 +17,13 @@ import type { ProbeResult, Prober } from '../model/prober.js';
 
 export interface GrpcProberOptions {
   readonly clock: Clock;
-  /** Whether agents of which nothing is known are asked without encryption; others never are. */
+  /** If true, agents without a pinned certificate are probed in plaintext. */
   readonly insecure: boolean;
   readonly timeoutMs: number;
 }
 
-/** As long as that of a report may be. */
-const longestVersion = 128;
+/** The same limit as in reports. */
+const maxVersionLength = 128;
 
 export class GrpcProber implements Prober {
   readonly #options: GrpcProberOptions;
@@ -40,15 +40,15 @@ export class GrpcProber implements Prober {
     signal: AbortSignal,
   ): Promise<ProbeResult> {
     const { timeoutMs } = this.#options;
-    let shown = certificateSha256 ?? '';
+    let presentedSha256 = certificateSha256 ?? '';
     const credentials = this.#credentials(certificateSha256, (hash) => {
-      shown = hash;
+      presentedSha256 = hash;
     });
     if (credentials === undefined) return { kind: 'SILENT', why: noEncryption };
     const client = new NodeAgentServiceClient(ipTarget(address), credentials, nodeChannelOptions);
     try {
       const response = await callUnary(client.identify.bind(client), {}, { timeoutMs, signal });
-      return resultOf(response, shown);
+      return resultOf(response, presentedSha256);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       return { kind: 'SILENT', why: `${statusName(error.code)}: ${describeCallFailure(error.message)}` };
@@ -57,29 +57,29 @@ export class GrpcProber implements Prober {
     }
   }
 
-  /** @returns undefined where the agent may not be asked */
+  /** Returns undefined if the agent has no certificate and plaintext is not allowed. */
   #credentials(
     certificateSha256: string | undefined,
-    learn: (hash: string) => void,
+    onCertificate: (hash: string) => void,
   ): ChannelCredentials | undefined {
     const { clock, insecure, timeoutMs } = this.#options;
     const options = { clock, handshakeMs: timeoutMs };
     if (certificateSha256) return pinnedNodeCredentials(certificateSha256, options);
     if (insecure) return this.#plain;
-    return certificateSha256 === undefined ? learningNodeCredentials(learn, options) : undefined;
+    return certificateSha256 === undefined ? learningNodeCredentials(onCertificate, options) : undefined;
   }
 }
 
-const noEncryption = 'it has no certificate, and tls.mode is required';
+const noEncryption = 'the agent has no certificate, but tls.mode is required';
 
 function resultOf(response: IdentifyResponse, certificateSha256: string): ProbeResult {
   const identity = parseIdentity(response.identity);
   const bootId = parseBootId(response.bootId);
   if (identity === undefined || bootId === undefined) {
-    return { kind: 'SILENT', why: 'its answer names no identity or no boot' };
+    return { kind: 'SILENT', why: 'the Identify response has no valid identity or boot ID' };
   }
   const { provisioning } = response;
-  // As in a report: what shows it need not be ready for control characters.
-  const version = response.version.slice(0, longestVersion).replaceAll(/\p{Cc}/gu, '?');
+  // Versions in reports cannot contain control characters, and consumers rely on that.
+  const version = response.version.slice(0, maxVersionLength).replaceAll(/\p{Cc}/gu, '?');
   return { kind: 'ANSWERED', identity, bootId, provisioning, version, certificateSha256 };
 }

@@ -1,57 +1,55 @@
-// Addresses of names, kept for a moment: thousands of reports and probes ask for the same ones, and a resolver
-// that does not answer must hold nobody up for long.
+// A DNS cache with a timeout. Thousands of reports and probes resolve the same names, and an unresponsive resolver
+// must not block them for long.
 
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Lookup } from '../../../shared/net/dial-policy.js';
 
-/** Milliseconds. */
-const keptMs = 15_000;
+const ttlMs = 15_000;
 const timeoutMs = 2000;
 
-/** Names that are kept; the oldest make room. */
-const mostNames = 10_000;
+const maxEntries = 10_000;
 
-/** Names that are asked for at once: the system asks for a few at a time, and the others wait in memory. */
-const mostAsked = 1000;
+/** The system resolver runs only a few lookups at a time, and the rest queue in memory. */
+const maxPending = 1000;
 
 /**
- * Makes a lookup that remembers, also what failed, and that fails where the answer takes too long or too many
- * names wait for theirs.
+ * Wraps a lookup with a cache that also stores failures. The result rejects on timeout, or if too many lookups are
+ * pending.
  */
 export function cachedLookup(lookup: Lookup, clock: Clock): Lookup {
-  let asked = 0;
-  const ask = async (host: string) => {
-    asked++;
+  let pending = 0;
+  const resolve = async (host: string) => {
+    pending++;
     try {
       return await lookup(host);
     } finally {
-      asked--;
+      pending--;
     }
   };
   const cache = new TtlCache<string, Promise<readonly string[]>>(clock, {
-    maxEntries: mostNames,
-    ttlMs: keptMs,
+    maxEntries,
+    ttlMs,
   });
   return (host) => {
-    const known = cache.get(host);
-    if (known !== undefined) return known;
-    if (asked >= mostAsked) return Promise.reject(new Error('the resolver is behind'));
-    const found = within(ask(host), clock);
+    const cached = cache.get(host);
+    if (cached !== undefined) return cached;
+    if (pending >= maxPending) return Promise.reject(new Error('too many DNS lookups are pending'));
+    const found = withTimeout(resolve(host), clock);
     cache.set(host, found);
     return found;
   };
 }
 
-async function within(found: Promise<readonly string[]>, clock: Clock): Promise<readonly string[]> {
+async function withTimeout(found: Promise<readonly string[]>, clock: Clock): Promise<readonly string[]> {
   const done = new AbortController();
-  const late = sleep(clock, timeoutMs, done.signal).then(() => {
-    throw new Error(`no answer within ${timeoutMs} ms`);
+  const timeout = sleep(clock, timeoutMs, done.signal).then(() => {
+    throw new Error(`the DNS lookup timed out after ${timeoutMs} ms`);
   });
   try {
-    return await Promise.race([found, late]);
+    return await Promise.race([found, timeout]);
   } finally {
     done.abort();
-    late.catch(() => {});
+    timeout.catch(() => {});
   }
 }

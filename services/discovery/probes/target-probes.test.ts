@@ -21,7 +21,7 @@ function setUp(networks: string[] = []) {
   return { bench, probes, failures };
 }
 
-test('a node at a target is live for three intervals', async () => {
+test('leases a probed node for three intervals', async () => {
   const { bench, probes } = setUp();
   bench.boot('a.example', '10.0.0.1:7430');
   probes.probe('a.example:7430');
@@ -33,7 +33,7 @@ test('a node at a target is live for three intervals', async () => {
   expect(bench.told()).toEqual(['SIGHTED a.example at 10.0.0.1', 'EXPIRED a.example at 10.0.0.1']);
 });
 
-test('a target that does not answer, may not be dialled or does not resolve is counted', async () => {
+test('reports targets that are unreachable, not allowed or unresolvable', async () => {
   const { probes, failures } = setUp(['10.0.0.0/8']);
   for (const target of ['10.0.0.9:1', '192.168.0.1:1', 'b.example:1']) probes.probe(target);
   await settle();
@@ -44,7 +44,7 @@ test('a target that does not answer, may not be dialled or does not resolve is c
   ]);
 });
 
-test('so many targets are probed at once and no more, and none twice at once', async () => {
+test('limits concurrency and never probes a target twice at once', async () => {
   const { bench, probes } = setUp();
   bench.prober.hold();
   for (let round = 0; round < 2; round++) {
@@ -60,7 +60,7 @@ test('so many targets are probed at once and no more, and none twice at once', a
   expect(probes.pending).toBe(0);
 });
 
-test('a node that does not take configuration is none that waits', async () => {
+test('ignores a node that is not in provisioning mode', async () => {
   const { bench, probes } = setUp();
   const node = bench.boot('a.example', '10.0.0.1:7430');
   bench.prober.place(node.address, { ...node, provisioning: false });

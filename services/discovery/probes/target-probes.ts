@@ -1,5 +1,4 @@
-// Finds the nodes at static targets, for fleets whose agents cannot report: asks each once in an interval, so
-// many at once and no more.
+// Probes static targets with limited concurrency, to find nodes whose agents cannot report.
 
 import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Cidr, Lookup } from '../../../shared/net/dial-policy.js';
@@ -14,23 +13,23 @@ export interface TargetProbesOptions {
   readonly limiter: Semaphore;
   readonly nodeNetworks: readonly Cidr[];
   readonly lookup: Lookup;
-  /** A probed lease lasts three of it: milliseconds. */
+  /** The lease of a probed node lasts three intervals. */
   readonly intervalMs: number;
   readonly signal: AbortSignal;
-  /** Told of each target that could not be probed, and why. */
+  /** Called for each failed probe. */
   readonly failed: (target: string, why: string) => void;
 }
 
 export class TargetProbes {
   readonly #options: TargetProbesOptions;
-  /** Targets that wait for their probe or its end: none is probed twice at once. */
+  /** Targets whose probe is queued or in flight. A target is never probed twice concurrently. */
   readonly #pending = new Set<string>();
 
   constructor(options: TargetProbesOptions) {
     this.#options = options;
   }
 
-  /** Probes a target, host:port, when its turn comes. What is found goes to the registry. */
+  /** Queues a probe of `host:port`. The result is submitted to the registry. */
   probe(target: string): void {
     const { limiter, signal, failed } = this.#options;
     if (this.#pending.has(target)) return;
@@ -44,7 +43,7 @@ export class TargetProbes {
       .finally(() => this.#pending.delete(target));
   }
 
-  /** How many targets wait for their probe or its end. */
+  /** The number of probes that are queued or in flight. */
   get pending(): number {
     return this.#pending.size;
   }

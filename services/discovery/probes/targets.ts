@@ -1,31 +1,31 @@
-// The static targets: host:port each, written in the configuration or one a line in files, which are read
-// again for every cycle. A file that cannot be read, or a line that is no target, costs nothing else.
+// Reads the static targets from the configuration and from files. Files are reread for every cycle, and an
+// unreadable file or invalid line does not affect other targets.
 
 import { AddressError, parseHostPort } from '../../../shared/net/addresses.js';
 
 export type ReadText = (path: string) => Promise<string>;
 
-/** Tells of a problem, once for as long as it lasts. */
-export type Complain = (problem: string) => void;
+/** Called once when a problem appears, and not again while it persists. */
+export type WarningHandler = (problem: string) => void;
 
 export class Targets {
   readonly #addresses: readonly string[];
   readonly #paths: readonly string[];
   readonly #readText: ReadText;
-  readonly #complain: Complain;
-  /** What each file last held. */
+  readonly #onWarning: WarningHandler;
+  /** The targets from the last successful read of each file. */
   readonly #files = new Map<string, readonly string[]>();
-  #complaints: ReadonlySet<string> = new Set();
+  #warnings: ReadonlySet<string> = new Set();
 
-  /** @param sources host:port, or path of a file, each */
-  constructor(sources: readonly string[], readText: ReadText, complain: Complain) {
+  /** @param sources each is host:port or the path of a file */
+  constructor(sources: readonly string[], readText: ReadText, onWarning: WarningHandler) {
     this.#addresses = sources.filter((source) => !isFile(source));
     this.#paths = sources.filter(isFile);
     this.#readText = readText;
-    this.#complain = complain;
+    this.#onWarning = onWarning;
   }
 
-  /** Reads the files and gives all targets, each once. A file that cannot be read counts as it was. */
+  /** Returns all targets without duplicates. An unreadable file keeps its previous targets. */
   async read(): Promise<readonly string[]> {
     const problems = new Set<string>();
     for (const path of this.#paths) {
@@ -35,13 +35,13 @@ export class Targets {
         problems.add(`${path}: ${error instanceof Error ? error.message : String(error)}`);
       }
     }
-    for (const problem of problems) if (!this.#complaints.has(problem)) this.#complain(problem);
-    this.#complaints = problems;
+    for (const problem of problems) if (!this.#warnings.has(problem)) this.#onWarning(problem);
+    this.#warnings = problems;
     return [...new Set([...this.#addresses, ...[...this.#files.values()].flat()])];
   }
 }
 
-/** One target a line; blank lines and what follows a `#` are left out. */
+/** Parses one target per line. Blank lines and `#` comments are ignored. */
 function parseTargets(text: string, path: string, problems: Set<string>): readonly string[] {
   const targets: string[] = [];
   for (const [index, line] of text.split('\n').entries()) {
@@ -54,12 +54,12 @@ function parseTargets(text: string, path: string, problems: Set<string>): readon
   return targets;
 }
 
-/** Whether a source of targets names a file: it is no host:port. */
+/** Any source that is not a valid host:port is treated as a file path. */
 export function isFile(source: string): boolean {
   return targetProblem(source) !== undefined;
 }
 
-/** @returns why a text is no target, for people; undefined where it is one */
+/** Returns a description of the problem, or undefined if the text is a valid target. */
 function targetProblem(text: string): string | undefined {
   try {
     return parseHostPort(text).port === 0 ? `${JSON.stringify(text)} has port 0` : undefined;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { Ticker } from './ticker.js';
 
-/** A clock whose timers all come late, as those of a busy process do. */
+/** A clock whose timers fire late, as in a busy process. */
 class LateClock extends FakeClock {
   lateMs = 0;
 
@@ -11,27 +11,27 @@ class LateClock extends FakeClock {
   }
 }
 
-test('beats do not drift, though each comes late', async () => {
+test('does not drift when every timer fires late', async () => {
   const clock = new LateClock();
   clock.lateMs = 30;
-  let beats = 0;
-  const ticker = new Ticker(clock, 100, 10, () => beats++);
+  let ticks = 0;
+  const ticker = new Ticker(clock, 100, 10, () => ticks++);
   ticker.start();
   await clock.advance(10_030);
-  expect(beats).toBe(100);
+  expect(ticks).toBe(100);
 });
 
-test('beats that were missed are made up for, up to a bound', async () => {
+test('catches up on missed ticks, up to a limit', async () => {
   const clock = new LateClock();
   clock.lateMs = 4950;
-  let beats = 0;
-  const ticker = new Ticker(clock, 100, 10, () => beats++);
+  let ticks = 0;
+  const ticker = new Ticker(clock, 100, 10, () => ticks++);
   ticker.start();
   clock.lateMs = 0;
   await clock.advance(5050);
-  expect(beats).toBe(10);
+  expect(ticks).toBe(10);
   await clock.advance(100);
-  expect(beats).toBe(11);
+  expect(ticks).toBe(11);
   ticker.stop();
   expect(clock.pendingTimers).toBe(0);
 });

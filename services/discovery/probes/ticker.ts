@@ -1,21 +1,21 @@
-// A beat that keeps its time: one timer, however much there is to do at each beat.
+// A periodic timer that does not drift and catches up on missed ticks.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 
 export class Ticker {
   readonly #clock: Clock;
   readonly #periodMs: number;
-  readonly #beat: () => void;
-  readonly #mostMissed: number;
+  readonly #tick: () => void;
+  readonly #maxCatchUp: number;
   #next: number;
   #timer: Timer | undefined;
 
-  /** @param mostMissed beats that are made up for when this process could not run; those beyond are left out */
-  constructor(clock: Clock, periodMs: number, mostMissed: number, beat: () => void) {
+  /** @param maxCatchUp the maximum number of ticks to run at once after a stall; the rest are skipped */
+  constructor(clock: Clock, periodMs: number, maxCatchUp: number, tick: () => void) {
     this.#clock = clock;
     this.#periodMs = periodMs;
-    this.#mostMissed = mostMissed;
-    this.#beat = beat;
+    this.#maxCatchUp = maxCatchUp;
+    this.#tick = tick;
     this.#next = clock.monotonic() + periodMs;
   }
 
@@ -35,7 +35,7 @@ export class Ticker {
 
   #fire(): void {
     const due = Math.floor((this.#clock.monotonic() - this.#next) / this.#periodMs) + 1;
-    for (let beat = 0; beat < Math.min(Math.max(due, 1), this.#mostMissed); beat++) this.#beat();
+    for (let tick = 0; tick < Math.min(Math.max(due, 1), this.#maxCatchUp); tick++) this.#tick();
     this.#next += Math.max(due, 1) * this.#periodMs;
     this.#schedule();
   }

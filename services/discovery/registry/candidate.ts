@@ -1,32 +1,37 @@
-// Which of several newcomers has the lease, where the incumbent turns out to be gone.
+// Chooses which of several newcomers gets the lease if the incumbent is gone.
 
 import type { Announcement } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
 import type { Lease } from './lease.js';
 
 /**
- * The latest, unless the one before has a better claim: a fleet in which somebody speaks for a node all the time
- * must not lose that node when it reboots.
+ * Prefers the latest announcement unless the previous one has a higher priority. Otherwise an impostor that
+ * reports constantly would take the identity whenever the real node reboots.
  */
-export function preferred(lease: Lease, before: Announcement | undefined, now: Announcement): Announcement {
-  if (before === undefined || claim(lease, now) >= claim(lease, before)) return merged(before, now);
-  return before;
+export function preferred(
+  lease: Lease,
+  previous: Announcement | undefined,
+  latest: Announcement,
+): Announcement {
+  if (previous === undefined || priority(lease, latest) >= priority(lease, previous))
+    return merged(previous, latest);
+  return previous;
 }
 
-/** Greater is better. */
-function claim(lease: Lease, candidate: Announcement): number {
-  // It stops: it wants nothing.
+/** Higher wins. */
+function priority(lease: Lease, candidate: Announcement): number {
+  // A boot that is shutting down does not need the lease.
   if (candidate.type === 'SHUTDOWN') return 0;
-  // The incumbent's next life is where the incumbent was.
+  // The incumbent's next boot has the same address.
   if (candidate.address === lease.address) return 3;
-  // It holds the incumbent's key: the incumbent moved.
+  // The candidate has the incumbent's key, so the incumbent has moved.
   if (candidate.certificateSha256 !== '' && isSameBoot(candidate, lease)) return 2;
   return 1;
 }
 
-/** An ALIVE that follows the STARTUP of the same boot does not make it less of a start. */
-function merged(before: Announcement | undefined, now: Announcement): Announcement {
-  if (before === undefined || !isSameBoot(before, now) || now.type !== 'ALIVE') return now;
-  const { type, eventId, runId, configurationDigest } = before;
-  return { ...now, type, eventId, runId, configurationDigest };
+/** Keeps the earlier report's event, such as STARTUP, when an ALIVE from the same boot follows it. */
+function merged(previous: Announcement | undefined, latest: Announcement): Announcement {
+  if (previous === undefined || !isSameBoot(previous, latest) || latest.type !== 'ALIVE') return latest;
+  const { type, eventId, runId, configurationDigest } = previous;
+  return { ...latest, type, eventId, runId, configurationDigest };
 }

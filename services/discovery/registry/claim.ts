@@ -1,40 +1,39 @@
-// Whose lease is it? Given who holds it and who speaks, this says what the speaker is; what follows is the
-// registry's matter (design, section 4, "Whose lease").
+// Classifies a claim to an identity against its current lease. The functions here have no side effects.
 
 import type { Announcement, Refused, Reply } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
 import type { Lease } from './lease.js';
 
 export type Claim =
-  /** Nobody holds the lease: the speaker may have it. */
+  /** The claimant can take the lease without a probe. */
   | { readonly kind: 'FREE' }
-  /** The holder speaks. */
+  /** The claimant holds the lease. */
   | { readonly kind: 'HOLDER'; readonly lease: Lease }
-  /** The holder sent the same report again: it gets the same reply, and nothing happens. */
+  /** The holder resent its last report. It gets the same reply, and nothing changes. */
   | { readonly kind: 'REPEAT'; readonly reply: Reply }
-  /** Another boot speaks, or the same from elsewhere: the incumbent must be asked. */
+  /** The claimant is another boot, or the same boot at another address. The incumbent must be probed. */
   | { readonly kind: 'CONTEST'; readonly lease: Lease }
-  /** The id of the holder, under another certificate: refused, and the incumbent is asked. */
+  /** The holder's boot ID with a different certificate. The report is refused and the incumbent is probed. */
   | { readonly kind: 'IMPOSTOR'; readonly lease: Lease }
   /**
-   * Another boot says that it stops, or the same from elsewhere; or it speaks while the next boot of a node that
-   * stopped is waited for: that changes nothing.
+   * The claim cannot affect the lease: it is a SHUTDOWN from a claimant that does not hold the lease, or the lease
+   * is reserved for the next boot of a node that shut down.
    */
   | { readonly kind: 'IGNORED'; readonly lease: Lease }
   | Refused;
 
-/** What a speaker shows before its address is known. */
+/** The fields needed to classify a claim. */
 export type Claimant = Pick<
   Announcement,
   'source' | 'type' | 'bootId' | 'certificateSha256' | 'sequence' | 'digest'
 > & { readonly address: string };
 
-/** @param lease undefined where the identity has none */
+/** @param lease undefined if the identity has no lease */
 export function claimOf(lease: Lease | undefined, claimant: Claimant): Claim {
   if (lease === undefined) return { kind: 'FREE' };
   if (isSameBoot(lease, claimant)) return claimOfBoot(lease, claimant);
   if (lease.phase === 'GONE') {
-    return claimant.type === 'SHUTDOWN' || isKeptFrom(lease, claimant)
+    return claimant.type === 'SHUTDOWN' || isReservedElsewhere(lease, claimant)
       ? { kind: 'IGNORED', lease }
       : { kind: 'FREE' };
   }
@@ -42,7 +41,8 @@ export function claimOf(lease: Lease | undefined, claimant: Claimant): Claim {
   if (claimant.type === 'SHUTDOWN') return { kind: 'IGNORED', lease };
   const { replaced } = lease;
   const wasReplaced = replaced !== undefined && isSameBoot(replaced, claimant);
-  // The probe that found the speaker asked at the incumbent's own address; before it was replaced, if it was.
+  // The probe already reached the incumbent's address, so a second probe is unnecessary. A response from the
+  // replaced boot is an exception, because it may predate the replacement.
   if (!isReport(claimant) && lease.address === claimant.address && !wasReplaced) return { kind: 'FREE' };
   if (wasReplaced && isReport(claimant) && claimant.sequence <= replaced.sequence) {
     return stale(replaced.sequence);
@@ -53,13 +53,13 @@ export function claimOf(lease: Lease | undefined, claimant: Claimant): Claim {
 function claimOfBoot(lease: Lease, claimant: Claimant): Claim {
   const repeat = isReport(claimant) ? sequenceClaim(lease, claimant) : undefined;
   if (repeat !== undefined) return repeat;
-  // A node that answered a probe and then said that it stops is not brought back by that answer.
+  // A late probe response must not revive a node that has since shut down.
   if (lease.phase === 'GONE') return isReport(claimant) ? { kind: 'FREE' } : { kind: 'IGNORED', lease };
   if (lease.address === claimant.address) return { kind: 'HOLDER', lease };
   return { kind: claimant.type === 'SHUTDOWN' ? 'IGNORED' : 'CONTEST', lease };
 }
 
-/** @returns undefined where the report is new */
+/** Detects a repeated, stale or reused sequence number. Returns undefined if the report is new. */
 export function sequenceClaim(
   last: { readonly sequence: bigint; readonly digest: string; readonly reply: Reply },
   claimant: Pick<Claimant, 'sequence' | 'digest'>,
@@ -70,31 +70,34 @@ export function sequenceClaim(
   return {
     kind: 'REFUSED',
     reason: 'SEQUENCE_REUSED',
-    message: `another report of this boot had sequence ${last.sequence}`,
+    message: `this boot already used sequence ${last.sequence} for a different report`,
   };
 }
 
-/** What an impostor is told. */
-export const otherCertificate: Refused = {
+/** The refusal for an IMPOSTOR claim. */
+export const certificateMismatch: Refused = {
   kind: 'REFUSED',
   reason: 'CERTIFICATE_MISMATCH',
-  message: 'this boot is known with another certificate',
+  message: 'this boot ID is already registered with a different certificate',
 };
 
 function stale(last: bigint): Refused {
   return {
     kind: 'REFUSED',
     reason: 'SEQUENCE_STALE',
-    message: `the last report of this boot had sequence ${last}`,
+    message: `the report is out of date: this boot has already reported sequence ${last}`,
   };
 }
 
 /**
- * The next boot of a node that said that it stops is expected where it was: somebody elsewhere, who has nothing to
- * do but to wait for a restart, does not come before it.
+ * Returns true if the lease is reserved for another address. After a shutdown, the next boot is expected at the
+ * same address, so that an impostor cannot take the identity by waiting for a restart.
  */
-export function isKeptFrom({ returnsTo }: Lease, { address }: Pick<Claimant, 'address'>): boolean {
-  return returnsTo !== '' && returnsTo !== address;
+export function isReservedElsewhere(
+  { reservedAddress }: Lease,
+  { address }: Pick<Claimant, 'address'>,
+): boolean {
+  return reservedAddress !== '' && reservedAddress !== address;
 }
 
 function isReport(claimant: Claimant): boolean {

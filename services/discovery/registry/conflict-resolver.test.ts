@@ -9,7 +9,7 @@ import {
 const here = '10.0.0.1:7430';
 const there = '10.0.0.2:7430';
 
-/** A bench on which a boot of a.example holds the lease. */
+/** Sets up a registry in which one boot holds the lease for a.example. */
 function contested(
   options: { readonly deaf?: boolean; readonly newcomerAt?: string } & Pick<BenchOptions, 'passed'> = {},
 ) {
@@ -24,7 +24,7 @@ function contested(
 const conflict = 'CONFLICT a.example at 10.0.0.1';
 
 describe('another boot of an identity', () => {
-  it('is not offered while the incumbent answers; the conflict names both', async () => {
+  it('causes a CONFLICT that names both boots while the incumbent responds', async () => {
     const { bench, incumbent, newcomer } = contested();
     expect(bench.report(newcomer, 'STARTUP').kind).toBe('ACCEPTED');
     await settle();
@@ -40,7 +40,7 @@ describe('another boot of an identity', () => {
     expect(lease?.bootId).toBe(incumbent.bootId);
   });
 
-  it('has the lease as soon as the incumbent does not answer', async () => {
+  it('gets the lease as soon as the incumbent fails to respond', async () => {
     const { bench, newcomer } = contested({ deaf: true });
     bench.report(newcomer, 'STARTUP');
     await settle();
@@ -51,10 +51,10 @@ describe('another boot of an identity', () => {
   });
 
   it.each([
-    ['somewhere else', there, [`${here} to ${there}`]],
+    ['at another address', there, [`${here} to ${there}`]],
     ['at the same address', here, []],
   ])(
-    'that has the lease %s without an answer of the incumbent is told as a move or not',
+    'that replaces an unresponsive incumbent %s counts as a move only if the address changed',
     async (_, newcomerAt, expected) => {
       const moves: string[] = [];
       const passed = (from: { readonly address: string }, to: { readonly address: string }) =>
@@ -67,7 +67,7 @@ describe('another boot of an identity', () => {
     },
   );
 
-  it('has the lease where it is itself that answers at the same address: it was restarted', async () => {
+  it('gets the lease if it responds at the address of the incumbent, as after a restart', async () => {
     const { bench, newcomer } = contested({ newcomerAt: here });
     bench.prober.place(here, newcomer);
     bench.report(newcomer, 'STARTUP');
@@ -75,7 +75,7 @@ describe('another boot of an identity', () => {
     expect(bench.told()).toEqual(['STARTUP a.example at 10.0.0.1']);
   });
 
-  it('is answered at once, however long the probe takes, and keeps what it said first', async () => {
+  it('gets its reply before the probe ends, and keeps its first event type', async () => {
     const { bench, newcomer } = contested({ deaf: true });
     bench.prober.hold();
     expect(bench.report(newcomer, 'UPGRADED').kind).toBe('ACCEPTED');
@@ -87,7 +87,7 @@ describe('another boot of an identity', () => {
     expect(bench.events).toMatchObject([{ type: 'UPGRADED', node: { version: '2.0.0', address: there } }]);
   });
 
-  it('that stops before the answer is there has nothing', async () => {
+  it('does not get the lease if it shuts down during the probe', async () => {
     const { bench, newcomer } = contested({ deaf: true });
     bench.prober.hold();
     bench.report(newcomer, 'STARTUP');
@@ -98,7 +98,7 @@ describe('another boot of an identity', () => {
     expect(bench.registry.liveCount).toBe(1);
   });
 
-  it('has the lease where the incumbent stops during the probe, and does not come back', async () => {
+  it('gets the lease after the reservation ends if the incumbent shuts down during the probe', async () => {
     const { bench, incumbent, newcomer } = contested();
     bench.prober.hold();
     bench.report(newcomer, 'STARTUP');
@@ -112,7 +112,7 @@ describe('another boot of an identity', () => {
     expect(bench.told()).toEqual(['SIGHTED a.example at 10.0.0.2']);
   });
 
-  it('has the lease at once where it is where the incumbent was', async () => {
+  it('gets the lease at once if the incumbent at the same address shuts down', async () => {
     const { bench, incumbent } = contested();
     const next = bench.deafBoot('a.example', incumbent.address);
     bench.prober.hold();
@@ -123,7 +123,7 @@ describe('another boot of an identity', () => {
     expect(bench.told()).toEqual(['SHUTDOWN a.example at 10.0.0.1', 'STARTUP a.example at 10.0.0.1']);
   });
 
-  it('gets the same reply for the same report, and none for a lower sequence', async () => {
+  it('gets the same reply to a repeated report, and is refused for a lower sequence', async () => {
     const { bench, newcomer } = contested();
     bench.report(newcomer, 'STARTUP', { sequence: 7n });
     await settle();
@@ -138,8 +138,8 @@ describe('another boot of an identity', () => {
   });
 });
 
-describe('the same boot from elsewhere', () => {
-  it('keeps its old address while it answers there', async () => {
+describe('the same boot at another address', () => {
+  it('keeps its old address while it responds there', async () => {
     const { bench, incumbent } = contested();
     bench.report({ ...incumbent, address: there }, 'ALIVE', { sequence: 2n });
     await settle();
@@ -147,7 +147,7 @@ describe('the same boot from elsewhere', () => {
     expect([...bench.registry.live()][0]?.address).toBe(here);
   });
 
-  it('moves once it does not answer at the old one', async () => {
+  it('moves when it stops responding at the old address', async () => {
     const { bench, incumbent } = contested();
     bench.prober.place(here, undefined);
     bench.report({ ...incumbent, address: there }, 'ALIVE', { sequence: 2n });
@@ -155,7 +155,7 @@ describe('the same boot from elsewhere', () => {
     expect(bench.told()).toEqual(['SIGHTED a.example at 10.0.0.2']);
   });
 
-  it('cannot stop the boot, and is told of', async () => {
+  it('causes a CONFLICT instead of ending the lease if it reports SHUTDOWN', async () => {
     const { bench, incumbent } = contested();
     bench.report({ ...incumbent, address: there }, 'SHUTDOWN', { sequence: 2n });
     await settle();
@@ -164,8 +164,8 @@ describe('the same boot from elsewhere', () => {
   });
 });
 
-describe('machines that share a name for long', () => {
-  it('cause a probe in five seconds at most, and an event in a minute', async () => {
+describe('machines that keep sharing a name', () => {
+  it('cause at most one probe and one event every five seconds', async () => {
     const bench = new RegistryBench();
     const clones = Array.from({ length: 20 }, (_, index) => bench.boot('a.example', `10.0.0.${index}:7430`));
     for (let second = 0; second < 120; second++) {
@@ -181,7 +181,7 @@ describe('machines that share a name for long', () => {
     expect(told.length).toBeLessThanOrEqual(25);
   });
 
-  it('are told of as one conflict a minute, where there are two', async () => {
+  it('cause one CONFLICT per minute if there are two', async () => {
     const { bench, incumbent, newcomer } = contested();
     for (let second = 0; second < 120; second += 5) {
       bench.report(incumbent, 'ALIVE');
@@ -191,7 +191,7 @@ describe('machines that share a name for long', () => {
     expect(bench.told()).toEqual([conflict, conflict]);
   });
 
-  it('and answer no probes take turns, and are told of', async () => {
+  it('alternate as lease holder and cause a CONFLICT if neither responds to probes', async () => {
     const { bench, incumbent, newcomer } = contested({ deaf: true });
     for (let second = 0; second < 60; second += 10) {
       bench.report(newcomer, 'ALIVE');
@@ -205,7 +205,7 @@ describe('machines that share a name for long', () => {
     expect(bench.registry.liveCount).toBe(1);
   });
 
-  it('do not keep a reboot of the incumbent from being noticed', async () => {
+  it('do not hide a reboot of the incumbent', async () => {
     const { bench, newcomer } = contested();
     bench.report(newcomer, 'ALIVE');
     await settle();
@@ -218,7 +218,7 @@ describe('machines that share a name for long', () => {
     expect(bench.told()).toEqual(['STARTUP a.example at 10.0.0.1']);
   });
 
-  it('are forgotten when they are over', async () => {
+  it('are forgotten after they stop reporting', async () => {
     const { bench, newcomer } = contested();
     bench.report(newcomer, 'ALIVE');
     await bench.pass(300_000);
@@ -229,7 +229,7 @@ describe('machines that share a name for long', () => {
 });
 
 describe('a fleet that is restarted', () => {
-  it('is taken over as a whole, a few probes at a time', async () => {
+  it('gets all its leases back, with limited probe concurrency', async () => {
     const bench = new RegistryBench({ maxNodes: 1000 });
     const addresses = Array.from({ length: 500 }, (_, index) => `10.1.${index >> 8}.${index & 255}:7430`);
     for (const [index, address] of addresses.entries()) {
@@ -246,7 +246,7 @@ describe('a fleet that is restarted', () => {
 });
 
 describe('a static target', () => {
-  it('where another boot answers than before is taken over without another probe', async () => {
+  it('passes to a new boot at the same address without another probe', async () => {
     const bench = new RegistryBench();
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
     const before = bench.boot('a.example', here);
@@ -257,7 +257,7 @@ describe('a static target', () => {
     expect(bench.prober.probed).toEqual([]);
   });
 
-  it('that is another address of a node that is there is no conflict', async () => {
+  it('causes no conflict if it is a second address of a known node', async () => {
     const { bench, incumbent } = contested();
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
     bench.registry.submit(announcement({ ...incumbent, address: there }, 'ALIVE', probed));
@@ -266,7 +266,7 @@ describe('a static target', () => {
     expect([...bench.registry.live()][0]?.address).toBe(here);
   });
 
-  it('whose node begins to report belongs to its reports', async () => {
+  it('counts as REPORTED once its node starts reporting', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', here);
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
@@ -277,7 +277,7 @@ describe('a static target', () => {
     expect(bench.registry.reporting).toBe(1);
   });
 
-  it('whose node no longer takes configuration is over', () => {
+  it('loses its lease when its node leaves provisioning mode', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', here);
     const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;

@@ -1,6 +1,6 @@
-// Two boots speak for one identity: the incumbent is asked whether it is still there. The newcomer is not
-// kept waiting for that: its report is answered, and remembered here until the answer is known. One probe at a
-// time for an identity, and a pause between them, so that machines that share a name cause no storm.
+// Resolves competing claims to an identity by probing the incumbent (the lease holder). The newcomer gets its
+// reply at once, and its report is kept until the probe ends. Each identity has at most one probe in flight and a
+// cooldown between probes, so that machines that share a name cannot cause a probe storm.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
@@ -9,21 +9,21 @@ import type { Announcement, Outcome } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
 import type { Prober } from '../model/prober.js';
 import { preferred } from './candidate.js';
-import { type Claimant, isKeptFrom, sequenceClaim } from './claim.js';
+import { type Claimant, isReservedElsewhere, sequenceClaim } from './claim.js';
 import type { Lease } from './lease.js';
 import { Newcomers } from './newcomers.js';
 
-/** What a contest comes to. */
-export interface ContestResults {
-  /** The lease of the identity at present. */
+/** The registry operations that the resolver needs. */
+export interface ConflictHandler {
+  /** Returns the identity's current lease. */
   lease(identity: Identity): Lease | undefined;
   /**
-   * The incumbent does not answer, or is gone: the newcomer has the lease. `tell` is true where it is a boot
-   * that had lost the lease to the incumbent and was not told of lately: both live.
+   * The incumbent is gone or did not respond, so the newcomer gets the lease. `emitConflict` is true if the
+   * newcomer had earlier lost the lease to the incumbent (both are alive) and has had no recent CONFLICT event.
    */
-  won(newcomer: Announcement, tell: boolean): void;
-  /** The incumbent answered. `tell` is true where this newcomer was not told of lately. */
-  stood(incumbent: Lease, newcomer: Announcement, tell: boolean): void;
+  takenOver(newcomer: Announcement, emitConflict: boolean): void;
+  /** The incumbent responded. `emitConflict` is true if the newcomer has had no recent CONFLICT event. */
+  retained(incumbent: Lease, newcomer: Announcement, emitConflict: boolean): void;
 }
 
 export interface ConflictResolverOptions {
@@ -31,49 +31,48 @@ export interface ConflictResolverOptions {
   readonly prober: Prober;
   readonly limiter: Semaphore;
   readonly signal: AbortSignal;
-  /** How often one newcomer is told of as a conflict, at most: milliseconds. */
+  /** The minimum time between CONFLICT events for one newcomer. */
   readonly conflictIntervalMs: number;
-  /** Told where the newcomer at another address has the lease, since the incumbent, which did not say that it stops,
-   * does not answer. */
+  /** Called when a newcomer at another address takes the lease from an unresponsive incumbent. */
   readonly onTakeover?: (incumbent: Lease, newcomer: Announcement) => void;
 }
 
-/** Pause after a probe that the incumbent answered, and after one that it did not: milliseconds. */
-const pauseMs = { STOOD: 5000, WON: 1000 } as const;
+/** The delay before the next probe, by the result of the last one. */
+const cooldownMs = { RETAINED: 5000, TAKEN_OVER: 1000 } as const;
 
 interface Contest {
   readonly identity: Identity;
-  /** Whose report decides, when the answer is known. */
+  /** The announcement that gets the lease if the incumbent does not respond. */
   candidate: Announcement | undefined;
   state: 'IDLE' | 'WAITING' | 'PROBING';
-  /** Not probed before then: monotonic. */
+  /** The end of the cooldown, in monotonic milliseconds. */
   notBefore: number;
   readonly newcomers: Newcomers;
 }
 
 export class ConflictResolver {
   readonly #options: ConflictResolverOptions;
-  readonly #results: ContestResults;
+  readonly #handler: ConflictHandler;
   readonly #contests = new Map<Identity, Contest>();
-  /** Those that wait for the end of their pause. */
+  /** Contests that are waiting for their cooldown to end. */
   readonly #waiting = new Set<Contest>();
-  #forgetAt: number;
+  #purgeAt: number;
 
-  constructor(options: ConflictResolverOptions, results: ContestResults) {
+  constructor(options: ConflictResolverOptions, handler: ConflictHandler) {
     this.#options = options;
-    this.#results = results;
-    this.#forgetAt = options.clock.monotonic() + options.conflictIntervalMs;
+    this.#handler = handler;
+    this.#purgeAt = options.clock.monotonic() + options.conflictIntervalMs;
   }
 
-  /** @returns what is due to a report of a newcomer that does not follow its last; undefined where it does */
-  known(identity: Identity, claimant: Claimant): Outcome | undefined {
+  /** Returns the outcome for a newcomer's repeated or out-of-order report, or undefined if the report is new. */
+  checkSequence(identity: Identity, claimant: Claimant): Outcome | undefined {
     const last = this.#contests.get(identity)?.newcomers.last(claimant);
     if (last?.source !== 'REPORTED') return undefined;
     const claim = sequenceClaim(last, claimant);
     return claim?.kind === 'REPEAT' ? { kind: 'ACCEPTED', reply: claim.reply } : claim;
   }
 
-  /** A newcomer speaks for an identity that another boot, or another address, holds. */
+  /** Records a claim to an identity that another boot or address holds, and schedules a probe of the incumbent. */
   challenge(lease: Lease, newcomer: Announcement): void {
     const contest = this.#contestOf(lease.identity);
     contest.newcomers.remember(newcomer);
@@ -88,8 +87,8 @@ export class ConflictResolver {
   }
 
   /**
-   * Another boot than the holder, or the same from elsewhere, says that it stops. That wins nothing; and where
-   * nobody knows that boot, whether it speaks for a node that goes on is worth asking.
+   * Handles a SHUTDOWN from a claimant that does not hold the lease. A known newcomer loses its candidacy. An
+   * unknown one triggers a probe, because it may be impersonating a node that is still running.
    */
   withdraw(lease: Lease, newcomer: Announcement): void {
     const contest = this.#contests.get(lease.identity);
@@ -101,7 +100,7 @@ export class ConflictResolver {
     }
   }
 
-  /** Probes for those whose pause is over. To be called about once a second. */
+  /** Resumes contests whose cooldown has ended. Call it about once a second. */
   tick(): void {
     const now = this.#options.clock.monotonic();
     for (const contest of this.#waiting) {
@@ -110,30 +109,31 @@ export class ConflictResolver {
       contest.state = 'IDLE';
       this.#decide(contest);
     }
-    if (now >= this.#forgetAt) this.#forget(now);
+    if (now >= this.#purgeAt) this.#purge(now);
   }
 
-  /** How many identities were contested of late. */
+  /** The number of recently contested identities. */
   get size(): number {
     return this.#contests.size;
   }
 
-  /** The candidate has the lease if it is free; else the incumbent is asked, where there is one. */
+  /** Gives the lease to the candidate if it is free. Otherwise probes the incumbent, if there is one. */
   #decide(contest: Contest): void {
     const { candidate } = contest;
     if (candidate === undefined) return;
-    const lease = this.#results.lease(contest.identity);
+    const lease = this.#handler.lease(contest.identity);
     if (lease === undefined) this.#win(contest, candidate, lease);
-    else if (lease.phase === 'GONE' && !isKeptFrom(lease, candidate)) this.#win(contest, candidate, lease);
+    else if (lease.phase === 'GONE' && !isReservedElsewhere(lease, candidate))
+      this.#win(contest, candidate, lease);
     else if (lease.phase !== 'GONE' && !holds(lease, candidate)) this.#probe(contest, lease);
     else contest.candidate = undefined;
   }
 
-  /** On the certificate that the lease is bound to: another one at that address is not the incumbent. */
+  /** Pins the lease's certificate: an agent at that address with a different certificate is not the incumbent. */
   #probe(contest: Contest, lease: Lease): void {
     const { prober, limiter, signal } = this.#options;
     const { bootId, address, certificateSha256 } = lease;
-    const asked = { bootId, address, certificateSha256 };
+    const probed = { bootId, address, certificateSha256 };
     contest.state = 'PROBING';
     // The signal is not passed to the semaphore: adding a listener is O(n), and all probes share one signal.
     const answers = limiter.use(() => {
@@ -142,31 +142,32 @@ export class ConflictResolver {
     });
     answers.then(
       (result) => {
-        const there =
-          result.kind === 'ANSWERED' && result.identity === contest.identity && isSameBoot(result, asked);
-        this.#settle(contest, asked, there);
+        const responded =
+          result.kind === 'ANSWERED' && result.identity === contest.identity && isSameBoot(result, probed);
+        this.#onProbeResult(contest, probed, responded);
       },
-      () => this.#settle(contest, asked, true),
+      () => this.#onProbeResult(contest, probed, true),
     );
   }
 
-  #settle(contest: Contest, asked: Holder, there: boolean): void {
+  #onProbeResult(contest: Contest, probed: Holder, responded: boolean): void {
     contest.state = 'IDLE';
-    contest.notBefore = this.#options.clock.monotonic() + (there ? pauseMs.STOOD : pauseMs.WON);
+    contest.notBefore =
+      this.#options.clock.monotonic() + (responded ? cooldownMs.RETAINED : cooldownMs.TAKEN_OVER);
     const { candidate } = contest;
-    const lease = this.#results.lease(contest.identity);
+    const lease = this.#handler.lease(contest.identity);
     if (candidate === undefined || this.#options.signal.aborted) return;
-    if (lease === undefined || lease.phase === 'GONE' || !holds(lease, asked)) {
+    if (lease === undefined || lease.phase === 'GONE' || !holds(lease, probed)) {
       this.#decide(contest);
-    } else if (there) {
+    } else if (responded) {
       contest.candidate = undefined;
-      this.#results.stood(
+      this.#handler.retained(
         lease,
         candidate,
-        !isSameNode(lease, candidate) && this.#mayTell(contest, candidate),
+        !isSameNode(lease, candidate) && this.#allowConflictEvent(contest, candidate),
       );
     } else {
-      const moves = candidate.type !== 'SHUTDOWN' && candidate.address !== asked.address;
+      const moves = candidate.type !== 'SHUTDOWN' && candidate.address !== probed.address;
       if (moves) this.#options.onTakeover?.(lease, candidate);
       this.#win(contest, candidate, lease);
     }
@@ -177,12 +178,12 @@ export class ConflictResolver {
     if (candidate.type === 'SHUTDOWN') return;
     const replaced = lease?.phase === 'GONE' ? undefined : lease?.replaced;
     const returns = replaced !== undefined && isSameBoot(replaced, candidate);
-    this.#results.won(candidate, returns && this.#mayTell(contest, candidate));
+    this.#handler.takenOver(candidate, returns && this.#allowConflictEvent(contest, candidate));
   }
 
-  #mayTell({ newcomers }: Contest, candidate: Announcement): boolean {
+  #allowConflictEvent({ newcomers }: Contest, candidate: Announcement): boolean {
     const { clock, conflictIntervalMs } = this.#options;
-    return newcomers.mayTell(candidate, clock.monotonic(), conflictIntervalMs);
+    return newcomers.allowConflictEvent(candidate, clock.monotonic(), conflictIntervalMs);
   }
 
   #contestOf(identity: Identity): Contest {
@@ -195,10 +196,10 @@ export class ConflictResolver {
     return contest;
   }
 
-  /** Contests in which nothing has happened for a while are over. */
-  #forget(now: number): void {
+  /** Removes contests that have been idle for two conflict intervals. */
+  #purge(now: number): void {
     const { conflictIntervalMs } = this.#options;
-    this.#forgetAt = now + conflictIntervalMs;
+    this.#purgeAt = now + conflictIntervalMs;
     for (const contest of this.#contests.values()) {
       if (contest.state === 'IDLE' && contest.notBefore + 2 * conflictIntervalMs < now) {
         this.#contests.delete(contest.identity);
@@ -209,7 +210,10 @@ export class ConflictResolver {
 
 type Holder = Pick<Lease, 'bootId' | 'certificateSha256' | 'address'>;
 
-/** One node that was found at two targets, or reports from one address and is a target at another. */
+/**
+ * Detects one node with two addresses: it is listed as two targets, or reports from one address and is probed at
+ * another.
+ */
 function isSameNode(lease: Lease, candidate: Announcement): boolean {
   return candidate.source === 'PROBED' && isSameBoot(candidate, lease);
 }

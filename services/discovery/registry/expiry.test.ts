@@ -10,7 +10,7 @@ interface Item extends Expiring {
 
 const item = (name: number): Item => ({ name, expiresAt: 0, bucket: unscheduled });
 
-test('each item expires once, after its time and within a second of it, however it was renewed', async () => {
+test('expires each item once, within a second of its deadline, after any sequence of renewals', async () => {
   const step = fc.record({
     name: fc.integer({ min: 0, max: 4 }),
     do: fc.constantFrom('schedule', 'extend', 'cancel'),
@@ -56,7 +56,7 @@ test('each item expires once, after its time and within a second of it, however 
   );
 });
 
-test('time in which nobody ticked does not count', async () => {
+test('counts at most five seconds of a stall', async () => {
   const clock = new FakeClock();
   const expiry = new Expiry<Item>(clock);
   const waiting = item(1);
@@ -68,14 +68,14 @@ test('time in which nobody ticked does not count', async () => {
   expect(expiry.remaining(waiting)).toBe(25_000);
 });
 
-test('time that stands still does not count', async () => {
+test('does not count time while paused', async () => {
   const clock = new FakeClock();
   const expiry = new Expiry<Item>(clock);
   const expired: number[] = [];
-  const pass = async (seconds: number, standsStill: boolean) => {
+  const pass = async (seconds: number, paused: boolean) => {
     for (let second = 0; second < seconds; second++) {
       await clock.advance(1000);
-      expiry.tick(({ name }) => expired.push(name), standsStill);
+      expiry.tick(({ name }) => expired.push(name), paused);
     }
   };
   expiry.schedule(item(1), 10_000);
@@ -88,7 +88,7 @@ test('time that stands still does not count', async () => {
   expect(expired).toEqual([2, 1]);
 });
 
-test('what is gone is not held until the time at which it was once to expire', { timeout: 30_000 }, () => {
+test('releases cancelled items immediately', { timeout: 30_000 }, () => {
   const bytes = heapBytesOf(() => {
     const expiry = new Expiry<Item>(new FakeClock());
     for (let name = 0; name < 50_000; name++) {

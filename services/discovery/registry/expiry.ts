@@ -1,87 +1,86 @@
-// Expiry of many leases without a timer for each and without looking at all of them: leases wait in buckets
-// of a second. A lease that was renewed stays where it is until its bucket is due, and then moves on.
+// Expires leases using one-second buckets, which avoids both per-lease timers and full scans. A renewed lease
+// stays in its bucket until that bucket is due, and is then moved to a later one.
 
 import type { Clock } from '../../../shared/async/clock.js';
 
-/** What can expire. Only {@link Expiry} writes these. */
+/** An item that can expire. Only {@link Expiry} writes these fields. */
 export interface Expiring {
-  /** In the time of the Expiry. */
+  /** Milliseconds on the Expiry's own clock, which can be paused. */
   expiresAt: number;
-  /** The bucket that it waits in. */
   bucket: number;
 }
 
-/** The bucket of what waits in none. */
+/** The bucket number of an item that is not scheduled. */
 export const unscheduled = -1;
 
 const bucketMs = 1000;
 
-/** When this process was stopped or busy for longer, the time beyond it does not count. */
-const longestStepMs = 5000;
+/** If the process stalls for longer than this, the excess does not count towards expiry. */
+const maxStepMs = 5000;
 
 export class Expiry<T extends Expiring> {
   readonly #clock: Clock;
   readonly #buckets = new Map<number, Set<T>>();
   #time = 0;
   #measuredAt: number;
-  #done = 0;
+  #lastBucket = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#measuredAt = clock.monotonic();
   }
 
-  /** Lets the item expire in `ms` milliseconds, whenever it was to expire before. O(1). */
+  /** Sets the item to expire in `ms` milliseconds, replacing any earlier deadline. O(1). */
   schedule(item: T, ms: number): void {
     item.expiresAt = this.#now() + ms;
-    this.#file(item);
+    this.#assignBucket(item);
   }
 
-  /** Lets the item expire in `ms` milliseconds, or later where that was so before. */
+  /** Like `schedule`, but never shortens the item's remaining time. */
   extend(item: T, ms: number): void {
     if (this.#now() + ms > item.expiresAt) this.schedule(item, ms);
   }
 
-  /** @returns milliseconds until the item expires; negative where it is overdue */
+  /** Returns the milliseconds until the item expires, negative if it is overdue. */
   remaining(item: T): number {
     return item.expiresAt - this.#now();
   }
 
-  /** The item does not expire any more, and is not held here. */
+  /** Cancels the item's expiry and drops the reference to it. */
   cancel(item: T): void {
     this.#buckets.get(item.bucket)?.delete(item);
     item.bucket = unscheduled;
   }
 
   /**
-   * Calls back with each item whose time has come, at most a second late. To be called about once a second:
-   * if this process could not run for a while, nodes could not report either, and are not held to it.
+   * Calls `expired` for each item that is due, at most a second late. Call it about once a second. A stall of this
+   * process is mostly not counted, because nodes could not report during it.
    *
-   * @param standsStill the time since the last call does not count: nodes could not get through
+   * @param paused discards the time since the last call; use it while nodes cannot get through
    */
-  tick(expired: (item: T) => void, standsStill = false): void {
-    if (!standsStill) this.#time = this.#now();
+  tick(expired: (item: T) => void, paused = false): void {
+    if (!paused) this.#time = this.#now();
     this.#measuredAt = this.#clock.monotonic();
     const current = Math.floor(this.#time / bucketMs);
-    while (this.#done < current) {
-      this.#done++;
-      const items = this.#buckets.get(this.#done);
+    while (this.#lastBucket < current) {
+      this.#lastBucket++;
+      const items = this.#buckets.get(this.#lastBucket);
       if (items === undefined) continue;
-      this.#buckets.delete(this.#done);
+      this.#buckets.delete(this.#lastBucket);
       for (const item of items) this.#visit(item, expired);
     }
   }
 
   #visit(item: T, expired: (item: T) => void): void {
-    if (item.bucket !== this.#done) return;
+    if (item.bucket !== this.#lastBucket) return;
     item.bucket = unscheduled;
-    if (item.expiresAt > this.#time) this.#file(item);
+    if (item.expiresAt > this.#time) this.#assignBucket(item);
     else expired(item);
   }
 
-  /** An item that now expires before its bucket is due moves to an earlier one. */
-  #file(item: T): void {
-    const bucket = Math.max(Math.ceil(item.expiresAt / bucketMs), this.#done + 1);
+  /** Puts the item in its bucket, unless it is already in an earlier one. */
+  #assignBucket(item: T): void {
+    const bucket = Math.max(Math.ceil(item.expiresAt / bucketMs), this.#lastBucket + 1);
     if (item.bucket !== unscheduled && item.bucket <= bucket) return;
     this.cancel(item);
     item.bucket = bucket;
@@ -91,6 +90,6 @@ export class Expiry<T extends Expiring> {
   }
 
   #now(): number {
-    return this.#time + Math.min(this.#clock.monotonic() - this.#measuredAt, longestStepMs);
+    return this.#time + Math.min(this.#clock.monotonic() - this.#measuredAt, maxStepMs);
   }
 }

@@ -1,5 +1,5 @@
-// Somebody with a token of the fleet, and with reports that he captured, against nodes that are there: he can make
-// up every boot and certificate, and sign for none but his own.
+// Tests the registry against an intruder that has the fleet's token and captured reports. It can invent boot IDs
+// and certificates, but can sign only with its own keys.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -10,11 +10,11 @@ import { type Announcement, reportTypes } from '../model/announcement.js';
 
 const home = '10.0.0.1:7430';
 const elsewhere = '10.6.6.6:7430';
-const highest = 2n ** 64n - 1n;
+const maxSequence = 2n ** 64n - 1n;
 const at = ' a.example at 10.0.0.1';
 const conflict = `CONFLICT${at}`;
 
-/** A bench on which a node with certificate `c1` holds the lease, and an agent of the intruder's answers too. */
+/** Sets up a registry in which a node with certificate `c1` holds the lease. */
 function setUp() {
   const bench = new RegistryBench();
   const node = bench.boot('a.example', home, 'c1');
@@ -23,8 +23,8 @@ function setUp() {
   return { bench, node };
 }
 
-/** What the intruder says; his agent at his address answers for it. */
-function intrude(bench: RegistryBench, boot: Boot, type: Announcement['type'], sequence = highest) {
+/** Submits a report from the intruder, whose agent also responds to probes. */
+function intrude(bench: RegistryBench, boot: Boot, type: Announcement['type'], sequence = maxSequence) {
   bench.prober.place(elsewhere, boot);
   return bench.registry.submit(announcement({ ...boot, address: elsewhere, sequence }, type));
 }
@@ -34,8 +34,8 @@ function holder(bench: RegistryBench) {
   return lease && { address: lease.address, certificate: lease.certificateSha256 };
 }
 
-describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
-  it('of a boot of the intruder leaves the node where it is, and names him', async () => {
+describe.each(reportTypes)('%s for the identity of a live node', (type) => {
+  it('from the boot of an intruder leaves the lease unchanged and causes a CONFLICT', async () => {
     const { bench, node } = setUp();
     const intruder = bench.deafBoot('a.example', elsewhere, 'c6');
     intrude(bench, intruder, type);
@@ -51,7 +51,7 @@ describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
     expect(holder(bench)).toEqual({ address: home, certificate: 'c1' });
   });
 
-  it("under the node's own boot id is refused, and names him", async () => {
+  it("with the node's boot ID is refused and causes a CONFLICT", async () => {
     const { bench, node } = setUp();
     const outcome = intrude(bench, { ...node, certificateSha256: 'c6' }, type);
     expect(outcome).toMatchObject({ kind: 'REFUSED', reason: 'CERTIFICATE_MISMATCH' });
@@ -63,7 +63,7 @@ describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
     expect(holder(bench)).toEqual({ address: home, certificate: 'c1' });
   });
 
-  it('that the node signed and that never arrived changes nothing from elsewhere', async () => {
+  it('that was intercepted and sent from another address leaves the lease unchanged', async () => {
     const { bench, node } = setUp();
     const captured = announcement({ ...node, sequence: 2n }, type);
     bench.registry.submit({ ...captured, address: elsewhere, origin: elsewhere });
@@ -73,7 +73,7 @@ describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
     expect(bench.registry.submit(captured).kind).toBe('ACCEPTED');
   });
 
-  it('that an old boot of it signed changes nothing', async () => {
+  it('that was signed by a previous boot leaves the lease unchanged', async () => {
     const { bench, node } = setUp();
     const next = bench.boot('a.example', home, 'c2');
     bench.report(next, 'STARTUP');
@@ -87,7 +87,7 @@ describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
     expect(holder(bench)).toEqual({ address: home, certificate: 'c2' });
   });
 
-  it('of a boot that is about to take over, under another certificate, does not keep it from that', async () => {
+  it('with the boot ID of a newcomer and another certificate does not block the newcomer', async () => {
     const { bench } = setUp();
     bench.prober.hold();
     const next = bench.deafBoot('a.example', '10.0.0.2:7430', 'c2');
@@ -102,7 +102,7 @@ describe.each(reportTypes)('%s in the name of a node that is there', (type) => {
   });
 });
 
-it('a report that was taken gets the same reply from elsewhere, and changes nothing', async () => {
+it('a report replayed from another address gets the same reply and changes nothing', async () => {
   const { bench, node } = setUp();
   const captured = announcement({ ...node, sequence: 2n }, 'ALIVE');
   const reply = bench.registry.submit(captured);
@@ -113,7 +113,7 @@ it('a report that was taken gets the same reply from elsewhere, and changes noth
   expect(bench.prober.probed).toEqual([]);
 });
 
-describe('an intruder who speaks all the time', () => {
+describe('an intruder that reports constantly', () => {
   it('does not get the lease when the node reboots', async () => {
     const { bench } = setUp();
     const intruder = bench.deafBoot('a.example', elsewhere, 'c6');
@@ -139,7 +139,7 @@ describe('an intruder who speaks all the time', () => {
     expect(holder(bench)).toEqual({ address: '10.0.0.9:7430', certificate: 'c1' });
   });
 
-  it("makes few probes and few events, under however many certificates and the node's own boot id", async () => {
+  it("causes few probes and events, even with many certificates and the node's boot ID", async () => {
     const { bench, node } = setUp();
     for (let second = 0; second < 60; second++) {
       for (let index = 0; index < 20; index++) {
@@ -153,7 +153,7 @@ describe('an intruder who speaks all the time', () => {
     expect(holder(bench)).toEqual({ address: home, certificate: 'c1' });
   });
 
-  it('cannot spend the sequence of a newcomer', async () => {
+  it('cannot advance the sequence number of a newcomer', async () => {
     const { bench } = setUp();
     const next = bench.deafBoot('a.example', '10.0.0.2:7430', 'c2');
     bench.report(next, 'STARTUP');
@@ -164,8 +164,8 @@ describe('an intruder who speaks all the time', () => {
   });
 });
 
-describe.each(reportTypes)('%s in the name of a node that restarts', (type) => {
-  it('from elsewhere does not come before its next boot, and is named', async () => {
+describe.each(reportTypes)('%s for the identity of a restarting node', (type) => {
+  it('from another address does not displace the next boot, and causes a CONFLICT', async () => {
     const { bench, node } = setUp();
     const intruder = bench.deafBoot('a.example', elsewhere, 'c6');
     const inItsBoot = { ...node, certificateSha256: 'c7' };
@@ -185,22 +185,24 @@ describe.each(reportTypes)('%s in the name of a node that restarts', (type) => {
   });
 });
 
-describe('an intruder who was there first, under the boot id of a node', () => {
-  it('and whose agent does not answer makes room for it', async () => {
+describe("an intruder that reported first with a node's boot ID", () => {
+  it('loses the lease if it does not respond to probes', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', home, 'c1');
     const squatter = { ...bench.deafBoot('a.example', elsewhere, 'c6'), bootId: node.bootId };
-    bench.report(squatter, 'ALIVE', { sequence: highest });
+    bench.report(squatter, 'ALIVE', { sequence: maxSequence });
     expect(bench.report(node, 'STARTUP')).toMatchObject({ reason: 'CERTIFICATE_MISMATCH' });
     await settle();
     expect(bench.report(node, 'ALIVE').kind).toBe('ACCEPTED');
     expect(holder(bench)).toEqual({ address: home, certificate: 'c1' });
   });
 
-  it('and said that it stops does not keep it out, and is told of to no one', () => {
+  it('neither blocks the node nor causes an event if it reported SHUTDOWN', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', home, 'c1');
-    bench.report({ ...node, certificateSha256: 'c6', address: elsewhere }, 'SHUTDOWN', { sequence: highest });
+    bench.report({ ...node, certificateSha256: 'c6', address: elsewhere }, 'SHUTDOWN', {
+      sequence: maxSequence,
+    });
     expect(bench.report(node, 'STARTUP').kind).toBe('ACCEPTED');
     expect(bench.told()).toEqual(['STARTUP a.example at 10.0.0.1']);
   });
@@ -209,7 +211,7 @@ describe('an intruder who was there first, under the boot id of a node', () => {
 describe('a node at a static target', () => {
   const probed = { source: 'PROBED', origin: '', sequence: 0n, digest: '' } as const;
 
-  it('is bound to the certificate that it answered with', async () => {
+  it('is pinned to the certificate from its probe', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example', home, 'c1');
     bench.registry.submit(announcement(node, 'ALIVE', probed));
@@ -222,7 +224,7 @@ describe('a node at a static target', () => {
     expect(holder(bench)).toEqual({ address: home, certificate: 'c1' });
   });
 
-  it('that answers with another certificate and another boot was rebooted', async () => {
+  it('is treated as rebooted if both its certificate and boot ID change', async () => {
     const bench = new RegistryBench();
     bench.registry.submit(announcement(bench.boot('a.example', home, 'c1'), 'ALIVE', probed));
     bench.registry.submit(announcement(bench.boot('a.example', home, 'c2'), 'ALIVE', probed));
@@ -230,7 +232,7 @@ describe('a node at a static target', () => {
     expect(bench.prober.probed).toEqual([]);
   });
 
-  it('that answers with another certificate for the same boot is refused while the first still answers', async () => {
+  it('is refused for the same boot ID with another certificate while the original responds', async () => {
     const { bench, node } = setUp();
     const relayed = { ...node, address: elsewhere, certificateSha256: 'c6' };
     expect(bench.registry.submit(announcement(relayed, 'ALIVE', probed))).toMatchObject({
@@ -241,7 +243,7 @@ describe('a node at a static target', () => {
     expect(holder(bench)).toEqual({ address: home, certificate: 'c1' });
   });
 
-  it('that answered before it was rebooted is not taken back by that answer', async () => {
+  it('keeps its new boot when a probe response from the old boot arrives late', async () => {
     const { bench, node } = setUp();
     const next = bench.boot('a.example', home, 'c2');
     bench.report(next, 'STARTUP');
@@ -252,12 +254,12 @@ describe('a node at a static target', () => {
   });
 });
 
-it('whatever an intruder says, a node that answers at its address keeps its lease, and is heard', async () => {
-  const said = fc.record({
+it('a responsive node keeps its lease and can report after any sequence of intruder reports', async () => {
+  const forged = fc.record({
     type: fc.constantFrom(...reportTypes),
     boot: fc.constantFrom('ITS', 'MINE', 'NEW'),
     certificate: fc.constantFrom('c6', 'c7', 'c8'),
-    sequence: fc.constantFrom(1n, 2n, 5n, highest),
+    sequence: fc.constantFrom(1n, 2n, 5n, maxSequence),
     from: fc.constantFrom(elsewhere, '10.6.6.7:7430', home),
     probed: fc.boolean(),
   });
@@ -265,7 +267,7 @@ it('whatever an intruder says, a node that answers at its address keeps its leas
     captured: fc.constantFrom(...reportTypes),
     ahead: fc.integer({ min: -2, max: 3 }),
   });
-  const step = fc.oneof(said, captured, fc.constant('NODE' as const), fc.constant('SECOND' as const));
+  const step = fc.oneof(forged, captured, fc.constant('NODE' as const), fc.constant('SECOND' as const));
   const mine = newBootId();
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {

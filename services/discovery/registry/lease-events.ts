@@ -1,5 +1,4 @@
-// What watchers are told of leases: some events a boot has only once, and an arrival that is repeated is the same
-// one. When there is an event is the registry's matter.
+// Emits lease events to watchers, and deduplicates STARTUP, UPGRADED and PROVISIONED.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Announcement } from '../model/announcement.js';
@@ -14,19 +13,19 @@ export class LeaseEvents {
   readonly #provisioned: ProvisionedNodes;
   readonly #emit: (event: NodeEvent) => void;
 
-  /** @param tell told of each event, in order */
+  /** @param emit receives each event, in order */
   constructor(clock: Clock, provisioned: ProvisionedNodes, emit: (event: NodeEvent) => void) {
     this.#clock = clock;
     this.#provisioned = provisioned;
     this.#emit = emit;
   }
 
-  /** Tells of an event that may come any number of times. */
+  /** Emits an event without deduplication. */
   emit(type: (Sighting | NodeGoneEvent)['type'], lease: Lease): void {
     this.#emit({ type, time: this.#clock.now(), node: nodeOf(lease) });
   }
 
-  /** Tells of an event, unless its boot has had it. */
+  /** Emits the event for a report, unless it is a duplicate. */
   report(lease: Lease, from: Announcement, event: Transition['event']): void {
     if (event === undefined) return;
     switch (event) {
@@ -39,7 +38,7 @@ export class LeaseEvents {
         lease.upgraded = true;
         return;
       case 'PROVISIONED':
-        this.#arrive(lease, from);
+        this.#emitProvisioned(lease, from);
         return;
       case 'SIGHTED':
       case 'SHUTDOWN':
@@ -48,19 +47,19 @@ export class LeaseEvents {
     }
   }
 
-  /** Tells of a boot that speaks for an identity which another one holds. */
+  /** Emits CONFLICT for a newcomer that claims the incumbent's identity. */
   conflict(incumbent: Lease, newcomer: Announcement): void {
     const time = this.#clock.now();
     this.#emit({ type: 'CONFLICT', time, node: nodeOf(incumbent), newcomer: announcedNode(newcomer, time) });
   }
 
-  /** A repeat is the same event: by its id, also of a later boot; by what it says, of the same boot. */
-  #arrive(lease: Lease, from: Announcement): void {
+  /** A duplicate has the same event ID (from any boot), or the same boot, run ID and configuration digest. */
+  #emitProvisioned(lease: Lease, from: Announcement): void {
     const { eventId, runId, configurationDigest } = from;
-    const kept = this.#provisioned.get(lease.identity);
-    const repeated = lease.provisionedEventId === eventId || kept?.eventId === eventId;
+    const retained = this.#provisioned.get(lease.identity);
+    const repeated = lease.provisionedEventId === eventId || retained?.eventId === eventId;
     lease.provisionedEventId = eventId;
-    if (repeated || (kept !== undefined && saysTheSame(kept.provisionedEvent, from))) return;
+    if (repeated || (retained !== undefined && hasSameContent(retained.provisionedEvent, from))) return;
     const time = this.#clock.now();
     const node = nodeOf(lease);
     const provisionedEvent: ProvisionedEvent = {
@@ -75,7 +74,7 @@ export class LeaseEvents {
   }
 }
 
-function saysTheSame(provisionedEvent: ProvisionedEvent, from: Announcement): boolean {
+function hasSameContent(provisionedEvent: ProvisionedEvent, from: Announcement): boolean {
   return (
     isSameBoot(provisionedEvent.node, from) &&
     provisionedEvent.runId === from.runId &&

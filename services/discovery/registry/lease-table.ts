@@ -1,5 +1,5 @@
-// All leases, and how many there are of each kind and from each source. Every change of what is counted goes
-// through here, so that the counts hold.
+// Stores all leases and counts them by phase and by source. Change a counted field only through `change`, so that
+// the counts stay correct.
 
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Lease, LeasePhase } from './lease.js';
@@ -25,7 +25,7 @@ export class LeaseTable {
     this.#count(lease, 1);
   }
 
-  /** The lease is changed by `change`, in place. */
+  /** Runs `change`, which mutates the lease, and updates the counts. */
   change(lease: Lease, change: () => void): void {
     this.#count(lease, -1);
     change();
@@ -38,8 +38,8 @@ export class LeaseTable {
   }
 
   /**
-   * The live nodes: those in provisioning mode. It may be walked slowly, while leases come and go: each that
-   * stays is met, and none that is gone.
+   * Yields the live nodes, which are those in provisioning mode. The table may change during iteration: every
+   * lease that remains is yielded, and no removed one is.
    */
   *live(): Generator<Lease> {
     for (const lease of this.#leases.values()) {
@@ -47,17 +47,16 @@ export class LeaseTable {
     }
   }
 
-  /** How many leases are in a phase. */
   count(phase: LeasePhase): number {
     return this.#phases[phase];
   }
 
-  /** How many nodes send reports. */
+  /** The number of nodes that send reports, excluding probed nodes. */
   get reporting(): number {
     return this.#reporting;
   }
 
-  /** How many leases are counted to a source. */
+  /** Returns the number of reporting nodes from one source. */
   countFrom(origin: string): number {
     return this.#origins.get(origin) ?? 0;
   }

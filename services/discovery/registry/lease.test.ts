@@ -7,8 +7,8 @@ import { handOver, newLease, nodeOf, refresh } from './lease.js';
 const now = 1_700_000_000_000;
 const bench = new RegistryBench();
 
-/** As it comes from the wire: each time in texts of its own. */
-function said(boot: Boot, type: Announcement['type']): Announcement {
+/** Builds an announcement with newly allocated strings, as decoding does. */
+function decoded(boot: Boot, type: Announcement['type']): Announcement {
   const [version, component, rack] = ['1.10.2', 'provision_mode_server', 'rack-07'].map((text) =>
     Buffer.from(text).toString(),
   );
@@ -19,14 +19,14 @@ function said(boot: Boot, type: Announcement['type']): Announcement {
   });
 }
 
-it('what is told of a node again and again takes little, as long as the node says the same', () => {
+it('snapshots of a node share memory while its reports are unchanged', () => {
   const boots = Array.from({ length: 1_000 }, (_, index) => bench.deafBoot(`node-${index}`));
   const times = 10;
   const bytes = heapBytesOf(() =>
     boots.map((boot) => {
-      const lease = newLease(said(boot, 'STARTUP'), 'PROVISIONING', now);
+      const lease = newLease(decoded(boot, 'STARTUP'), 'PROVISIONING', now);
       return Array.from({ length: times }, () => {
-        refresh(lease, said(boot, 'ALIVE'), now);
+        refresh(lease, decoded(boot, 'ALIVE'), now);
         return nodeOf(lease);
       });
     }),
@@ -34,9 +34,9 @@ it('what is told of a node again and again takes little, as long as the node say
   expect(bytes / (times * boots.length)).toBeLessThan(190);
 });
 
-it('what the next boot of a node says likewise is kept as it was', () => {
-  const lease = newLease(said(bench.deafBoot('a'), 'STARTUP'), 'PROVISIONING', now);
+it('reuses equal labels when the lease passes to the next boot', () => {
+  const lease = newLease(decoded(bench.deafBoot('a'), 'STARTUP'), 'PROVISIONING', now);
   const { labels } = lease;
-  handOver(lease, said(bench.deafBoot('a'), 'PROVISIONED'), 'CONFIGURED', now);
+  handOver(lease, decoded(bench.deafBoot('a'), 'PROVISIONED'), 'CONFIGURED', now);
   expect(lease.labels).toBe(labels);
 });

@@ -1,5 +1,4 @@
-// Who speaks for an identity at present, and what was last heard of that boot. What may change it is the
-// registry's matter.
+// The lease record: the boot that holds an identity, and its last known state.
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
@@ -9,8 +8,8 @@ import type { Labels, Node, NodeSource } from '../model/node.js';
 import { type Expiring, unscheduled } from './expiry.js';
 
 /**
- * PROVISIONING: waits in provisioning mode, and is live. CONFIGURED: came up configured. GONE: said that it
- * stops; it is remembered for a moment, so that reports that were under way do not bring it back.
+ * A live node is PROVISIONING, and a node that started with a configuration is CONFIGURED. GONE is a short-lived
+ * tombstone after a shutdown, which keeps delayed reports from reviving the node.
  */
 export type LeasePhase = 'PROVISIONING' | 'CONFIGURED' | 'GONE';
 
@@ -21,14 +20,14 @@ export interface Lease extends Expiring {
   certificateSha256: string;
   address: string;
   source: NodeSource;
-  /** Whom the bounds per source count it to; empty for a probed node. */
+  /** The key for per-source limits. Empty for a probed node. */
   origin: string;
   component: string;
   version: string;
   labels: Labels;
   /** From the last accepted report. */
   activationFailure: ActivationFailure | undefined;
-  /** Of the last report that was accepted; 0 where none was. */
+  /** The sequence of the last accepted report, or 0 if there was none. */
   sequence: bigint;
   digest: string;
   reply: Reply;
@@ -36,18 +35,18 @@ export interface Lease extends Expiring {
   firstSeen: number;
   /** Unix milliseconds. */
   lastSeen: number;
-  /** Kinds of event that a boot has only once, and had. */
+  /** Whether STARTUP and UPGRADED have been emitted. Each is emitted once per boot. */
   startedUp: boolean;
   upgraded: boolean;
-  /** event_id of the last PROVISIONED of this identity that watchers heard of; empty where there was none. */
+  /** The event_id of the last PROVISIONED report for this identity, or empty. */
   provisionedEventId: string;
-  /** Where the next boot is expected of a node that was there and said that it stops; else empty. */
-  returnsTo: string;
-  /** The boot that held the lease before, and the last sequence heard of it. */
+  /** After a shutdown, the address at which the next boot is expected. Otherwise empty. */
+  reservedAddress: string;
+  /** The previous holder of the lease and its last sequence number. */
   replaced: (Boot & { readonly sequence: bigint }) | undefined;
 }
 
-/** Makes the lease of whoever announces itself; `now` in Unix milliseconds. */
+/** Creates a lease from an announcement. `now` is in Unix milliseconds. */
 export function newLease(from: Announcement, phase: LeasePhase, now: number): Lease {
   return {
     identity: from.identity,
@@ -69,27 +68,32 @@ export function newLease(from: Announcement, phase: LeasePhase, now: number): Le
     startedUp: false,
     upgraded: false,
     provisionedEventId: '',
-    returnsTo: '',
+    reservedAddress: '',
     replaced: undefined,
     expiresAt: 0,
     bucket: unscheduled,
   };
 }
 
-/** Gives the lease to another boot, or to the same one elsewhere, in place. */
+/** Transfers the lease, in place, to another boot or to the same boot at a new address. */
 export function handOver(lease: Lease, to: Announcement, phase: LeasePhase, now: number): void {
   const { bootId, certificateSha256, sequence, provisionedEventId, expiresAt, bucket } = lease;
   const { firstSeen, startedUp, upgraded, replaced } = lease;
-  const ofBoot = isSameBoot(lease, to)
+  const bootFields = isSameBoot(lease, to)
     ? { firstSeen, startedUp, upgraded, replaced }
     : { replaced: { bootId, certificateSha256, sequence } };
-  const told = { ...to, ...unchanged(lease, to) };
-  Object.assign(lease, newLease(told, phase, now), { provisionedEventId, expiresAt, bucket }, ofBoot);
+  const announced = { ...to, ...reuseEqualValues(lease, to) };
+  Object.assign(
+    lease,
+    newLease(announced, phase, now),
+    { provisionedEventId, expiresAt, bucket },
+    bootFields,
+  );
 }
 
-/** Takes over what its holder says of itself now. */
+/** Updates the lease from an announcement by its holder. */
 export function refresh(lease: Lease, from: Announcement, now: number): void {
-  const { version, component, labels, activationFailure } = unchanged(lease, from);
+  const { version, component, labels, activationFailure } = reuseEqualValues(lease, from);
   lease.lastSeen = now;
   lease.version = version;
   if (from.source === 'PROBED') return;
@@ -103,8 +107,11 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.reply = from.reply;
 }
 
-/** What a lease has already where it is the same: many events share it, and each report brings texts of its own. */
-function unchanged(
+/**
+ * Returns the announced values, reusing the lease's own objects if they are equal. Each report allocates new
+ * strings, which every buffered event would otherwise retain.
+ */
+function reuseEqualValues(
   lease: Lease,
   from: Announcement,
 ): Pick<Lease, 'version' | 'component' | 'labels' | 'activationFailure'> {
@@ -122,7 +129,7 @@ function sameLabels(left: Labels, right: Labels): boolean {
   return keys.length === Object.keys(right).length && keys.every((key) => left[key] === right[key]);
 }
 
-/** The node as it is at this moment. */
+/** Returns an immutable snapshot of the lease's node. */
 export function nodeOf(lease: Lease): Node {
   return {
     identity: lease.identity,
@@ -139,7 +146,7 @@ export function nodeOf(lease: Lease): Node {
   };
 }
 
-/** The node that announces itself, as one that holds no lease; `now` in Unix milliseconds. */
+/** Describes a node that holds no lease. `now` is in Unix milliseconds. */
 export function announcedNode(from: Announcement, now: number): Node {
   return {
     identity: from.identity,

@@ -1,25 +1,24 @@
-// The boots that spoke of late for an identity that another one holds: few are remembered, and none of them can
-// speak for another.
+// Tracks the few most recent boots that claimed one contested identity. Entries are keyed by boot ID and
+// certificate, so one newcomer cannot affect another's sequence number.
 
 import type { Announcement } from '../model/announcement.js';
 import { type Boot, keyOfBoot } from '../model/boot.js';
 
-/** Newcomers that are remembered for one identity. */
-const mostNewcomers = 8;
+const maxNewcomers = 8;
 
-/** Of what a newcomer said last, what tells whether its next report follows it: not its labels, which anybody fills. */
-type Word = Pick<Announcement, 'source' | 'address' | 'sequence' | 'digest' | 'reply'>;
+/** Only the fields needed for sequence checks. Labels are omitted because the sender controls their size. */
+type LastAnnouncement = Pick<Announcement, 'source' | 'address' | 'sequence' | 'digest' | 'reply'>;
 
 interface Newcomer {
-  last: Word;
-  /** When it was last told of as a conflict: monotonic. */
-  toldAt: number | undefined;
+  last: LastAnnouncement;
+  /** The monotonic time of the last CONFLICT event for this newcomer. */
+  lastConflictAt: number | undefined;
 }
 
 export class Newcomers {
   readonly #known = new Map<string, Newcomer>();
 
-  /** Keeps the last that a newcomer said. The one that came first makes room. */
+  /** Stores a newcomer's latest announcement. Evicts the oldest newcomer if the table is full. */
   remember(newcomer: Announcement): void {
     const key = keyOfBoot(newcomer);
     const { source, address, sequence, digest, reply } = newcomer;
@@ -30,29 +29,28 @@ export class Newcomers {
       return;
     }
     this.#known.delete(key);
-    this.#known.set(key, { last, toldAt: undefined });
-    if (this.#known.size <= mostNewcomers) return;
+    this.#known.set(key, { last, lastConflictAt: undefined });
+    if (this.#known.size <= maxNewcomers) return;
     for (const oldest of this.#known.keys()) {
       this.#known.delete(oldest);
       return;
     }
   }
 
-  /** The last that the boot said; undefined where it is not remembered. */
-  last(boot: Boot): Word | undefined {
+  /** Returns the boot's latest announcement, or undefined if the boot is not tracked. */
+  last(boot: Boot): LastAnnouncement | undefined {
     return this.#known.get(keyOfBoot(boot))?.last;
   }
 
   /**
-   * Whether the boot may be told of as a conflict now, `now` by the monotonic clock; if so, it was.
-   *
-   * @param everyMs how often it may, at most
+   * Rate-limits CONFLICT events to one per boot every `intervalMs`. If it returns true, it records an event at
+   * `now`, which is a monotonic time.
    */
-  mayTell(boot: Boot, now: number, everyMs: number): boolean {
+  allowConflictEvent(boot: Boot, now: number, intervalMs: number): boolean {
     const newcomer = this.#known.get(keyOfBoot(boot));
     if (newcomer === undefined) return true;
-    if (newcomer.toldAt !== undefined && now - newcomer.toldAt < everyMs) return false;
-    newcomer.toldAt = now;
+    if (newcomer.lastConflictAt !== undefined && now - newcomer.lastConflictAt < intervalMs) return false;
+    newcomer.lastConflictAt = now;
     return true;
   }
 }

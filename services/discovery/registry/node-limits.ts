@@ -1,18 +1,18 @@
-// How many nodes there may be, in all and from one source (design, section 4).
+// Enforces max_nodes and max_nodes_per_source.
 
 import type { Announcement, Refused } from '../model/announcement.js';
 import type { Lease } from './lease.js';
 import type { LeaseTable } from './lease-table.js';
 
 export interface NodeLimitsOptions {
-  /** Nodes in provisioning mode, and as many configured ones. */
+  /** Applies separately to nodes in provisioning mode and to configured nodes. */
   readonly maxNodes: number;
-  /** Leases from one source; 0: no limit. */
+  /** 0 means no limit. */
   readonly maxNodesPerSource: number;
 }
 
-/** What the bounds need to know of an announcement. */
-export type Counted = Pick<Announcement, 'type' | 'source' | 'origin' | 'reply'>;
+/** The fields of an announcement that the limits depend on. */
+export type LimitedFields = Pick<Announcement, 'type' | 'source' | 'origin' | 'reply'>;
 
 export class NodeLimits {
   readonly #options: NodeLimitsOptions;
@@ -24,17 +24,18 @@ export class NodeLimits {
   }
 
   /**
-   * @param lease what the identity has so far
-   * @returns why the announcement finds no room; undefined where it does
+   * Returns a refusal if the announcement would exceed a limit.
+   *
+   * @param lease the identity's current lease, if any
    */
-  refusal(lease: Lease | undefined, announcement: Counted): Refused | undefined {
+  refusal(lease: Lease | undefined, announcement: LimitedFields): Refused | undefined {
     if (announcement.type === 'SHUTDOWN') return undefined;
     const { maxNodes, maxNodesPerSource } = this.#options;
     const retryAfterMs = announcement.reply.nextReportMs;
     const counted = lease !== undefined && lease.phase !== 'GONE';
     const phase = announcement.type === 'PROVISIONED' ? 'CONFIGURED' : 'PROVISIONING';
     if (!counted && this.#leases.count(phase) >= maxNodes) {
-      const message = `discovery holds ${maxNodes} nodes already, which is its limit (max_nodes)`;
+      const message = `discovery has reached its limit of ${maxNodes} nodes (max_nodes)`;
       return { kind: 'REFUSED', reason: 'NODES_LIMIT', message, retryAfterMs };
     }
     const { origin, source } = announcement;
@@ -42,12 +43,12 @@ export class NodeLimits {
       return undefined;
     }
     if (this.#leases.countFrom(origin) < maxNodesPerSource) return undefined;
-    const message = `${maxNodesPerSource} nodes report from ${origin} already, which is the limit (max_nodes_per_source)`;
+    const message = `${origin} has reached the limit of ${maxNodesPerSource} nodes per source (max_nodes_per_source)`;
     return { kind: 'REFUSED', reason: 'SOURCE_NODES_LIMIT', message, retryAfterMs };
   }
 
-  /** Whether a boot that is gone can be remembered. */
-  get roomForGone(): boolean {
+  /** True if another GONE tombstone can be stored. */
+  get canAddTombstone(): boolean {
     return this.#leases.count('GONE') < this.#options.maxNodes;
   }
 }

@@ -1,36 +1,36 @@
-// Nodes that came up configured of late: a watcher that was away hears of them in its snapshot.
+// Retains recent PROVISIONED events, so that a watcher that was disconnected receives them in its snapshot.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { ProvisionedEvent } from '../model/node-event.js';
 
-interface Kept {
+interface Entry {
   readonly eventId: string;
   readonly provisionedEvent: ProvisionedEvent;
 }
 
 export class ProvisionedNodes {
-  readonly #kept: TtlCache<Identity, Kept>;
+  readonly #cache: TtlCache<Identity, Entry>;
 
-  /** @param limit how many are kept; the oldest make room */
+  /** @param limit the maximum number of events; the oldest is evicted first */
   constructor(clock: Clock, retentionMs: number, limit: number) {
-    this.#kept = new TtlCache(clock, { maxEntries: limit, ttlMs: retentionMs });
+    this.#cache = new TtlCache(clock, { maxEntries: limit, ttlMs: retentionMs });
   }
 
   add(eventId: string, provisionedEvent: ProvisionedEvent): void {
-    this.#kept.set(provisionedEvent.node.identity, { eventId, provisionedEvent });
+    this.#cache.set(provisionedEvent.node.identity, { eventId, provisionedEvent });
   }
 
-  /** The last arrival of an identity, if it is still kept. */
+  /** Returns the identity's last PROVISIONED event if it is still retained. */
   get(
     identity: Identity,
   ): { readonly eventId: string; readonly provisionedEvent: ProvisionedEvent } | undefined {
-    return this.#kept.get(identity);
+    return this.#cache.get(identity);
   }
 
-  /** What is kept. It may be walked slowly, while others come and go. */
+  /** Yields the retained events. They may change during iteration. */
   *provisionedEvents(): Generator<ProvisionedEvent> {
-    for (const { provisionedEvent } of this.#kept.values()) yield provisionedEvent;
+    for (const { provisionedEvent } of this.#cache.values()) yield provisionedEvent;
   }
 }

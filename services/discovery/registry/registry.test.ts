@@ -3,7 +3,7 @@ import { settle } from '../../../test/support/fakes/fake-clock.js';
 import { announcement, leaseMs, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
 
 describe('a node in provisioning mode', () => {
-  it('is told of when it starts, and stays while it reports', async () => {
+  it('emits STARTUP and stays live while it reports', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
@@ -16,13 +16,13 @@ describe('a node in provisioning mode', () => {
     expect(bench.registry.liveCount).toBe(1);
   });
 
-  it('that is heard of first by an ALIVE is sighted', () => {
+  it('emits SIGHTED if its first report is ALIVE', () => {
     const bench = new RegistryBench();
     bench.report(bench.boot('a.example'), 'ALIVE');
     expect(bench.told()).toEqual(['SIGHTED a.example at 10.0.0.1']);
   });
 
-  it('expires when its lease is over, within a second, and once', async () => {
+  it('expires once, within a second of the end of its lease', async () => {
     const bench = new RegistryBench();
     bench.report(bench.boot('a.example'), 'STARTUP');
     bench.told();
@@ -35,7 +35,7 @@ describe('a node in provisioning mode', () => {
     expect(bench.registry.liveCount).toBe(0);
   });
 
-  it('is not held to the time in which this process could not run', async () => {
+  it('does not expire because this process stalled', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
@@ -48,7 +48,7 @@ describe('a node in provisioning mode', () => {
     expect(bench.registry.liveCount).toBe(1);
   });
 
-  it('is sighted once in every interval, whatever came and went', async () => {
+  it('is sighted exactly once per interval', async () => {
     const bench = new RegistryBench({ slots: 7 });
     const nodes = Array.from({ length: 200 }, (_, index) =>
       bench.boot(`n${index}.example`, `10.0.1.${index}:7430`),
@@ -63,7 +63,7 @@ describe('a node in provisioning mode', () => {
     expect(most).toBeLessThan(60);
   });
 
-  it('keeps the facts of its last report', () => {
+  it('has the version, labels and component of its last report', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP', { version: '1.0.0', labels: { rack: 'r1' } });
@@ -72,7 +72,7 @@ describe('a node in provisioning mode', () => {
     expect(lease).toMatchObject({ version: '1.0.1', labels: { rack: 'r2' }, component: 'other' });
   });
 
-  it('has one STARTUP and one UPGRADED in a boot', () => {
+  it('emits STARTUP and UPGRADED once per boot', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     for (const type of ['STARTUP', 'STARTUP', 'UPGRADED', 'UPGRADED', 'STARTUP'] as const) {
@@ -83,7 +83,7 @@ describe('a node in provisioning mode', () => {
 });
 
 describe('a report', () => {
-  it('that is sent again gets the same reply, and nothing happens', () => {
+  it('gets the same reply and emits nothing if it is resent', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
@@ -96,7 +96,7 @@ describe('a report', () => {
     expect(bench.told()).toEqual([]);
   });
 
-  it('with a lower sequence, or a used one and other bytes, is refused', () => {
+  it('is refused if its sequence is lower, or reused with different content', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP', { sequence: 5n });
@@ -114,7 +114,7 @@ describe('a report', () => {
     expect(bench.registry.liveCount).toBe(1);
   });
 
-  it('is judged before its address is known', () => {
+  it('can be prechecked before its address is known', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     const report = (sequence: bigint, type: 'ALIVE' | 'SHUTDOWN' = 'ALIVE') => {
@@ -129,7 +129,7 @@ describe('a report', () => {
     expect(bench.registry.precheck(report(4n, 'SHUTDOWN'))).toMatchObject({ kind: 'NEW', urgent: true });
   });
 
-  it('is urgent where its node would else be forgotten', async () => {
+  it('is urgent if its lease is about to expire', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
@@ -140,8 +140,8 @@ describe('a report', () => {
   });
 });
 
-describe('a node that stops', () => {
-  it('is gone at once, and its late reports do not bring it back', async () => {
+describe('a node that shuts down', () => {
+  it('is removed at once, and delayed reports do not revive it', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
@@ -154,7 +154,7 @@ describe('a node that stops', () => {
     expect(bench.told()).toEqual([]);
   });
 
-  it('says so twice and is told of once', () => {
+  it('emits one SHUTDOWN even if it reports two', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
@@ -163,7 +163,7 @@ describe('a node that stops', () => {
     expect(bench.told().filter((event) => event.startsWith('SHUTDOWN'))).toHaveLength(1);
   });
 
-  it('makes room for its next boot without a probe', () => {
+  it('passes the lease to its next boot without a probe', () => {
     const bench = new RegistryBench();
     const first = bench.boot('a.example');
     bench.report(first, 'STARTUP');
@@ -174,7 +174,7 @@ describe('a node that stops', () => {
     expect(bench.prober.probed).toEqual([]);
   });
 
-  it('moves elsewhere with its next boot once nobody was seen where it was', async () => {
+  it('can boot at another address after the reservation for the old address ends', async () => {
     const bench = new RegistryBench();
     const first = bench.boot('a.example');
     bench.report(first, 'STARTUP');
@@ -188,7 +188,7 @@ describe('a node that stops', () => {
     expect(bench.told()).toEqual(['SIGHTED a.example at 10.0.0.2']);
   });
 
-  it('and was not known is told of to no one, and its late reports do not bring it in', () => {
+  it('emits nothing if it was unknown, and delayed reports do not add it', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'SHUTDOWN', { sequence: 5n });
@@ -198,8 +198,8 @@ describe('a node that stops', () => {
   });
 });
 
-describe('a node that came up configured', () => {
-  it('is told of once, however often it repeats that', async () => {
+describe('a configured node', () => {
+  it('emits one PROVISIONED however often it repeats the report', async () => {
     const bench = new RegistryBench({ provisionedRetentionMs: 20_000 });
     const node = bench.boot('a.example');
     const { eventId, runId } = announcement(node, 'PROVISIONED');
@@ -210,7 +210,7 @@ describe('a node that came up configured', () => {
     expect(bench.told()).toEqual(['PROVISIONED a.example at 10.0.0.1']);
   });
 
-  it('is told of once where it says the same under another event id', () => {
+  it('emits one PROVISIONED if it repeats the same content with new event IDs', () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     const { runId } = announcement(node, 'PROVISIONED');
@@ -218,7 +218,7 @@ describe('a node that came up configured', () => {
     expect(bench.told()).toEqual(['PROVISIONED a.example at 10.0.0.1']);
   });
 
-  it('is no live node: it is not sighted, and does not expire', async () => {
+  it('is not live, and emits neither SIGHTED nor EXPIRED', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'STARTUP');
@@ -231,7 +231,7 @@ describe('a node that came up configured', () => {
     expect(bench.told()).toEqual([]);
   });
 
-  it('is kept for those who were away, for as long as they are told, and longer than it reports', async () => {
+  it('stays in snapshots for the retention period, even after it shuts down', async () => {
     const bench = new RegistryBench({ provisionedRetentionMs: 300_000 });
     const node = bench.boot('a.example');
     bench.report(node, 'PROVISIONED');
@@ -243,7 +243,7 @@ describe('a node that came up configured', () => {
   });
 
   it.each([leaseMs / 2, leaseMs * 2])(
-    'is remembered until its lease and a retention of %d ms are over',
+    'is retained until both its lease and a retention of %d ms have ended',
     async (provisionedRetentionMs) => {
       const bench = new RegistryBench({ provisionedRetentionMs });
       bench.report(bench.boot('a.example'), 'PROVISIONED');
@@ -255,7 +255,7 @@ describe('a node that came up configured', () => {
     },
   );
 
-  it('takes the place of its boot in provisioning mode, also where that did not say that it stops', async () => {
+  it('replaces its provisioning-mode boot even if that sent no SHUTDOWN', async () => {
     const bench = new RegistryBench();
     bench.report(bench.boot('a.example'), 'STARTUP');
     bench.told();
@@ -266,7 +266,7 @@ describe('a node that came up configured', () => {
     expect(bench.registry.configuredCount).toBe(1);
   });
 
-  it('is known after a lease that lapsed, by its boot', async () => {
+  it('is still recognised by its boot after its lease expires', async () => {
     const bench = new RegistryBench();
     const node = bench.boot('a.example');
     bench.report(node, 'PROVISIONED');
@@ -277,7 +277,7 @@ describe('a node that came up configured', () => {
     expect(bench.registry.liveCount).toBe(0);
   });
 
-  it('makes room by age, where too many are kept', () => {
+  it('is evicted from snapshots oldest first at the limit', () => {
     const bench = new RegistryBench({ maxNodes: 3 });
     for (const name of ['a', 'b', 'c', 'd']) {
       const node = bench.boot(name, `10.0.0.${name.charCodeAt(0)}:7430`);
@@ -288,8 +288,8 @@ describe('a node that came up configured', () => {
   });
 });
 
-describe('bounds', () => {
-  it('refuse a node over max_nodes, and no report of those that are there', () => {
+describe('node limits', () => {
+  it('refuse a new node above max_nodes, but accept reports from known nodes', () => {
     const bench = new RegistryBench({ maxNodes: 2 });
     const nodes = ['a', 'b', 'c'].map((name, index) => bench.boot(name, `10.0.0.${index}:7430`));
     const outcomes = nodes.map((node) => bench.report(node, 'STARTUP'));
@@ -304,7 +304,7 @@ describe('bounds', () => {
     expect(bench.report(third, 'STARTUP').kind).toBe('ACCEPTED');
   });
 
-  it('count configured nodes apart, so that they do not keep new ones out', () => {
+  it('count configured nodes separately, so that they do not block new ones', () => {
     const bench = new RegistryBench({ maxNodes: 1 });
     expect(bench.report(bench.boot('a', '10.0.0.1:1'), 'PROVISIONED').kind).toBe('ACCEPTED');
     expect(bench.report(bench.boot('b', '10.0.0.2:1'), 'STARTUP').kind).toBe('ACCEPTED');
@@ -313,7 +313,7 @@ describe('bounds', () => {
     });
   });
 
-  it('refuse a node over max_nodes_per_source, until one of that source is gone', async () => {
+  it('refuse a node above max_nodes_per_source until one from that source leaves', async () => {
     const bench = new RegistryBench({ maxNodesPerSource: 2 });
     const from = { origin: '10.9.9.9' };
     const [a, b, c, other] = [1, 2, 3, 4].map((port) => bench.boot(`n${port}`, `10.9.9.9:${port}`));
@@ -329,7 +329,7 @@ describe('bounds', () => {
     expect(bench.report(b, 'ALIVE', from).kind).toBe('ACCEPTED');
   });
 
-  it('keep one source from having foreign nodes probed', () => {
+  it('stop a source at its limit from triggering probes of other nodes', () => {
     const bench = new RegistryBench({ maxNodesPerSource: 1 });
     bench.report(bench.boot('a', '10.0.0.1:1'), 'STARTUP');
     bench.report(bench.boot('mine', '10.9.9.9:1'), 'STARTUP');

@@ -1,12 +1,12 @@
-// The registry of nodes: takes what boots say of themselves, gives each identity to one of them, and tells of
-// what happened (design, section 4). Everything in it is in memory and O(1) per report.
+// The in-memory node registry. It processes announcements, leases each identity to one boot, and emits events.
+// Each report takes O(1) time.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Announcement, Outcome, Report } from '../model/announcement.js';
 import { type Boot, isSameBoot } from '../model/boot.js';
 import type { NodeEvent } from '../model/node-event.js';
-import { claimOf, otherCertificate } from './claim.js';
+import { certificateMismatch, claimOf } from './claim.js';
 import { ConflictResolver, type ConflictResolverOptions } from './conflict-resolver.js';
 import { Expiry } from './expiry.js';
 import { handOver, type Lease, newLease, refresh } from './lease.js';
@@ -21,62 +21,62 @@ export interface RegistryOptions extends NodeLimitsOptions, Omit<ConflictResolve
   readonly clock: Clock;
   readonly provisionedRetentionMs: number;
   readonly slots: SightingSlots;
-  /** Told of each event, in order. */
+  /** Receives each event, in order. */
   readonly emit: (event: NodeEvent) => void;
 }
 
-/** Judgement of a report before anything is spent on it. */
+/** The result of the cheap checks that run before rate limiting and address resolution. */
 export type PrecheckResult =
-  /** What is due whatever the report's address is. */
+  /** The outcome is already decided, regardless of the report's address. */
   | Outcome
-  /** `urgent`: not to be turned away for pace, for its node stops, or would be forgotten. */
+  /** An `urgent` report bypasses the rate limit, because its node is shutting down or its lease is about to expire. */
   | {
       readonly kind: 'NEW';
       readonly urgent: boolean;
-      /** Of a node that is known: what it may be told to wait, so that it is heard again before its lease ends. */
-      readonly longestWaitMs?: number;
+      /** For a lease holder: the longest retry delay that still lets it renew the lease in time. */
+      readonly maxRetryDelayMs?: number;
     };
 
-/** How long a boot that said that it stops is remembered: milliseconds. */
-const goneMs = 30_000;
+/** The lifetime of a GONE tombstone. */
+const tombstoneMs = 30_000;
 
 export class Registry {
   readonly #clock: Clock;
   readonly #events: LeaseEvents;
   readonly #slots: SightingSlots;
   readonly #leases: LeaseTable;
-  readonly #bounds: NodeLimits;
+  readonly #limits: NodeLimits;
   readonly #expiry: Expiry<Lease>;
   readonly #provisioned: ProvisionedNodes;
-  readonly #contests: ConflictResolver;
+  readonly #conflicts: ConflictResolver;
 
   constructor(options: RegistryOptions) {
     const { clock, slots } = options;
     this.#clock = clock;
     this.#slots = slots;
     this.#leases = new LeaseTable(slots);
-    this.#bounds = new NodeLimits(options, this.#leases);
+    this.#limits = new NodeLimits(options, this.#leases);
     this.#expiry = new Expiry(clock);
     this.#provisioned = new ProvisionedNodes(clock, options.provisionedRetentionMs, options.maxNodes);
     this.#events = new LeaseEvents(clock, this.#provisioned, options.emit);
-    this.#contests = new ConflictResolver(options, {
+    this.#conflicts = new ConflictResolver(options, {
       lease: (identity) => this.#leases.get(identity),
-      won: (newcomer, emitConflict) => this.#won(newcomer, emitConflict),
-      stood: (incumbent, newcomer, emitConflict) => this.#stood(incumbent, newcomer, emitConflict),
+      takenOver: (newcomer, emitConflict) => this.#takenOver(newcomer, emitConflict),
+      retained: (incumbent, newcomer, emitConflict) => this.#retained(incumbent, newcomer, emitConflict),
     });
   }
 
   /**
-   * Judges a report by what was last heard of its boot, and by whether there is room for it.
+   * Checks a report's sequence number and the node limits, without changing any state.
    *
-   * @param report with whom it is counted to, and what its node would be told
+   * @param report includes its source key and the reply that it would get
    */
   precheck(report: Report & Pick<Announcement, 'origin' | 'reply'>): PrecheckResult {
     const lease = this.#leases.get(report.identity);
     const claimant = { source: 'REPORTED', ...report, address: lease?.address ?? '' } as const;
     const claim = claimOf(lease, claimant);
     const unlessFull = () =>
-      this.#bounds.refusal(lease, claimant) ?? ({ kind: 'NEW', urgent: false } as const);
+      this.#limits.refusal(lease, claimant) ?? ({ kind: 'NEW', urgent: false } as const);
     switch (claim.kind) {
       case 'REPEAT':
         return { kind: 'ACCEPTED', reply: claim.reply };
@@ -85,12 +85,12 @@ export class Registry {
       case 'HOLDER':
         return {
           kind: 'NEW',
-          urgent: report.type === 'SHUTDOWN' || this.#endsSoon(claim.lease),
-          // Whoever is told to wait may wait up to as long again (design, section 4).
-          longestWaitMs: Math.floor(this.#expiry.remaining(claim.lease) / 3),
+          urgent: report.type === 'SHUTDOWN' || this.#expiresSoon(claim.lease),
+          // Nodes add up to 100% jitter to a retry delay.
+          maxRetryDelayMs: Math.floor(this.#expiry.remaining(claim.lease) / 3),
         };
       case 'CONTEST':
-        return this.#contests.known(report.identity, claimant) ?? unlessFull();
+        return this.#conflicts.checkSequence(report.identity, claimant) ?? unlessFull();
       case 'FREE':
         return unlessFull();
       case 'IMPOSTOR':
@@ -99,7 +99,7 @@ export class Registry {
     }
   }
 
-  /** Takes what a boot says of itself, in a report or in its answer to a probe. */
+  /** Processes an announcement from a report or a probe response. */
   submit(announcement: Announcement): Outcome {
     const lease = this.#leases.get(announcement.identity);
     const claim = claimOf(lease, announcement);
@@ -109,40 +109,40 @@ export class Registry {
       case 'REFUSED':
         return claim;
       case 'FREE': {
-        const refusal = this.#bounds.refusal(lease, announcement);
+        const refusal = this.#limits.refusal(lease, announcement);
         if (refusal !== undefined) return refusal;
-        this.#occupy(announcement);
+        this.#assign(announcement);
         break;
       }
       case 'CONTEST': {
-        const refusal = this.#bounds.refusal(lease, announcement);
+        const refusal = this.#limits.refusal(lease, announcement);
         if (refusal !== undefined) return refusal;
-        this.#contests.challenge(claim.lease, announcement);
+        this.#conflicts.challenge(claim.lease, announcement);
         break;
       }
       case 'HOLDER':
-        this.#hear(claim.lease, announcement);
+        this.#renew(claim.lease, announcement);
         break;
       case 'IMPOSTOR':
-        if (this.#bounds.refusal(lease, announcement) === undefined) {
-          this.#contests.challenge(claim.lease, announcement);
+        if (this.#limits.refusal(lease, announcement) === undefined) {
+          this.#conflicts.challenge(claim.lease, announcement);
         }
-        return otherCertificate;
+        return certificateMismatch;
       case 'IGNORED':
-        if (claim.lease.phase !== 'GONE') this.#contests.withdraw(claim.lease, announcement);
+        if (claim.lease.phase !== 'GONE') this.#conflicts.withdraw(claim.lease, announcement);
         break;
     }
     return { kind: 'ACCEPTED', reply: announcement.reply };
   }
 
-  /** The agent at a probed address does not take configuration: what was found there before is over. */
+  /** Removes a probed node's lease after a probe found that its agent is no longer in provisioning mode. */
   removeProbedLease(identity: Identity, boot: Boot, address: string): void {
     const lease = this.#leases.get(identity);
     if (lease?.source !== 'PROBED' || lease.phase !== 'PROVISIONING' || lease.address !== address) return;
     this.#remove(lease, isSameBoot(lease, boot) ? 'SHUTDOWN' : 'EXPIRED');
   }
 
-  /** Sights the live nodes of one slot. @returns how many there were */
+  /** Sights the live nodes in one slot and returns their number. */
   sightSlot(index: number): number {
     let sighted = 0;
     for (const lease of this.#slots.members(index)) {
@@ -152,95 +152,95 @@ export class Registry {
     return sighted;
   }
 
-  /** Tells that a live node is there and wants provisioning. */
+  /** Emits SIGHTED for a live node. */
   sight(lease: Lease): void {
     this.#events.emit('SIGHTED', lease);
   }
 
-  /** The live nodes, which may be walked slowly ({@link LeaseTable.live}). */
+  /** The nodes in provisioning mode. Safe to iterate while the registry changes. */
   live(): Iterable<Lease> {
     return this.#leases.live();
   }
 
-  /** What came up configured of late, which may be walked slowly. */
+  /** The recent PROVISIONED events. Safe to iterate while the registry changes. */
   provisionedEvents(): Iterable<NodeEvent> {
     return this.#provisioned.provisionedEvents();
   }
 
-  /** Lets leases expire and goes on with contests. To be called about once a second. */
-  tick(leasesStandStill = false): void {
-    this.#expiry.tick((lease) => this.#remove(lease, 'EXPIRED'), leasesStandStill);
-    this.#contests.tick();
+  /** Expires leases and resumes conflict resolution. Call it about once a second. */
+  tick(pauseExpiry = false): void {
+    this.#expiry.tick((lease) => this.#remove(lease, 'EXPIRED'), pauseExpiry);
+    this.#conflicts.tick();
   }
 
-  /** How many nodes are live. */
+  /** The number of nodes in provisioning mode. */
   get liveCount(): number {
     return this.#leases.count('PROVISIONING');
   }
 
-  /** How many nodes came up configured and still say so. */
+  /** The number of configured nodes that still hold a lease. */
   get configuredCount(): number {
     return this.#leases.count('CONFIGURED');
   }
 
-  /** How many nodes report. */
+  /** The number of nodes that send reports. */
   get reporting(): number {
     return this.#leases.reporting;
   }
 
-  #won(newcomer: Announcement, emitConflict: boolean): void {
+  #takenOver(newcomer: Announcement, emitConflict: boolean): void {
     const incumbent = this.#leases.get(newcomer.identity);
     if (emitConflict && incumbent !== undefined) this.#events.conflict(incumbent, newcomer);
-    this.#occupy(newcomer);
+    this.#assign(newcomer);
   }
 
-  #stood(incumbent: Lease, newcomer: Announcement, emitConflict: boolean): void {
+  #retained(incumbent: Lease, newcomer: Announcement, emitConflict: boolean): void {
     incumbent.lastSeen = this.#clock.now();
     this.#expiry.extend(incumbent, incumbent.reply.leaseMs);
     if (emitConflict) this.#events.conflict(incumbent, newcomer);
   }
 
-  /** Gives the lease of an identity to whoever announces itself. */
-  #occupy(to: Announcement): void {
+  /** Creates the identity's lease, or transfers it, for the announcing boot. */
+  #assign(to: Announcement): void {
     const now = this.#clock.now();
     let lease = this.#leases.get(to.identity);
-    const next = transition(this.#before(lease, to), to.type);
+    const next = transition(this.#previousPhase(lease, to), to.type);
     const { phase } = next;
     const event = hasMoved(lease, to) && phase === 'PROVISIONING' ? 'SIGHTED' : next.event;
     if (lease === undefined) {
-      // Nobody heard of this boot from here, and whether it is one of that node's nobody can tell: the word that
-      // it stops is kept, against its late reports, and told to no one.
-      if (phase === 'GONE' && !this.#bounds.roomForGone) return;
+      // A SHUTDOWN from an unknown boot may not come from the real node. Store a tombstone to reject the boot's
+      // delayed reports, but emit no event.
+      if (phase === 'GONE' && !this.#limits.canAddTombstone) return;
       lease = newLease(to, phase, now);
       this.#leases.add(lease);
       if (phase === 'GONE') {
-        this.#expiry.schedule(lease, goneMs);
+        this.#expiry.schedule(lease, tombstoneMs);
         return;
       }
     } else {
       const held = lease;
       this.#leases.change(held, () => handOver(held, to, phase, now));
     }
-    this.#expiry.schedule(lease, phase === 'GONE' ? goneMs : to.reply.leaseMs);
+    this.#expiry.schedule(lease, phase === 'GONE' ? tombstoneMs : to.reply.leaseMs);
     this.#events.report(lease, to, event);
   }
 
-  #before(lease: Lease | undefined, to: Announcement): PreviousPhase {
+  #previousPhase(lease: Lease | undefined, to: Announcement): PreviousPhase {
     if (lease !== undefined && isSameBoot(lease, to)) return lease.phase;
-    const arrived = this.#provisioned.get(to.identity)?.provisionedEvent.node;
-    return arrived !== undefined && isSameBoot(arrived, to) ? 'CONFIGURED' : 'NEW';
+    const provisionedNode = this.#provisioned.get(to.identity)?.provisionedEvent.node;
+    return provisionedNode !== undefined && isSameBoot(provisionedNode, to) ? 'CONFIGURED' : 'NEW';
   }
 
-  /** The holder of a lease says something. */
-  #hear(lease: Lease, from: Announcement): void {
+  /** Processes an announcement from the lease holder. */
+  #renew(lease: Lease, from: Announcement): void {
     const { phase, event } = transition(lease.phase, from.type);
     const wasProbed = lease.source === 'PROBED';
     this.#leases.change(lease, () => {
       refresh(lease, from, this.#clock.now());
       lease.phase = phase;
-      lease.returnsTo = phase === 'GONE' ? lease.address : '';
+      lease.reservedAddress = phase === 'GONE' ? lease.address : '';
     });
-    if (phase === 'GONE') this.#expiry.schedule(lease, goneMs);
+    if (phase === 'GONE') this.#expiry.schedule(lease, tombstoneMs);
     else if (wasProbed || from.source === 'PROBED') this.#expiry.extend(lease, lease.reply.leaseMs);
     else this.#expiry.schedule(lease, lease.reply.leaseMs);
     this.#events.report(lease, from, event);
@@ -252,13 +252,13 @@ export class Registry {
     if (lease.phase === 'PROVISIONING') this.#events.emit(why, lease);
   }
 
-  /** Two of the three reports that a lease has time for are missing. */
-  #endsSoon(lease: Lease): boolean {
+  /** A lease covers three report intervals. Returns true if two have passed without a report. */
+  #expiresSoon(lease: Lease): boolean {
     return this.#expiry.remaining(lease) < lease.reply.leaseMs / 3;
   }
 }
 
-/** A live boot that is elsewhere now may say nothing new, and yet watchers must know where it is. */
+/** A live boot that changes address needs a SIGHTED event, even if its report would otherwise emit none. */
 function hasMoved(lease: Lease | undefined, to: Announcement): boolean {
   return lease?.phase === 'PROVISIONING' && isSameBoot(lease, to);
 }

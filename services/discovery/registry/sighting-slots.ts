@@ -1,17 +1,16 @@
-// Spreads the live nodes over the interval: each belongs to one slot, which its name decides, so that nodes
-// that came all at once are not sighted all at once, and each is sighted once in every interval.
+// Assigns each live node to a slot of the interval by hashing its identity. Each node is then sighted once per
+// interval, and nodes that arrived together are spread out.
 
 import type { Lease } from './lease.js';
 
 export class SightingSlots {
   readonly #slots: readonly Set<Lease>[];
 
-  /** @param count how many slots make up an interval, at least 1 */
+  /** @param count the number of slots per interval, at least 1 */
   constructor(count: number) {
     this.#slots = Array.from({ length: count }, () => new Set<Lease>());
   }
 
-  /** How many slots make up an interval. */
   get count(): number {
     return this.#slots.length;
   }
@@ -24,7 +23,7 @@ export class SightingSlots {
     this.#slotOf(lease)?.delete(lease);
   }
 
-  /** The live nodes whose turn it is in slot `index`, from 0. */
+  /** Returns the live nodes in a slot. `index` starts at 0. */
   members(index: number): Iterable<Lease> {
     return this.#slots[index] ?? [];
   }

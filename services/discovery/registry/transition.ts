@@ -1,4 +1,4 @@
-// What a report makes of its boot: the phase that follows, and the event that watchers hear. One table.
+// The lease state machine: the next phase and the event for each phase and report type.
 
 import type { ReportType } from '../model/announcement.js';
 import type { NodeEvent } from '../model/node-event.js';
@@ -6,11 +6,11 @@ import type { LeasePhase } from './lease.js';
 
 export interface Transition {
   readonly phase: LeasePhase;
-  /** Undefined where watchers hear nothing new. */
+  /** Undefined if no event is emitted. */
   readonly event: Exclude<NodeEvent['type'], 'EXPIRED' | 'CONFLICT'> | undefined;
 }
 
-/** NEW: a boot that was not known, or holds its lease anew. */
+/** NEW means that the boot does not hold the lease yet. */
 export type PreviousPhase = LeasePhase | 'NEW';
 
 const table: Readonly<Record<PreviousPhase, Readonly<Record<ReportType, Transition>>>> = {
@@ -28,7 +28,7 @@ const table: Readonly<Record<PreviousPhase, Readonly<Record<ReportType, Transiti
     PROVISIONED: { phase: 'CONFIGURED', event: 'PROVISIONED' },
     SHUTDOWN: { phase: 'GONE', event: 'SHUTDOWN' },
   },
-  // A boot that came up configured does not want provisioning again in the same life.
+  // A configured boot never returns to provisioning mode.
   CONFIGURED: {
     STARTUP: { phase: 'CONFIGURED', event: undefined },
     ALIVE: { phase: 'CONFIGURED', event: undefined },
@@ -36,7 +36,7 @@ const table: Readonly<Record<PreviousPhase, Readonly<Record<ReportType, Transiti
     PROVISIONED: { phase: 'CONFIGURED', event: 'PROVISIONED' },
     SHUTDOWN: { phase: 'GONE', event: 'SHUTDOWN' },
   },
-  // A boot that said that it stops and yet goes on is there after all.
+  // A boot that reports again after its SHUTDOWN is still running.
   GONE: {
     STARTUP: { phase: 'PROVISIONING', event: 'SIGHTED' },
     ALIVE: { phase: 'PROVISIONING', event: 'SIGHTED' },
@@ -46,7 +46,7 @@ const table: Readonly<Record<PreviousPhase, Readonly<Record<ReportType, Transiti
   },
 };
 
-/** What follows when a boot, as it was before, reports. */
+/** Looks up the transition for a report. */
 export function transition(before: PreviousPhase, type: ReportType): Transition {
   return table[before][type];
 }

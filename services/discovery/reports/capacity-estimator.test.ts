@@ -4,16 +4,16 @@ import { CapacityEstimator } from './capacity-estimator.js';
 function setUp() {
   const state = { busyMs: 0 };
   const estimator = new CapacityEstimator(() => state.busyMs);
-  const second = (answered: number, busyness: number, turnedAway = 0) => {
-    for (let index = 0; index < answered; index++) estimator.recordReport();
-    for (let index = 0; index < turnedAway; index++) estimator.recordShed();
-    state.busyMs = busyness * 1000;
+  const second = (reports: number, busySeconds: number, shed = 0) => {
+    for (let index = 0; index < reports; index++) estimator.recordReport();
+    for (let index = 0; index < shed; index++) estimator.recordShed();
+    state.busyMs = busySeconds * 1000;
     estimator.tick();
   };
   return { estimator, second };
 }
 
-test('no bound is known before there was something to do', () => {
+test('sets no limit until reports have saturated the process', () => {
   const { estimator, second } = setUp();
   second(5, 0.9);
   second(500, 0.1);
@@ -21,7 +21,7 @@ test('no bound is known before there was something to do', () => {
   expect(estimator.overloadFactor).toBe(1);
 });
 
-test('asks for seven tenths of what would keep the process busy', () => {
+test('targets 70% of the estimated capacity', () => {
   const { estimator, second } = setUp();
   second(320, 0.8);
   expect(estimator.perSecond).toBeCloseTo(280);
@@ -29,14 +29,14 @@ test('asks for seven tenths of what would keep the process busy', () => {
   expect(estimator.perSecond).toBeCloseTo(70, 0);
 });
 
-test('a quiet time changes nothing of it', () => {
+test('keeps the estimate while idle', () => {
   const { estimator, second } = setUp();
   second(400, 1);
   for (let passed = 0; passed < 60; passed++) second(0, 0.01);
   expect(estimator.perSecond).toBeCloseTo(280);
 });
 
-test('a slow start is forgotten, also where few are asked for since', () => {
+test('recovers from a slow start even at a low report rate', () => {
   const { estimator, second } = setUp();
   second(10, 1);
   expect(estimator.perSecond).toBeCloseTo(35);
@@ -44,34 +44,34 @@ test('a slow start is forgotten, also where few are asked for since', () => {
   expect(estimator.perSecond).toBeGreaterThan(200);
 });
 
-test('a process that is busy with other things than reports is not taken for one that takes few', () => {
+test('ignores busy seconds with few reports', () => {
   const { estimator, second } = setUp();
   second(400, 1);
   for (let passed = 0; passed < 60; passed++) second(5, 1);
   expect(estimator.perSecond).toBeCloseTo(280);
 });
 
-test('what else it does is not held against the reports where it is not full: the fewer it asked for, the fewer it would', () => {
+test('does not lower the estimate below saturation', () => {
   const { estimator, second } = setUp();
   second(400, 1);
   for (let passed = 0; passed < 600; passed++) second(20, 0.6);
   expect(estimator.perSecond).toBeCloseTo(280);
 });
 
-test('a look that comes late is one at a longer time', () => {
+test('handles a sample that covers several seconds', () => {
   const { estimator, second } = setUp();
   second(600, 3);
   expect(estimator.perSecond).toBeCloseTo(140);
 });
 
-test('however long it is busy with other things, nodes are not told to stay away for hours', () => {
+test('never lowers the estimate below the minimum', () => {
   const { estimator, second } = setUp();
   second(400, 1);
   for (let passed = 0; passed < 600; passed++) second(10, 1);
   expect(estimator.perSecond).toBeCloseTo(35);
 });
 
-test('says how many come for each that is answered, for as long as it is so', () => {
+test('tracks the ratio of arriving to served nodes, which decays after overload', () => {
   const { estimator, second } = setUp();
   estimator.recordShed();
   expect(estimator.overloadFactor).toBeCloseTo(1.1);
@@ -85,7 +85,7 @@ test('says how many come for each that is answered, for as long as it is so', ()
   expect(estimator.overloadFactor).toBeCloseTo(1, 1);
 });
 
-test('is crowded for as long as those that were sent away may take to come again', () => {
+test('stays overloaded until shed nodes have had time to retry', () => {
   const { estimator, second } = setUp();
   second(10, 0.5);
   expect(estimator.overloaded).toBe(false);
@@ -96,7 +96,7 @@ test('is crowded for as long as those that were sent away may take to come again
   expect(estimator.overloaded).toBe(false);
 });
 
-test('is crowded for no more than half an hour in a row, and anew once it was calm', () => {
+test('stays overloaded for at most 30 minutes, and resets after a quiet period', () => {
   const { estimator, second } = setUp();
   for (let passed = 0; passed < 1800; passed++) second(10, 1, 1);
   expect(estimator.overloaded).toBe(true);

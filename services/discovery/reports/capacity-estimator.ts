@@ -1,112 +1,111 @@
-// What this process can take, by what it has taken: nodes are asked for no more than that, whatever the settings allow.
-// A report over a fresh TLS connection costs some milliseconds of processor time, of which a slow machine, or one that
-// others use too, has less than the settings promise.
+// Estimates how many reports per second this process can handle, and tracks overload. A report on a new TLS
+// connection costs milliseconds of CPU time, so a slow or shared machine may not reach the configured rate.
 
-/** A look at how busy the process was. @returns for how much of the time since the last look: milliseconds */
+/** Returns the milliseconds for which the event loop was busy since the previous call. */
 export type BusyTime = () => number;
 
-/** Of what could be taken: the rest is for those who ask for something else, and for nodes that come of themselves. */
-const wantedShare = 0.7;
+/** The share of capacity for scheduled reports. The rest is left for other RPCs and new nodes. */
+const targetUtilisation = 0.7;
 
 /**
- * Busy for so much of a second it has come to what it can take: milliseconds. With less to do, what it did beside the reports
- * would count as theirs, and the fewer were asked for, the fewer it would seem to take.
+ * The busy time per second at which the process counts as saturated. Samples below it never lower the estimate:
+ * unrelated work would be attributed to reports, so each reduction in the rate would lower the estimate further.
  */
-const fullMs = 1000 * wantedShare;
+const saturatedMs = 1000 * targetUtilisation;
 
-/** With fewer it is not the reports that the process was busy with. */
-const fewestReports = 10;
+/** With fewer reports in a sample, the busy time is mostly due to other work. */
+const minReports = 10;
 
 /**
- * What it is taken to be able to at least. Where it is busy with other things for a while, or with strangers who report
- * nothing, nodes are not to be told to stay away for hours: they would, also when that is long over.
+ * The lower bound of the estimate, in reports per second. Without it, a burst of other work or of connections that
+ * send no report could schedule nodes hours ahead, long after the burst has ended.
  */
-const leastCapacity = 50;
+const minCapacity = 50;
 
-/** How much a new figure counts beside those before it. */
+/** The weight of a new sample in the exponential moving averages. */
 const weight = 0.2;
 
-/** A node that was sent away may wait for so long before it tries again: seconds. */
-const longestAwaySeconds = 60;
+/** The longest that a node waits before retrying after its connection was shed. */
+const maxRetrySeconds = 60;
 
-/** For so long in a row it is said that nodes do not get in, lest whoever floods the door decide that none is ever gone. */
-const longestCrowdedSeconds = 1800;
+/** Overload pauses lease expiry. This limit keeps a connection flood from pausing it indefinitely. */
+const maxOverloadSeconds = 1800;
 
-/** Those that are answered are asked to come that much more seldom at the most. */
-const mostCrowding = 12;
+/** The maximum factor by which overload lengthens report intervals. */
+const maxOverloadFactor = 12;
 
 export class CapacityEstimator {
   readonly #busyMs: BusyTime;
-  #answered = 0;
-  #turnedAway = 0;
-  /** Reports a second that would keep the process busy all the time. */
+  #reports = 0;
+  #shed = 0;
+  /** The reports per second that would keep the process fully busy. */
   #capacity = Number.POSITIVE_INFINITY;
   #overloadFactor = 1;
-  #secondsOfCalm = Number.POSITIVE_INFINITY;
-  #secondsCrowded = 0;
+  #secondsSinceShed = Number.POSITIVE_INFINITY;
+  #secondsOverloaded = 0;
 
   constructor(busyMs: BusyTime) {
     this.#busyMs = busyMs;
   }
 
-  /** A report came in, and is answered one way or the other. */
+  /** Counts a processed report, whether it is accepted or refused. */
   recordReport(): void {
-    this.#answered++;
+    this.#reports++;
   }
 
-  /** A node was sent away before it could say anything. */
+  /** Counts a connection that was closed because of overload before it could report. */
   recordShed(): void {
-    this.#turnedAway++;
+    this.#shed++;
   }
 
-  /** Reports a second that may be asked for. Infinity while nothing is known. */
+  /** The target report rate. Infinity until the process has been saturated once. */
   get perSecond(): number {
-    return this.#capacity * wantedShare;
+    return this.#capacity * targetUtilisation;
   }
 
-  /** How many nodes come for each that is answered, of late and in this second: at least 1. */
+  /** The recent ratio of arriving nodes to served nodes, including the current second. At least 1. */
   get overloadFactor(): number {
-    return Math.max(this.#overloadFactor, this.#came);
+    return Math.max(this.#overloadFactor, this.#currentFactor);
   }
 
   /**
-   * Nodes are sent away, or may not have come again since: that nothing is heard of one does not say that it is gone. For
-   * half an hour in a row at the most; then it does, until it has been calm.
+   * True while connections are being shed or shed nodes may not have retried yet, so a missing report does not
+   * mean that a node is gone. After 30 minutes it becomes false until the overload has ended.
    */
   get overloaded(): boolean {
-    return this.#secondsOfCalm <= longestAwaySeconds && this.#secondsCrowded <= longestCrowdedSeconds;
+    return this.#secondsSinceShed <= maxRetrySeconds && this.#secondsOverloaded <= maxOverloadSeconds;
   }
 
-  /** To be called once a second. */
+  /** Call it once a second. */
   tick(): void {
     const busyMs = this.#busyMs();
-    const [answered, came] = [this.#answered, this.#came];
-    this.#secondsOfCalm = this.#turnedAway > 0 ? 0 : this.#secondsOfCalm + 1;
-    this.#secondsCrowded = this.#secondsOfCalm <= longestAwaySeconds ? this.#secondsCrowded + 1 : 0;
-    this.#answered = 0;
-    this.#turnedAway = 0;
-    this.#learn(answered, busyMs);
-    // A storm is there at once, and over when it has not been seen for a while.
-    this.#overloadFactor = Math.max(1, came, mixed(this.#overloadFactor, came));
+    const [reports, currentFactor] = [this.#reports, this.#currentFactor];
+    this.#secondsSinceShed = this.#shed > 0 ? 0 : this.#secondsSinceShed + 1;
+    this.#secondsOverloaded = this.#secondsSinceShed <= maxRetrySeconds ? this.#secondsOverloaded + 1 : 0;
+    this.#reports = 0;
+    this.#shed = 0;
+    this.#updateCapacity(reports, busyMs);
+    // The factor rises immediately and decays gradually.
+    this.#overloadFactor = Math.max(1, currentFactor, movingAverage(this.#overloadFactor, currentFactor));
   }
 
-  #learn(answered: number, busyMs: number): void {
-    const capacity = Math.max((answered * 1000) / busyMs, leastCapacity);
-    const isFull = busyMs >= fullMs && answered >= fewestReports;
+  #updateCapacity(reports: number, busyMs: number): void {
+    const capacity = Math.max((reports * 1000) / busyMs, minCapacity);
+    const isSaturated = busyMs >= saturatedMs && reports >= minReports;
     if (!Number.isFinite(this.#capacity)) {
-      if (isFull) this.#capacity = capacity;
-    } else if (isFull || capacity > this.#capacity) {
-      // Where it had less to do it takes this much at least.
-      this.#capacity = mixed(this.#capacity, capacity);
+      if (isSaturated) this.#capacity = capacity;
+    } else if (isSaturated || capacity > this.#capacity) {
+      // A sample below saturation is a lower bound, so it can only raise the estimate.
+      this.#capacity = movingAverage(this.#capacity, capacity);
     }
   }
 
-  get #came(): number {
-    const answered = Math.max(this.#answered, fewestReports);
-    return Math.min((answered + this.#turnedAway) / answered, mostCrowding);
+  get #currentFactor(): number {
+    const reports = Math.max(this.#reports, minReports);
+    return Math.min((reports + this.#shed) / reports, maxOverloadFactor);
   }
 }
 
-function mixed(before: number, now: number): number {
-  return before + weight * (now - before);
+function movingAverage(average: number, sample: number): number {
+  return average + weight * (sample - average);
 }

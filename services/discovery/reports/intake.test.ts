@@ -43,14 +43,14 @@ function addressesOf(bench: RegistryBench): string[] {
   return [...bench.registry.live()].map(({ address }) => address);
 }
 
-test('a node is dialled at the address that it reports from, whatever host it names', async () => {
+test('uses the source address and ignores the advertised host by default', async () => {
   const { bench, intake } = setUp();
   const report = reportOf(bench.boot('a'), 'STARTUP', { host: '10.7.7.7', port: 99 });
   expect(await intake.submit(report, '10.0.0.5')).toMatchObject({ kind: 'ACCEPTED' });
   expect(addressesOf(bench)).toEqual(['10.0.0.5:99']);
 });
 
-test('the host that it names is heeded where that is trusted, and resolved', async () => {
+test('resolves and uses the advertised host if it is trusted', async () => {
   const lookup = async (host: string) => (host === 'a.example' ? ['10.7.7.7'] : []);
   const { bench, intake } = setUp({ trustAdvertisedHost: true, lookup });
   await intake.submit(reportOf(bench.boot('a'), 'STARTUP', { host: 'a.example' }), '10.0.0.5');
@@ -73,7 +73,7 @@ test.each([
   expect(bench.registry.liveCount).toBe(0);
 });
 
-test('a name that does not resolve may do so later', async () => {
+test('returns a retry delay if the advertised host does not resolve', async () => {
   const { bench, intake } = setUp({ trustAdvertisedHost: true });
   const outcome = await intake.submit(
     reportOf(bench.boot('a'), 'STARTUP', { host: 'gone.example' }),
@@ -82,7 +82,7 @@ test('a name that does not resolve may do so later', async () => {
   expect(outcome).toMatchObject({ reason: 'ADDRESS_REFUSED', retryAfterMs: 10_000 });
 });
 
-test('over the rate only PROVISIONED, repeats, and what a lease hangs on is taken', async () => {
+test('accepts only PROVISIONED, repeated and urgent reports above the rate limit', async () => {
   const { bench, intake } = setUp({ rate: 2 });
   const known = bench.boot('known');
   const first = reportOf(known, 'STARTUP');
@@ -103,7 +103,7 @@ test('over the rate only PROVISIONED, repeats, and what a lease hangs on is take
   expect(await intake.submit(refused, '10.0.0.3')).toMatchObject({ kind: 'ACCEPTED' });
 });
 
-test("a node for which there is no room is refused before its name is resolved, and takes nobody's turn", async () => {
+test('refuses a node above max_nodes without a DNS lookup or using up the rate limit', async () => {
   const asked: string[] = [];
   const lookup = async (host: string) => {
     asked.push(host);
@@ -121,7 +121,7 @@ test("a node for which there is no room is refused before its name is resolved, 
   expect(await intake.submit(alive, '10.0.0.1')).toMatchObject({ kind: 'ACCEPTED' });
 });
 
-test('configured nodes that repeat themselves do not keep new ones out', async () => {
+test('does not count PROVISIONED reports against the rate limit', async () => {
   const { bench, intake } = setUp({ rate: 2 });
   for (let index = 0; index < 50; index++) {
     await intake.submit(reportOf(bench.boot(`n${index}`), 'PROVISIONED'), `10.0.1.${index}`);
@@ -129,7 +129,7 @@ test('configured nodes that repeat themselves do not keep new ones out', async (
   expect((await intake.submit(reportOf(bench.boot('new'), 'STARTUP'), '10.0.0.1')).kind).toBe('ACCEPTED');
 });
 
-test('the fleet is paced by how many nodes report', async () => {
+test('lengthens the report interval as the fleet grows', async () => {
   const { bench, intake } = setUp({ rate: 2 });
   let outcome = {};
   for (let index = 0; index < 60; index++) {
@@ -138,7 +138,7 @@ test('the fleet is paced by how many nodes report', async () => {
   expect(outcome).toEqual({ kind: 'ACCEPTED', reply: { nextReportMs: 29_500, leaseMs: 88_500 } });
 });
 
-test('a source over its own rate is turned away before its report is read', () => {
+test('refuses a source above its rate limit before reading the report', () => {
   const { intake } = setUp({ perSource: 1 });
   expect(intake.checkSourceRate('10.0.0.1')).toBeUndefined();
   expect(intake.checkSourceRate('10.0.0.1')).toMatchObject({
@@ -148,7 +148,7 @@ test('a source over its own rate is turned away before its report is read', () =
   expect(intake.checkSourceRate('10.0.0.2')).toBeUndefined();
 });
 
-test('a report counts as answered once, whether it is believed or not, and none that its source is over its rate with', () => {
+test('counts each report towards the load, unless its source is rate limited', () => {
   const counts = { answered: 0 };
   const { intake } = setUp({ perSource: 1, estimator: { recordReport: () => counts.answered++ } });
   for (let report = 0; report < 3; report++) intake.checkSourceRate('10.0.0.1');
@@ -156,7 +156,7 @@ test('a report counts as answered once, whether it is believed or not, and none 
   expect(counts.answered).toBe(2);
 });
 
-test('a node that is known is told no longer a wait than its lease has room for, however many wait before it', async () => {
+test('limits the retry delay of a known node so that its lease does not expire', async () => {
   const { bench, intake } = setUp({ rate: 1 });
   const known = bench.boot('a');
   await intake.submit(reportOf(known, 'STARTUP'), '10.0.0.1');
@@ -165,7 +165,7 @@ test('a node that is known is told no longer a wait than its lease has room for,
   }
   const outcome = await intake.submit(reportOf(known, 'ALIVE'), '10.0.0.1');
   expect(outcome).toMatchObject({ reason: 'RATE_LIMITED', retryAfterMs: 10_000 });
-  // It may wait as long again; it is then one of those that would be forgotten, and is taken.
+  // With full jitter the node waits twice as long. Its lease is then about to expire, so the report is urgent.
   await bench.clock.advance(2 * 10_000);
   expect(await intake.submit(reportOf(known, 'ALIVE'), '10.0.0.1')).toMatchObject({ kind: 'ACCEPTED' });
 });

@@ -1,5 +1,5 @@
-// The way of a report: the rate of its source, then what is known of its boot and whether there is room for it,
-// then pace, then its address, which may have to be resolved, and last the registry.
+// The report pipeline. In order: the per-source rate limit, the sequence and node limit checks, the global rate
+// limit, address resolution, and the registry.
 
 import { formatHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
@@ -26,39 +26,35 @@ export class Intake {
     this.#options = options;
   }
 
-  /**
-   * To be asked before anything is done with what a peer sent.
-   *
-   * @param peerIp IP address that it came from
-   */
+  /** Applies the per-source rate limit. Call it before doing any other work on a request. */
   checkSourceRate(peerIp: string): Refused | undefined {
     const retryAfterMs = this.#options.sourceLimiter.admit(originOf(peerIp));
     if (retryAfterMs === undefined) {
-      // Also those that are not believed: they take as much time.
+      // Reports that later fail verification count too, because they cost as much CPU time.
       this.#options.estimator.recordReport();
       return undefined;
     }
-    const message = `too many reports come from ${peerIp} (max_reports_per_source)`;
+    const message = `${peerIp} exceeded the report rate limit per source (max_reports_per_source)`;
     return { kind: 'REFUSED', reason: 'SOURCE_RATE_LIMITED', message, retryAfterMs };
   }
 
-  /** Takes a report whose form was checked. */
+  /** Processes a verified and validated report. */
   async submit(report: Report, peerIp: string): Promise<Outcome> {
     const { registry, rateLimiter } = this.#options;
     const origin = originOf(peerIp);
     const defaultReply = rateLimiter.defaultReply(registry.reporting);
     const precheck = registry.precheck({ reply: defaultReply, ...report, origin });
     if (precheck.kind !== 'NEW') return precheck;
-    // Configured nodes repeat themselves for a while: they are not to keep new ones out.
+    // Configured nodes repeat PROVISIONED for a while. The repeats must not use up the rate limit for new nodes.
     const retryAfterMs = report.type === 'PROVISIONED' ? undefined : rateLimiter.admit(precheck.urgent);
     if (retryAfterMs !== undefined) {
-      const message = 'more nodes report at once than discovery takes (max_reports_per_second)';
-      const longestMs = precheck.longestWaitMs ?? Number.POSITIVE_INFINITY;
+      const message = 'the report rate limit of discovery was exceeded (max_reports_per_second)';
+      const maxDelayMs = precheck.maxRetryDelayMs ?? Number.POSITIVE_INFINITY;
       return {
         kind: 'REFUSED',
         reason: 'RATE_LIMITED',
         message,
-        retryAfterMs: Math.min(retryAfterMs, longestMs),
+        retryAfterMs: Math.min(retryAfterMs, maxDelayMs),
       };
     }
     const { trustAdvertisedHost, nodeNetworks, lookup } = this.#options;
@@ -73,7 +69,7 @@ export class Intake {
       ...report,
       address: target.address,
       origin,
-      // A node that stops does not come again.
+      // A node that is shutting down needs no slot for a next report.
       reply: report.type === 'SHUTDOWN' ? defaultReply : rateLimiter.reply(registry.reporting),
     });
   }

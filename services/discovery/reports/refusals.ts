@@ -1,28 +1,30 @@
-// Says why reports are refused, so that an operator sees why a fleet does not come up: once a minute at most,
-// however many peers are refused how often. Each refusal by itself is for the debug log.
+// Summarises refused reports for the log, at most once a minute, so that operators can see why nodes are missing.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { RefusalReason } from '../model/announcement.js';
 
-/** What was refused for one reason since the last summary. */
+/** The refusals for one reason since the last summary. */
 export interface RefusalSummary {
   readonly reason: RefusalReason;
   readonly reports: number;
-  /** Whom they came from: a few of them, as {@link originOf} names them. */
+  /** A sample of their sources, in the format of `originOf`. */
   readonly from: readonly string[];
-  /** What the last of them was told. */
+  /** The error message of the latest refusal. */
   readonly message: string;
 }
 
-/** How often there is a summary, at most: milliseconds. */
-const everyMs = 60_000;
+const intervalMs = 60_000;
 
-const mostNamed = 5;
+const maxSampleSources = 5;
 
-/** Pace is no fault of anybody; and late or repeated reports are refused in the normal course of things. */
-const ordinary: ReadonlySet<RefusalReason> = new Set(['RATE_LIMITED', 'SEQUENCE_STALE', 'SEQUENCE_REUSED']);
+/** Rate limiting and late or repeated reports are part of normal operation, so they are not logged. */
+const routineReasons: ReadonlySet<RefusalReason> = new Set([
+  'RATE_LIMITED',
+  'SEQUENCE_STALE',
+  'SEQUENCE_REUSED',
+]);
 
-interface Counted {
+interface RefusalCount {
   reports: number;
   readonly from: Set<string>;
   message: string;
@@ -30,17 +32,17 @@ interface Counted {
 
 export class RefusalLog {
   readonly #clock: Clock;
-  readonly #tell: (summaries: readonly RefusalSummary[]) => void;
-  readonly #counted = new Map<RefusalReason, Counted>();
+  readonly #emit: (summaries: readonly RefusalSummary[]) => void;
+  readonly #counted = new Map<RefusalReason, RefusalCount>();
   #notBefore = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Clock, tell: (summaries: readonly RefusalSummary[]) => void) {
+  constructor(clock: Clock, emit: (summaries: readonly RefusalSummary[]) => void) {
     this.#clock = clock;
-    this.#tell = tell;
+    this.#emit = emit;
   }
 
   count(reason: RefusalReason, origin: string, message: string): void {
-    if (ordinary.has(reason)) return;
+    if (routineReasons.has(reason)) return;
     const counted = this.#counted.get(reason);
     if (counted === undefined) {
       this.#counted.set(reason, { reports: 1, from: new Set([origin]), message });
@@ -48,14 +50,14 @@ export class RefusalLog {
     }
     counted.reports++;
     counted.message = message;
-    if (counted.from.size < mostNamed) counted.from.add(origin);
+    if (counted.from.size < maxSampleSources) counted.from.add(origin);
   }
 
-  /** To be called about once a second. */
+  /** Call it about once a second. */
   tick(): void {
     const now = this.#clock.monotonic();
     if (this.#counted.size === 0 || now < this.#notBefore) return;
-    this.#notBefore = now + everyMs;
+    this.#notBefore = now + intervalMs;
     const summaries = [...this.#counted].map(([reason, { reports, from, message }]) => ({
       reason,
       reports,
@@ -63,6 +65,6 @@ export class RefusalLog {
       message,
     }));
     this.#counted.clear();
-    this.#tell(summaries);
+    this.#emit(summaries);
   }
 }

@@ -1,5 +1,5 @@
-// How often nodes report. Those that are known are told when to come next; when more come than are wanted,
-// they are sent away until a time that spreads them (design, section 4).
+// The global rate limit for reports. It chooses each node's report interval, and uses a token bucket to refuse
+// excess reports with staggered retry delays.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Reply } from '../model/announcement.js';
@@ -11,37 +11,35 @@ export interface ReportRateLimiterOptions {
   readonly maxReportsPerSecond: number;
 }
 
-/** The shortest lease: milliseconds. */
-const shortestLeaseMs = 30_000;
+const minLeaseMs = 30_000;
 
-/** Bounds of what a node that is sent away is told to wait: milliseconds. */
-const shortestWaitMs = 500;
-const longestWaitMs = 120_000;
+/** The range of retry delays for rate-limited nodes. */
+const minRetryDelayMs = 500;
+const maxRetryDelayMs = 120_000;
 
 /**
- * However busy this process is, nodes come as often as this, or as the settings have them come, but for a wave that is spread:
- * milliseconds. They hear of a discovery that was restarted only when they come to it, and one that vanished is noticed after
- * three times as long.
+ * The longest report interval that low capacity can cause; the settings or burst spreading may still exceed it. A
+ * restarted discovery learns of a node only at its next report, and a lost node is noticed after three intervals.
  */
-const longestForLoadMs = 600_000;
+const maxLoadIntervalMs = 600_000;
 
-/** Nodes that are known make room for those that are not, by coming as seldom as this at the most: milliseconds. */
-const longestForCrowdMs = 300_000;
+/** The longest interval to which overload can slow known nodes so that new nodes can get through. */
+const maxOverloadIntervalMs = 300_000;
 
-/** So few nodes are no wave. */
-const fewNodes = 100;
+/** Fleets up to this size are not spread out by the scheduler. */
+const smallFleetSize = 100;
 
 export class ReportRateLimiter {
   readonly #clock: Clock;
   readonly #options: ReportRateLimiterOptions;
   readonly #estimator: Pick<CapacityEstimator, 'perSecond' | 'overloadFactor'>;
   readonly #scheduler: ReportScheduler;
-  /** Reports that may come at once: a second's worth. Below zero where there were some that had to be taken. */
+  /** The bucket holds one second's worth of tokens. Urgent reports can make it negative. */
   #tokens: number;
   #filledAt: number;
-  /** Each node's is kept, and most are told the same: one object does for them. */
-  #last: Reply = { nextReportMs: 0, leaseMs: shortestLeaseMs };
-  /** When those that were sent away will all have had their turn: monotonic. */
+  /** Every lease retains its reply, and most are equal, so they share one object. */
+  #last: Reply = { nextReportMs: 0, leaseMs: minLeaseMs };
+  /** The monotonic time by which all refused nodes are scheduled to have retried. */
   #backlogUntil = 0;
 
   constructor(
@@ -58,67 +56,67 @@ export class ReportRateLimiter {
   }
 
   /**
-   * How often each of so many nodes reports: so seldom that all fit into the rate, and into what this process can take; and
-   * more seldom while others do not get in, for after a start those that are known are few at first, and would keep all
-   * others out by reporting often.
+   * Returns the reply for a fleet of this size, without reserving a slot. The interval keeps the fleet within the
+   * configured rate and the estimated capacity. It is longer during overload, because the few nodes that are known
+   * just after a start would otherwise crowd out the rest.
    */
   defaultReply(nodes: number): Reply {
-    return this.#replyOf(this.#usualMs(nodes));
+    return this.#replyOf(this.#intervalMs(nodes));
   }
 
   /**
-   * What a node is told whose report is taken, once for each: {@link usual}, and later where too many were told to come then
-   * already; that may be up to twice as long.
+   * Returns the reply to an accepted report and reserves a slot for the next one, so call it once per report. If
+   * the slot after the default interval is full, the delay can be up to twice as long.
    *
-   * @param nodes how many nodes report
+   * @param nodes the number of reporting nodes
    */
   reply(nodes: number): Reply {
-    const usualMs = this.#usualMs(nodes);
+    const intervalMs = this.#intervalMs(nodes);
     return this.#replyOf(
-      nodes <= fewNodes ? usualMs : this.#scheduler.schedule(usualMs, this.#perSecond(nodes)),
+      nodes <= smallFleetSize ? intervalMs : this.#scheduler.schedule(intervalMs, this.#perSecond(nodes)),
     );
   }
 
   /**
-   * Counts a report.
+   * Applies the rate limit to one report.
    *
-   * @param urgent it must be taken, also over the rate
-   * @returns undefined where it is taken; else the milliseconds that its node is to wait: until those that were
-   * sent away before it have had their turn
+   * @param urgent admits the report even if the limit is exceeded
+   * @returns undefined if the report is admitted; otherwise a retry delay in milliseconds that places the node
+   * behind those refused earlier
    */
   admit(urgent: boolean): number | undefined {
-    this.#fill();
+    this.#refill();
     const { maxReportsPerSecond } = this.#options;
     if (this.#tokens >= 1 || urgent) {
       this.#tokens = Math.max(this.#tokens - 1, -maxReportsPerSecond);
       return undefined;
     }
     const now = this.#clock.monotonic();
-    const turn = Math.max(this.#backlogUntil, now) + 1000 / maxReportsPerSecond;
-    this.#backlogUntil = Math.min(turn, now + longestWaitMs);
-    return Math.max(Math.ceil(this.#backlogUntil - now), shortestWaitMs);
+    const retryAt = Math.max(this.#backlogUntil, now) + 1000 / maxReportsPerSecond;
+    this.#backlogUntil = Math.min(retryAt, now + maxRetryDelayMs);
+    return Math.max(Math.ceil(this.#backlogUntil - now), minRetryDelayMs);
   }
 
-  #usualMs(nodes: number): number {
-    const usualMs = Math.max(this.#options.reportIntervalMs, (nodes * 1000) / this.#perSecond(nodes));
-    return Math.max(usualMs, Math.min(usualMs * this.#estimator.overloadFactor, longestForCrowdMs));
+  #intervalMs(nodes: number): number {
+    const intervalMs = Math.max(this.#options.reportIntervalMs, (nodes * 1000) / this.#perSecond(nodes));
+    return Math.max(intervalMs, Math.min(intervalMs * this.#estimator.overloadFactor, maxOverloadIntervalMs));
   }
 
-  /** How many reports are wanted in a second. */
+  /** The target number of reports per second. */
   #perSecond(nodes: number): number {
-    const taken = Math.max(this.#estimator.perSecond, (nodes * 1000) / longestForLoadMs);
-    return Math.min(this.#options.maxReportsPerSecond, taken);
+    const capacity = Math.max(this.#estimator.perSecond, (nodes * 1000) / maxLoadIntervalMs);
+    return Math.min(this.#options.maxReportsPerSecond, capacity);
   }
 
   #replyOf(ms: number): Reply {
     const nextReportMs = Math.ceil(ms);
     if (nextReportMs !== this.#last.nextReportMs) {
-      this.#last = { nextReportMs, leaseMs: Math.max(3 * nextReportMs, shortestLeaseMs) };
+      this.#last = { nextReportMs, leaseMs: Math.max(3 * nextReportMs, minLeaseMs) };
     }
     return this.#last;
   }
 
-  #fill(): void {
+  #refill(): void {
     const { maxReportsPerSecond } = this.#options;
     const now = this.#clock.monotonic();
     const gained = ((now - this.#filledAt) * maxReportsPerSecond) / 1000;

@@ -1,18 +1,18 @@
-// In which second each node is told to come again. A fleet that came at once is spread over a whole round by it; told one
-// and the same pace, it would come back as the wave that it was, for hours.
+// Assigns each node a second for its next report. If all nodes got the same interval, a fleet that arrived in one
+// burst would keep reporting in bursts for hours.
 
 import type { Clock } from '../../../shared/async/clock.js';
 
-/** How far ahead turns are given: seconds. Whoever comes later than that comes when it likes. */
+/** Reports that are due later than this are not scheduled. */
 const horizonSeconds = 3600;
 
 const secondMs = 1000;
 
 export class ReportScheduler {
   readonly #clock: Clock;
-  /** How many nodes were told to come in a second, by that second modulo the horizon. */
-  readonly #told = new Uint32Array(horizonSeconds);
-  /** The seconds before this one are over, and may be given anew. */
+  /** The number of reports scheduled for each second, indexed by the second modulo the horizon. */
+  readonly #scheduled = new Uint32Array(horizonSeconds);
+  /** Slots before this second have passed and can be reused. */
   #current: number;
 
   constructor(clock: Clock) {
@@ -21,28 +21,28 @@ export class ReportScheduler {
   }
 
   /**
-   * Gives a node the first second that has room, and is not before `soonestMs` from now nor after twice that.
+   * Reserves the first free slot between `minDelayMs` and twice that. Returns `minDelayMs` if all are full.
    *
-   * @param perSecond nodes that are wanted in one second
-   * @returns milliseconds from now
+   * @param perSecond the capacity of a one-second slot
+   * @returns the delay in milliseconds
    */
-  schedule(soonestMs: number, perSecond: number): number {
-    this.#moveOn();
-    const soonest = Math.floor((this.#clock.monotonic() + soonestMs) / secondMs);
-    const end = Math.min(soonest + soonestMs / secondMs, this.#current + horizonSeconds);
-    for (let second = soonest; second < end; second++) {
-      const told = this.#told[second % horizonSeconds] ?? 0;
-      if (told >= perSecond) continue;
-      this.#told[second % horizonSeconds] = told + 1;
-      return soonestMs + (second - soonest) * secondMs;
+  schedule(minDelayMs: number, perSecond: number): number {
+    this.#advance();
+    const first = Math.floor((this.#clock.monotonic() + minDelayMs) / secondMs);
+    const end = Math.min(first + minDelayMs / secondMs, this.#current + horizonSeconds);
+    for (let second = first; second < end; second++) {
+      const scheduled = this.#scheduled[second % horizonSeconds] ?? 0;
+      if (scheduled >= perSecond) continue;
+      this.#scheduled[second % horizonSeconds] = scheduled + 1;
+      return minDelayMs + (second - first) * secondMs;
     }
-    return soonestMs;
+    return minDelayMs;
   }
 
-  #moveOn(): void {
+  #advance(): void {
     const now = Math.floor(this.#clock.monotonic() / secondMs);
-    if (now - this.#current >= horizonSeconds) this.#told.fill(0);
-    else for (; this.#current < now; this.#current++) this.#told[this.#current % horizonSeconds] = 0;
+    if (now - this.#current >= horizonSeconds) this.#scheduled.fill(0);
+    else for (; this.#current < now; this.#current++) this.#scheduled[this.#current % horizonSeconds] = 0;
     this.#current = now;
   }
 }

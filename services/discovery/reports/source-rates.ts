@@ -1,12 +1,11 @@
-// How many reports one source may send in a second, and what a source is.
+// A fixed-window rate limit on the reports from each source address.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { isIpv6, parseIp } from '../../../shared/net/addresses.js';
 
 const windowMs = 1000;
 
-/** The longest that a source is told to wait: windows. */
-const longestWait = 60;
+const maxRetryWindows = 60;
 
 export class SourceRateLimiter {
   readonly #clock: Clock;
@@ -14,7 +13,7 @@ export class SourceRateLimiter {
   #counts = new Map<string, number>();
   #windowEnds: number;
 
-  /** @param limit reports per second; 0: no limit */
+  /** @param limit reports per second; 0 means no limit */
   constructor(clock: Clock, limit: number) {
     this.#clock = clock;
     this.#limit = limit;
@@ -22,9 +21,9 @@ export class SourceRateLimiter {
   }
 
   /**
-   * Counts a report of a source.
+   * Counts a report from a source.
    *
-   * @returns undefined where it is within the rate; else the milliseconds after which it may come again
+   * @returns undefined if the report is within the limit; otherwise a retry delay in milliseconds
    */
   admit(origin: string): number | undefined {
     if (this.#limit === 0) return undefined;
@@ -37,11 +36,14 @@ export class SourceRateLimiter {
     this.#counts.set(origin, count);
     return count <= this.#limit
       ? undefined
-      : windowMs * Math.min(Math.ceil(count / this.#limit), longestWait);
+      : windowMs * Math.min(Math.ceil(count / this.#limit), maxRetryWindows);
   }
 }
 
-/** Whom a peer is counted to: its IP address, or the /64 network of an IPv6 address, which one machine fills. */
+/**
+ * Returns the key for per-source limits: the IPv4 address, or the /64 for IPv6, because one machine can use a
+ * whole /64.
+ */
 export function originOf(ip: string): string {
   if (!isIpv6(ip)) return ip;
   const groups = parseIp(ip)?.toNormalizedString().split(':') ?? [];

@@ -1,4 +1,4 @@
-// The key that nodes' provisioning tokens are verified with, as it is configured.
+// Creates the provisioning token verifier from the jwt_verify_cert setting.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { ConfigError } from '../../../shared/config-error.js';
@@ -7,14 +7,14 @@ import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
 
-/** Tokens that are remembered: a fleet shares one, or a few. */
-const keptTokens = 10_000;
+/** A fleet normally shares one token, or a few. */
+const tokenCacheSize = 10_000;
 
 /**
- * Opens what `jwt_verify_cert` names; a file that changes is read again within a second.
+ * Loads the verification key. A key file that changes is reloaded within a second.
  *
- * @returns undefined where tokens are not verified
- * @throws ConfigError where it is no key to verify with
+ * @returns undefined if jwt_verify_cert is not set
+ * @throws ConfigError if the key cannot be used
  */
 export async function openTokens(
   setting: string | undefined,
@@ -22,9 +22,10 @@ export async function openTokens(
 ): Promise<TokenVerifier | undefined> {
   if (setting === undefined) return undefined;
   try {
-    const warn = (message: string) => log.warn(`jwt_verify_cert: ${message}`);
+    const warn = (message: string) =>
+      log.warn({ event: 'verification_key_invalid' }, `jwt_verify_cert: ${message}`);
     const source = await VerificationKeySource.open(setting, { clock, warn });
-    return new TokenVerifier(() => source.current(), keptTokens);
+    return new TokenVerifier(() => source.current(), tokenCacheSize);
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     const problem = { path: 'jwt_verify_cert', message: error.message };

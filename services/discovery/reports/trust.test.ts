@@ -6,7 +6,7 @@ import { TrustError } from '../../../shared/trust/trust-error.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { type Envelope, ReportTrust } from './trust.js';
 
-const report = Buffer.from('what a node says');
+const report = Buffer.from('report content');
 const none: Buffer = Buffer.of();
 const sentinel = 'eyJhbGciOiJFZERTQSJ9.the-token.of-the-site';
 
@@ -23,7 +23,7 @@ beforeAll(async () => {
   signature = signReport(report, createPrivateKey(issued.keyPem));
 });
 
-/** Tokens of which one is good, until it expires. */
+/** A verifier that accepts one token until it expires. */
 const tokens = {
   verify: async (token: string, now: number) => {
     if (token !== sentinel) throw new TrustError('SIGNATURE', 'it is signed by another key');
@@ -36,7 +36,7 @@ function trust(options: { readonly certificateNeeded?: boolean; readonly tokens?
   const clock = new FakeClock();
   const checked = new ReportTrust({
     clock,
-    mostBoots: 10,
+    maxBoots: 10,
     certificateNeeded: true,
     tokens: undefined,
     ...options,
@@ -47,7 +47,7 @@ function trust(options: { readonly certificateNeeded?: boolean; readonly tokens?
 }
 
 describe('a report', () => {
-  it('signed by the key of its certificate is from the boot of that certificate', async () => {
+  it('with a valid signature is attributed to its certificate', async () => {
     expect(await trust().check()).toEqual({
       kind: 'TRUSTED',
       certificateSha256: certificateSha256(certificate),
@@ -58,13 +58,13 @@ describe('a report', () => {
     ['with neither certificate nor signature', () => ({ certificate: none, signature: none })],
     ['without a signature', () => ({ signature: none })],
     ['without a certificate', () => ({ certificate: none })],
-    ['whose bytes are others', () => ({ report: Buffer.from('what somebody else says') })],
-    ['whose certificate is none', () => ({ certificate: Buffer.from('junk') })],
+    ['with altered content', () => ({ report: Buffer.from('altered content') })],
+    ['with a malformed certificate', () => ({ certificate: Buffer.from('junk') })],
     [
-      'with something after its certificate',
+      'with trailing bytes after its certificate',
       () => ({ certificate: Buffer.concat([certificate, none, report]) }),
     ],
-    ['whose signature is another', () => ({ signature: Buffer.alloc(signature.length, 7) })],
+    ['with a wrong signature', () => ({ signature: Buffer.alloc(signature.length, 7) })],
     [
       'signed by another key',
       () => ({ signature: signReport(report, generateKeyPairSync('ed25519').privateKey) }),
@@ -74,7 +74,7 @@ describe('a report', () => {
     expect(outcome).toMatchObject({ kind: 'REFUSED', reason: 'SIGNATURE_INVALID' });
   });
 
-  it('needs no certificate without encryption; one that it has is verified all the same', async () => {
+  it('needs no certificate in insecure mode, but is verified if it has one', async () => {
     const { check } = trust({ certificateNeeded: false });
     const bare = { certificate: none, signature: none };
     expect(await check(bare)).toEqual({ kind: 'TRUSTED', certificateSha256: '' });
@@ -85,7 +85,7 @@ describe('a report', () => {
 });
 
 describe('the token of a report', () => {
-  it('is looked at where tokens are checked, also without encryption', async () => {
+  it('is verified if a key is configured, even in insecure mode', async () => {
     const { check } = trust({ tokens, certificateNeeded: false });
     const bare = { certificate: none, signature: none };
     const good = { kind: 'TRUSTED' };
@@ -97,19 +97,19 @@ describe('the token of a report', () => {
 
   it.each([
     [[], /without a provisioning token/],
-    [[sentinel], /the word Bearer/],
-    [['Bearer '], /the word Bearer/],
-    [[`Basic ${sentinel}`], /the word Bearer/],
-    [[`Bearer ${sentinel}`, `Bearer ${sentinel}`], /must be one/],
-    [[`Bearer ${sentinel} more`], /the word Bearer/],
+    [[sentinel], /"Bearer TOKEN"/],
+    [['Bearer '], /"Bearer TOKEN"/],
+    [[`Basic ${sentinel}`], /"Bearer TOKEN"/],
+    [[`Bearer ${sentinel}`, `Bearer ${sentinel}`], /expected one/],
+    [[`Bearer ${sentinel} more`], /"Bearer TOKEN"/],
     [[`Bearer x${sentinel}`], /it is signed by another key/],
-  ])('is refused where it is %j; the message says why, and never the token', async (authorization, why) => {
+  ])('is refused for %j, with a message that does not contain the token', async (authorization, why) => {
     const outcome = await trust({ tokens }).check({ authorization });
     expect(outcome).toMatchObject({ reason: 'TOKEN_INVALID', message: expect.stringMatching(why) });
     expect(JSON.stringify(outcome)).not.toContain(sentinel);
   });
 
-  it('is good for as long as it says', async () => {
+  it('is refused after it expires', async () => {
     const { clock, check } = trust({ tokens });
     await clock.advance(3_700_000);
     expect(await check({ authorization: [`Bearer ${sentinel}`] })).toMatchObject({
@@ -117,7 +117,7 @@ describe('the token of a report', () => {
     });
   });
 
-  it('is not looked at where the signature is wrong', async () => {
+  it('is not checked if the signature is invalid', async () => {
     const outcome = await trust({ tokens }).check({ signature: none, authorization: [] });
     expect(outcome).toMatchObject({ reason: 'SIGNATURE_INVALID' });
   });

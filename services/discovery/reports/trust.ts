@@ -1,5 +1,4 @@
-// Whether a report may be believed: that it was signed by the boot that it comes with, and that it came with a
-// provisioning token of the site (design, section 4). What the report says is not looked at here.
+// Authenticates a report by its boot's signature and its provisioning token, without parsing its content.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { BootKeyCache } from '../../../shared/trust/boot-keys.js';
@@ -8,7 +7,7 @@ import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { Refused } from '../model/announcement.js';
 
-/** What a node sent, and the values of the `authorization` that came with it. */
+/** A signed report and the values of its `authorization` metadata. */
 export interface Envelope {
   readonly report: Uint8Array;
   /** DER; empty without one. */
@@ -27,11 +26,11 @@ export type Trusted =
 
 export interface ReportTrustOptions {
   readonly clock: Clock;
-  /** How many may report at a time. */
-  readonly mostBoots: number;
-  /** Whether a report without a certificate is refused. One that has a certificate is verified in any case. */
+  /** The size of the cache of boot keys. */
+  readonly maxBoots: number;
+  /** If true, a report without a certificate is refused. A report that has one is always verified. */
   readonly certificateNeeded: boolean;
-  /** Undefined where tokens are not verified. */
+  /** Undefined if tokens are not verified. */
   readonly tokens: Pick<TokenVerifier, 'verify'> | undefined;
 }
 
@@ -41,7 +40,7 @@ export class ReportTrust {
 
   constructor(options: ReportTrustOptions) {
     this.#options = options;
-    this.#keys = new BootKeyCache(options.clock, options.mostBoots);
+    this.#keys = new BootKeyCache(options.clock, options.maxBoots);
   }
 
   async check(envelope: Envelope): Promise<Trusted> {
@@ -50,7 +49,7 @@ export class ReportTrust {
       await this.#checkToken(envelope.authorization);
       if (sender === undefined) return { kind: 'TRUSTED', certificateSha256: '' };
       const { certificateSha256, key } = sender;
-      // Only now: anybody can make a certificate and sign with it.
+      // Cache the key only after the token check, because any client can sign with a certificate of its own.
       this.#keys.use(certificateSha256, key);
       return { kind: 'TRUSTED', certificateSha256 };
     } catch (error) {
@@ -59,7 +58,7 @@ export class ReportTrust {
     }
   }
 
-  /** @returns undefined where it is not signed, and need not be */
+  /** Returns undefined if the report is unsigned and that is allowed. */
   #signedBy({ report, certificate, signature }: Envelope): Sender | undefined {
     if (certificate.length === 0 && signature.length === 0) {
       if (!this.#options.certificateNeeded) return undefined;
@@ -86,7 +85,7 @@ export class ReportTrust {
 }
 
 const unsigned =
-  'tls.mode of discovery is required: a report must come with the certificate of its boot and be signed by its key';
+  'the report is unsigned, but tls.mode of discovery is required; send the boot certificate and a signature';
 
 function bearerOf(authorization: readonly string[]): string {
   const [only, ...more] = authorization;
@@ -95,8 +94,8 @@ function bearerOf(authorization: readonly string[]): string {
   throw new RefusedError(
     'TOKEN_INVALID',
     only === undefined
-      ? 'the report came without a provisioning token, which discovery demands (jwt_verify_cert)'
-      : 'the authorization must be one: the word Bearer and a provisioning token',
+      ? 'the report was sent without a provisioning token, which discovery requires (jwt_verify_cert)'
+      : 'expected one authorization value of the form "Bearer TOKEN"',
   );
 }
 

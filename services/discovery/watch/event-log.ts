@@ -1,9 +1,9 @@
-// The events of this process, newest last, as many as the ring holds.
+// An in-memory ring buffer of this process's node events.
 
 import { EventEmitter, once } from 'node:events';
 import type { NodeEvent } from '../model/node-event.js';
 
-/** A place in the events of one discovery process. */
+/** A cursor into the events of one discovery process. */
 export interface Position {
   readonly epoch: string;
   readonly revision: number;
@@ -18,7 +18,7 @@ export class OutOfRangeError extends Error {
 }
 
 export class EventLog {
-  /** Names this process's events: revisions mean nothing without it. */
+  /** Identifies this process's log. Revisions are comparable only within one epoch. */
   readonly epoch: string;
   readonly #capacity: number;
   /** Revision `r` is at index `(r - 1) % capacity`. */
@@ -27,7 +27,7 @@ export class EventLog {
   #wakeScheduled = false;
   #last = 0;
 
-  /** @param capacity events that are kept */
+  /** @param capacity the number of events to retain */
   constructor(epoch: string, capacity: number) {
     this.epoch = epoch;
     this.#capacity = capacity;
@@ -45,12 +45,12 @@ export class EventLog {
     });
   }
 
-  /** Revision of the newest event; 0 where there is none yet. */
+  /** The revision of the newest event, or 0 if there is none. */
   get last(): number {
     return this.#last;
   }
 
-  /** Whether everything that followed a position is still there. */
+  /** Returns true if all events after the position are still in the buffer. */
   holds(position: Position): boolean {
     const { epoch, revision } = position;
     return epoch === this.epoch && this.#canReadAfter(revision);

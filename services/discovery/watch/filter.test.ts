@@ -3,12 +3,12 @@ import { everyNode, matches, newFilter } from './filter.js';
 
 const node = { component: 'provision_mode_server', labels: { rack: 'r1', room: 'a' } };
 
-test('an empty filter lets everything through', () => {
+test('an empty filter matches every node', () => {
   expect(matches(everyNode, node)).toBe(true);
   expect(matches(newFilter([], {}), { component: 'x', labels: {} })).toBe(true);
 });
 
-test('one of the components must match; an empty one stands for the usual one', () => {
+test('one component must match, and an empty string means the default component', () => {
   expect(matches(newFilter(['other', 'provision_mode_server'], {}), node)).toBe(true);
   expect(matches(newFilter([''], {}), node)).toBe(true);
   expect(matches(newFilter(['other'], {}), node)).toBe(false);

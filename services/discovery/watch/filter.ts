@@ -1,18 +1,18 @@
-// Which nodes a consumer wants to hear of.
+// Filters nodes by component and labels.
 
 import { defaultComponent, type Labels, type Node } from '../model/node.js';
 
 export interface NodeFilter {
-  /** Of which one must match; empty: all do. */
+  /** The node's component must be one of these. An empty set matches all. */
   readonly components: ReadonlySet<string>;
-  /** All must be there with these values. */
+  /** The node must have all of these labels with these values. */
   readonly labels: readonly (readonly [name: string, value: string])[];
 }
 
-/** Lets everything through. */
+/** Matches every node. */
 export const everyNode: NodeFilter = { components: new Set(), labels: [] };
 
-/** @param components an empty one stands for the component of a node that names none */
+/** @param components an empty string means the default component */
 export function newFilter(components: readonly string[], labels: Labels): NodeFilter {
   return {
     components: new Set(components.map((component) => (component === '' ? defaultComponent : component))),
@@ -20,7 +20,7 @@ export function newFilter(components: readonly string[], labels: Labels): NodeFi
   };
 }
 
-/** Whether the filter lets the node through. */
+/** Returns true if the node matches the filter. */
 export function matches(filter: NodeFilter, node: Pick<Node, 'component' | 'labels'>): boolean {
   if (filter.components.size > 0 && !filter.components.has(node.component)) return false;
   return filter.labels.every(

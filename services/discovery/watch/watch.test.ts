@@ -11,7 +11,7 @@ afterEach(() => {
   for (const stop of stops.splice(0)) stop.abort(new Error('test over'));
 });
 
-/** A registry whose events go into a log that keeps `capacity` of them. */
+/** Sets up a registry whose events go to a log of the given capacity. */
 function setUp(capacity = 1000) {
   const log = new EventLog('epoch-1', capacity);
   const bench = new RegistryBench({ tell: (event) => log.append(event) });
@@ -45,7 +45,7 @@ class Watcher {
     }).catch((error: unknown) => error);
   }
 
-  /** Reads no more than what is under way. */
+  /** Stops reading after the next item. */
   pause(): void {
     this.#pausing = true;
   }
@@ -55,8 +55,8 @@ class Watcher {
     this.#paused?.();
   }
 
-  /** What was received since this was last asked. */
-  told(): string[] {
+  /** Returns the items received since the last call. */
+  received(): string[] {
     return this.items.splice(0).map((item) => {
       if (item.kind === 'SYNCED') return `SYNCED ${item.revision}`;
       return `${item.event.type} ${item.event.node.identity} ${item.revision}`;
@@ -64,7 +64,7 @@ class Watcher {
   }
 }
 
-/** A node that starts and stops: two events, after which it is not there. */
+/** Starts and shuts down a node, which emits two events. */
 function comeAndGo({ bench }: ReturnType<typeof setUp>, name: string): void {
   const node = bench.boot(name, '10.0.0.3:1');
   bench.report(node, 'STARTUP');
@@ -72,26 +72,26 @@ function comeAndGo({ bench }: ReturnType<typeof setUp>, name: string): void {
 }
 
 describe('a watch', () => {
-  it('begins with who is there and who came up configured, and goes on with what happens', async () => {
+  it('sends a snapshot of live and provisioned nodes, then live events', async () => {
     const set = setUp();
     set.bench.report(set.bench.boot('a', '10.0.0.1:1'), 'STARTUP');
     set.bench.report(set.bench.boot('b', '10.0.0.2:1'), 'PROVISIONED');
     comeAndGo(set, 'c');
     const watcher = new Watcher(set);
     await settle();
-    expect(watcher.told()).toEqual(['PROVISIONED b 4', 'SIGHTED a 4', 'SYNCED 4']);
+    expect(watcher.received()).toEqual(['PROVISIONED b 4', 'SIGHTED a 4', 'SYNCED 4']);
     set.bench.report(set.bench.boot('d', '10.0.0.4:1'), 'STARTUP');
     await settle();
-    expect(watcher.told()).toEqual(['STARTUP d 5']);
+    expect(watcher.received()).toEqual(['STARTUP d 5']);
   });
 
-  it('of nobody is complete at once', async () => {
+  it('of an empty registry is synced at once', async () => {
     const watcher = new Watcher(setUp());
     await settle();
-    expect(watcher.told()).toEqual(['SYNCED 0']);
+    expect(watcher.received()).toEqual(['SYNCED 0']);
   });
 
-  it('that wants none of many nodes lets others have their turn while it looks at them', async () => {
+  it('yields to the event loop while scanning many nodes that do not match', async () => {
     const set = setUp(2_000);
     for (let index = 0; index < 1_100; index++) {
       set.bench.report(set.bench.boot(`n${index}`, `10.0.${index >> 8}.${index & 255}:1`), 'STARTUP');
@@ -103,25 +103,25 @@ describe('a watch', () => {
       await new Promise((resolve) => setImmediate(resolve));
     }
     expect(turns.length).toBeGreaterThan(1);
-    expect(watcher.told()).toEqual(['SYNCED 1100']);
+    expect(watcher.received()).toEqual(['SYNCED 1100']);
     const gone = new Watcher(set, { filter: newFilter(['another'], {}) });
     gone.stop.abort(new Error('gone'));
     expect(await gone.ended).toMatchObject({ message: 'gone' });
     expect(gone.items).toEqual([]);
   });
 
-  it('misses nothing of what happens during its snapshot', async () => {
+  it('delivers events that occur during its snapshot', async () => {
     const set = setUp();
     const nodes = ['a', 'b', 'c'].map((name, index) => set.bench.boot(name, `10.0.0.${index}:1`));
     for (const node of nodes) set.bench.report(node, 'STARTUP');
     const watcher = new Watcher(set, { paused: true });
     await settle();
-    expect(watcher.told()).toEqual(['SIGHTED a 3']);
+    expect(watcher.received()).toEqual(['SIGHTED a 3']);
     for (const node of nodes.slice(0, 2)) set.bench.report(node, 'SHUTDOWN');
     set.bench.report(set.bench.boot('d', '10.0.0.9:1'), 'STARTUP');
     watcher.resume();
     await settle();
-    expect(watcher.told()).toEqual([
+    expect(watcher.received()).toEqual([
       'SIGHTED c 3',
       'SIGHTED d 3',
       'SYNCED 3',
@@ -131,31 +131,31 @@ describe('a watch', () => {
     ]);
   });
 
-  it('that resumes gets only what it missed', async () => {
+  it('that resumes gets only the events that it missed', async () => {
     const set = setUp();
     for (const name of ['a', 'b', 'c']) set.bench.report(set.bench.boot(name, `10.0.0.1:1`), 'STARTUP');
     const watcher = new Watcher(set, { resume: { epoch: 'epoch-1', revision: 1 } });
     await settle();
-    expect(watcher.told()).toEqual(['STARTUP b 2', 'STARTUP c 3', 'SYNCED 3']);
+    expect(watcher.received()).toEqual(['STARTUP b 2', 'STARTUP c 3', 'SYNCED 3']);
     const upToDate = new Watcher(set, { resume: { epoch: 'epoch-1', revision: 3 } });
     await settle();
-    expect(upToDate.told()).toEqual(['SYNCED 3']);
+    expect(upToDate.received()).toEqual(['SYNCED 3']);
   });
 
   it.each([
-    ['of another process', { epoch: 'epoch-0', revision: 3 }],
-    ['that is too long ago', { epoch: 'epoch-1', revision: 0 }],
-    ['that is not reached yet', { epoch: 'epoch-1', revision: 4 }],
-    ['that is none', { epoch: 'epoch-1', revision: Number.NaN }],
-  ])('that resumes from a place %s gets a snapshot', async (_, resume) => {
+    ['in another epoch', { epoch: 'epoch-0', revision: 3 }],
+    ['that was overwritten', { epoch: 'epoch-1', revision: 0 }],
+    ['in the future', { epoch: 'epoch-1', revision: 4 }],
+    ['that is not a number', { epoch: 'epoch-1', revision: Number.NaN }],
+  ])('that resumes from a position %s gets a snapshot', async (_, resume) => {
     const set = setUp(2);
     for (const name of ['a', 'b', 'c']) set.bench.report(set.bench.boot(name, `10.0.0.1:1`), 'STARTUP');
     const watcher = new Watcher(set, { resume });
     await settle();
-    expect(watcher.told()).toEqual(['SIGHTED a 3', 'SIGHTED b 3', 'SIGHTED c 3', 'SYNCED 3']);
+    expect(watcher.received()).toEqual(['SIGHTED a 3', 'SIGHTED b 3', 'SIGHTED c 3', 'SYNCED 3']);
   });
 
-  it('that reads too slowly for its snapshot gets another in the same stream', async () => {
+  it('that is overtaken during its snapshot gets another on the same stream', async () => {
     const set = setUp(10);
     const nodes = ['a', 'b'].map((name, index) => set.bench.boot(name, `10.0.0.${index}:1`));
     for (const node of nodes) set.bench.report(node, 'STARTUP');
@@ -165,7 +165,7 @@ describe('a watch', () => {
     watcher.resume();
     await settle();
     const last = set.log.last;
-    expect(watcher.told()).toEqual([
+    expect(watcher.received()).toEqual([
       'SIGHTED a 2',
       'SIGHTED b 2',
       `SIGHTED a ${last}`,
@@ -174,7 +174,7 @@ describe('a watch', () => {
     ]);
   });
 
-  it('that was in step and then reads too slowly ends, so that it begins anew', async () => {
+  it('fails if it is overtaken after it was synced', async () => {
     const set = setUp(10);
     const watcher = new Watcher(set);
     set.bench.report(set.bench.boot('a', '10.0.0.1:1'), 'STARTUP');
@@ -188,7 +188,7 @@ describe('a watch', () => {
     expect(await watcher.ended).toBeInstanceOf(OvertakenError);
   });
 
-  it('with a filter hears of those nodes only, and is in step all the same', async () => {
+  it('with a filter gets only matching nodes, and is still synced', async () => {
     const set = setUp();
     const filter = newFilter([], { rack: 'r1' });
     const mine = set.bench.boot('mine', '10.0.0.1:1');
@@ -198,14 +198,14 @@ describe('a watch', () => {
     const watcher = new Watcher(set, { filter });
     const resumed = new Watcher(set, { filter, resume: { epoch: 'epoch-1', revision: 0 } });
     await settle();
-    expect(watcher.told()).toEqual(['SIGHTED mine 3', 'SYNCED 3']);
-    expect(resumed.told()).toEqual(['STARTUP mine 2', 'SYNCED 3']);
+    expect(watcher.received()).toEqual(['SIGHTED mine 3', 'SYNCED 3']);
+    expect(resumed.received()).toEqual(['STARTUP mine 2', 'SYNCED 3']);
     set.bench.report(mine, 'SHUTDOWN', { labels: { rack: 'r1' } });
     await settle();
-    expect(watcher.told()).toEqual(['SHUTDOWN mine 4']);
+    expect(watcher.received()).toEqual(['SHUTDOWN mine 4']);
   });
 
-  it('ends with the reason that it is stopped for', async () => {
+  it('rejects with the abort reason', async () => {
     const watcher = new Watcher(setUp());
     await settle();
     watcher.stop.abort(new Error('stopping'));

@@ -1,7 +1,8 @@
-// What one watcher is told: who is there, that this was all, and from then on what happens. A watcher that was
-// away gets only what it missed. One that reads so slowly that the ring overtakes it gets a new snapshot: in the
-// same stream before it was in step; after that the stream ends, for in a second snapshot it could not tell
-// from which place to resume. Nothing is ever left out silently (design, section 4).
+// Streams a snapshot, a SYNCED marker and then live events to one watcher. A resuming watcher gets only the events
+// that it missed.
+// Events are never dropped silently. If the ring buffer overtakes a watcher before SYNCED, it gets a new snapshot
+// on the same stream. After SYNCED the stream fails, because a second snapshot would make the resume position
+// ambiguous.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { NodeEvent } from '../model/node-event.js';
@@ -9,18 +10,18 @@ import { type Lease, nodeOf } from '../registry/lease.js';
 import { type EventLog, OutOfRangeError, type Position } from './event-log.js';
 import { matches, type NodeFilter } from './filter.js';
 
-/** Where snapshots are taken. What it gives may be walked slowly, while it changes. */
+/** The state that a snapshot is built from. It must be safe to iterate while it changes. */
 export interface SnapshotSource {
   live(): Iterable<Lease>;
   provisionedEvents(): Iterable<NodeEvent>;
 }
 
 export type WatchItem =
-  /** An event of the log. */
+  /** An event from the log. */
   | { readonly kind: 'EVENT'; readonly revision: number; readonly event: NodeEvent }
-  /** A part of the snapshot that was begun at `revision`. */
+  /** An entry of the snapshot that started at `revision`. */
   | { readonly kind: 'SNAPSHOT'; readonly revision: number; readonly event: NodeEvent }
-  /** The snapshot, or what was missed, is complete; on from `revision` the watcher is told what happens. */
+  /** The snapshot or the replay is complete. Live events follow from `revision`. */
   | { readonly kind: 'SYNCED'; readonly revision: number };
 
 export interface WatchOptions {
@@ -29,66 +30,66 @@ export interface WatchOptions {
   readonly snapshotSource: SnapshotSource;
   readonly filter: NodeFilter;
   readonly resume: Position | undefined;
-  /** Resolves when the watcher can take more. */
+  /** Resolves when the watcher is ready for the next item. */
   readonly send: (item: WatchItem) => Promise<void>;
   readonly signal: AbortSignal;
 }
 
-/** Nodes that a snapshot looks at before others have their turn. */
-const mostAtOnce = 500;
+/** A snapshot yields to the event loop after scanning this many nodes. */
+const scanBatchSize = 500;
 
-/** The ring went on beyond what a watcher that was in step had read. */
+/** The ring buffer overwrote events that a synced watcher had not read yet. */
 export class OvertakenError extends Error {
   override readonly name = 'OvertakenError';
 }
 
 /**
- * Goes on until the signal is aborted.
+ * Runs until the signal is aborted.
  *
- * @throws OvertakenError where the watcher reads too slowly; the signal's reason; what `send` throws
+ * @throws OvertakenError if the watcher reads too slowly; the signal's reason; any error from `send`
  */
 export async function watch(options: WatchOptions): Promise<never> {
   const { log, resume } = options;
-  let inStep = false;
+  let isSynced = false;
   const send = async (item: WatchItem) => {
     await options.send(item);
-    if (item.kind === 'SYNCED') inStep = true;
+    if (item.kind === 'SYNCED') isSynced = true;
   };
   const watcher = { ...options, send };
-  let missed = resume !== undefined && log.holds(resume) ? resume.revision : undefined;
+  let resumeFrom = resume !== undefined && log.holds(resume) ? resume.revision : undefined;
   for (;;) {
     try {
-      const from = missed ?? (await sendSnapshot(watcher));
-      await follow(watcher, from, missed === undefined ? from : log.last);
+      const from = resumeFrom ?? (await sendSnapshot(watcher));
+      await follow(watcher, from, resumeFrom === undefined ? from : log.last);
     } catch (error) {
       if (!(error instanceof OutOfRangeError)) throw error;
-      if (inStep) throw new OvertakenError('the watch was overtaken', { cause: error });
-      missed = undefined;
+      if (isSynced) throw new OvertakenError('the watch fell behind the event buffer', { cause: error });
+      resumeFrom = undefined;
     }
   }
 }
 
 /**
- * What changes while the snapshot is sent may or may not be in it, and is told after it in any case: hence the
- * revision is taken first.
+ * Sends a snapshot. The revision is read first, so changes made during the snapshot are always sent after it,
+ * whether or not the snapshot also includes them.
  *
- * @returns the revision from which to follow
+ * @returns the revision from which to follow the log
  */
 async function sendSnapshot(options: WatchOptions): Promise<number> {
   const { clock, log, snapshotSource, filter, send, signal } = options;
   const revision = log.last;
-  let looked = 0;
-  // Where hardly anything matches, there is hardly anything to wait for.
-  const look = async () => {
-    looked += 1;
-    if (looked % mostAtOnce === 0) await othersTurn(signal);
+  let scanned = 0;
+  // If few nodes match the filter, `send` is rarely called and the scan would block the event loop.
+  const countScanned = async () => {
+    scanned += 1;
+    if (scanned % scanBatchSize === 0) await yieldToEventLoop(signal);
   };
   for (const event of snapshotSource.provisionedEvents()) {
-    await look();
+    await countScanned();
     if (matches(filter, event.node)) await send({ kind: 'SNAPSHOT', revision, event });
   }
   for (const lease of snapshotSource.live()) {
-    await look();
+    await countScanned();
     if (!matches(filter, lease)) continue;
     const event = { type: 'SIGHTED', time: clock.now(), node: nodeOf(lease) } as const;
     await send({ kind: 'SNAPSHOT', revision, event });
@@ -97,12 +98,12 @@ async function sendSnapshot(options: WatchOptions): Promise<number> {
 }
 
 /** @throws the signal's reason */
-async function othersTurn(signal: AbortSignal): Promise<void> {
+async function yieldToEventLoop(signal: AbortSignal): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
   signal.throwIfAborted();
 }
 
-/** @param syncAt when everything up to this revision was sent, the watcher is told so */
+/** @param syncAt the revision after which SYNCED is sent */
 async function follow(
   { log, filter, send, signal }: WatchOptions,
   from: number,

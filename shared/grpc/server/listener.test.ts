@@ -29,19 +29,19 @@ test('a name is listened on at each of its addresses that this machine has, on o
 
 test('a name of other machines is refused, and so is one of whose addresses one is taken', async () => {
   await expect(listenOn(['192.0.2.1'])).rejects.toThrow(
-    'cannot listen on some.example:0: it is no address of this machine',
+    'cannot listen on some.example:0: the address does not belong to this machine',
   );
   const { port } = await listenOn(['127.0.0.3']);
   const second = listenOn(['127.0.0.2', '127.0.0.3'], port);
   await expect(second).rejects.toThrow(ListenError);
-  await expect(second).rejects.toThrow('another program listens there already');
+  await expect(second).rejects.toThrow('the address is already in use');
   await listenOn(['127.0.0.2'], port);
 });
 
 test('a name that does not resolve is refused', async () => {
   const lookup = () => Promise.reject(new Error('getaddrinfo ENOTFOUND some.example'));
   const opened = openListener({ host: 'some.example', port: 0 }, () => {}, log, lookup);
-  await expect(opened).rejects.toThrow('cannot listen on some.example:0: that name has no address');
+  await expect(opened).rejects.toThrow('cannot listen on some.example:0: the host name does not resolve');
 });
 
 test('closing waits for the connections that are there', async () => {
