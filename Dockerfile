@@ -1,9 +1,8 @@
-# One target per process: discovery, provisioner and mock-node, and cli, the slipway command, which is also on PATH in
-# the others. They share all layers but the last.
+# Builds four targets: discovery, provisioner, mock-node and cli. They share a base, so each has the slipway command.
 #
 #   docker build --target provisioner -t slipway-provisioner .
 #
-# The helper is yours: mount it, or make an image FROM slipway-provisioner with what it needs.
+# Mount your helper into the provisioner, or build an image FROM slipway-provisioner with the helper and its tools.
 
 FROM node:24-bookworm-slim AS dependencies
 WORKDIR /slipway
@@ -22,7 +21,7 @@ RUN npm run build
 FROM node:24-bookworm-slim AS runtime
 ENV NODE_ENV=production
 WORKDIR /slipway
-# Owned by the user that the services run as; a new volume that is mounted there is owned likewise.
+# A new volume mounted here inherits this owner, which is the user that the services run as.
 RUN install -d -o node -g node /var/lib/slipway
 COPY --from=dependencies /slipway/node_modules node_modules
 COPY package.json ./
@@ -54,7 +53,7 @@ ENTRYPOINT ["node", "dist/services/mock-node/main.js"]
 
 FROM runtime AS cli
 USER root
-# For the volumes of docker-compose.yml.
+# Mount points for the volumes in docker-compose.yml.
 RUN install -d -o node -g node -m 700 /trust/authority /trust/discovery /trust/provisioner /trust/nodes
 USER node
 ENTRYPOINT ["slipway"]

@@ -1,20 +1,21 @@
-# Discovery, the provisioner and a swarm of nodes that it provisions:
+# Runs discovery, the provisioner and five mock nodes:
 #
 #   docker compose up --build        (or docker-compose up --build)
 #
-# Everything is encrypted. Certificates, keys and the nodes' token are made at the first start, for this machine alone.
+# All gRPC traffic uses TLS. Development certificates, keys and the provisioning token are generated on first start.
 # To extract the operator's certificate for the slipway command (docs/reference/cli.md):
 #
 #   docker compose run -T --rm --no-deps --entrypoint sh certs -c 'cd certs && tar c ca.pem operator*' | tar x
 #
-# With metrics: docker-compose --profile observability up --build brings Prometheus (port 9090) and Grafana (port 3000),
-# with the alerts and the dashboard of deploy/. Their images come from where your Docker engine gets images.
+# To add Prometheus (port 9090) and Grafana (port 3000), with the alerts and dashboard from deploy/:
 #
-# Works with docker-compose 1.29 and with current Compose. Ports are published on this machine only; a
-# variable named in a port takes another one, and 0 any that is free.
+#   docker compose --profile observability up --build
+#
+# Works with docker-compose 1.29 and with current Compose. Ports are published on 127.0.0.1 only. To change a
+# port, set its variable; 0 selects any free port.
 
 services:
-  # Runs once at each start, and only makes what is missing.
+  # Runs on each start and generates any missing credentials.
   certs:
     build:
       context: .
@@ -47,7 +48,7 @@ services:
       <<: &settings
         SLIPWAY_SITE: compose
         SLIPWAY_TLS_CA: /etc/slipway/trust/ca.pem
-        # The public key of whoever signs the nodes' tokens.
+        # The public key that verifies provisioning tokens.
         SLIPWAY_JWT_VERIFY_CERT: /etc/slipway/trust/site.public
         SLIPWAY_SHUTDOWN_GRACE: 20s
       SLIPWAY_TLS_CERT: /etc/slipway/trust/discovery.pem
@@ -58,14 +59,14 @@ services:
       - "127.0.0.1:${DISCOVERY_NODES_PORT:-7410}:7410"
       - "127.0.0.1:${DISCOVERY_MONITOR_PORT:-7411}:7411"
       - "127.0.0.1:${DISCOVERY_PORT:-7412}:7412"
-    # Above SLIPWAY_SHUTDOWN_GRACE, so that what has begun can finish.
+    # Longer than SLIPWAY_SHUTDOWN_GRACE, so that work in progress can finish.
     stop_grace_period: 30s
     restart: unless-stopped
     ulimits: &limits
       nofile:
         soft: 16384
         hard: 16384
-    # Gives up a connection to a node that drops packets after 7 s instead of 2 min.
+    # Connecting to a node that drops packets times out after 7 s instead of 2 min.
     sysctls: &network
       net.ipv4.tcp_syn_retries: 2
 
@@ -83,17 +84,17 @@ services:
       SLIPWAY_TLS_CERT: /etc/slipway/trust/provisioner.pem
       SLIPWAY_TLS_KEY: /etc/slipway/trust/provisioner-key.pem
       SLIPWAY_DISCOVERY: discovery:7412
-      # Each node gets a token that this key signs.
+      # Each node gets a server token signed with this key.
       SLIPWAY_FEATURES_ED25519: "true"
       SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
-      # The secret in the nodes' token.
+      # The secret from the provisioning token.
       SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret
       SLIPWAY_HELPER: sh /etc/slipway/helpers/org-issuer.sh
       ORG_ISSUER_FILE: /etc/slipway/trust/site.public
     volumes:
       - provisioner-data:/var/lib/slipway
       - provisioner-trust:/etc/slipway/trust:ro
-      # Your own helper goes here.
+      # Mount your own helper here.
       - ./examples/helpers:/etc/slipway/helpers:ro
     ports:
       - "127.0.0.1:${PROVISIONER_PORT:-7420}:7420"
@@ -103,8 +104,8 @@ services:
     ulimits: *limits
     sysctls: *network
 
-  # Five nodes in one container, told apart by their ports. What they are configured with is kept in the
-  # container, so "up --force-recreate nodes" brings up unconfigured ones.
+  # Five nodes in one container, each on its own port. Their state is stored in the container, so
+  # "up --force-recreate nodes" resets them.
   nodes:
     build:
       context: .
@@ -142,7 +143,7 @@ services:
       - "127.0.0.1:${PROMETHEUS_PORT:-9090}:9090"
     restart: unless-stopped
 
-  # Whoever reaches the port may look; nobody can change anything.
+  # Allows anonymous, read-only access.
   grafana:
     image: grafana/grafana:12.1.1
     profiles: *observability
@@ -153,7 +154,7 @@ services:
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
       GF_AUTH_DISABLE_LOGIN_FORM: "true"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/slipway.json
-      # It asks nobody but Prometheus.
+      # Disables outbound requests, except to Prometheus.
       GF_ANALYTICS_REPORTING_ENABLED: "false"
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
       GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"
@@ -169,7 +170,7 @@ services:
 volumes:
   prometheus-data:
   provisioner-data:
-  # The CA's key, the certificates of operator and viewer, and everything that the others are given.
+  # The CA key, the operator and viewer certificates, and the originals of the files in the volumes below.
   authority:
   discovery-trust:
   provisioner-trust:

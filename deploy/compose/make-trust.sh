@@ -1,8 +1,7 @@
 #!/bin/sh
-# Makes what docker-compose.yml trusts: a development CA and certificates, the key that signs tokens, and the token
-# that nodes boot with. Each service is then given what it needs and no more, in a volume of its own: no node gets
-# to see the CA's key. What is there already is kept, so that starting again changes nothing; to have all of it made
-# anew, remove the volumes ("docker-compose down --volumes").
+# Generates the credentials for docker-compose.yml: a development CA, certificates, the token signing key and the
+# provisioning token. Each service gets only the files that it needs, in its own volume, so nodes never see the CA key.
+# Existing credentials are kept. To regenerate them, run "docker-compose down --volumes".
 
 set -eu
 umask 077
@@ -13,8 +12,8 @@ slipway certs dev certs
 [ -e provisioning.jwt ] ||
   slipway token provisioning provisioning.jwt --signing-key site.seed --ca certs/ca.pem --default --force
 
-# hand_out VOLUME FILE...: a file that is read meanwhile is there, old or new, at every moment.
-hand_out() {
+# distribute VOLUME FILE...: replaces each file atomically, because a running service may be reading it.
+distribute() {
   to=/trust/$1
   shift
   for file; do
@@ -22,7 +21,7 @@ hand_out() {
     mv "$to/.new" "$to/$(basename "$file")"
   done
 }
-hand_out discovery certs/ca.pem certs/discovery.pem certs/discovery-key.pem site.public
-hand_out provisioner certs/ca.pem certs/provisioner.pem certs/provisioner-key.pem site.public site.seed \
+distribute discovery certs/ca.pem certs/discovery.pem certs/discovery-key.pem site.public
+distribute provisioner certs/ca.pem certs/provisioner.pem certs/provisioner-key.pem site.public site.seed \
   provisioning.jwt.secret
-hand_out nodes provisioning.jwt
+distribute nodes provisioning.jwt

@@ -1,6 +1,5 @@
-// The images' health check: asks the gRPC health service of a listener on this machine for its state, which is
-// open to everybody. Whether the listener is encrypted is seen by trying: it is asked with TLS, then without.
-// Usage: node health.js PORT. Exits 0 where it says SERVING.
+// Container health check: calls the gRPC health service on a local port, which needs no client certificate.
+// Tries TLS first, then plaintext. Usage: node health.js PORT. Exits with 0 if the status is SERVING.
 
 import { Client, credentials } from '@grpc/grpc-js';
 
@@ -11,15 +10,15 @@ const encrypted = credentials.createSsl(null, null, null, { rejectUnauthorized: 
 const plain = credentials.createInsecure();
 
 try {
-  const status = await ask(encrypted).catch(() => ask(plain));
+  const status = await checkHealth(encrypted).catch(() => checkHealth(plain));
   process.exitCode = status === serving ? 0 : 1;
 } catch (error) {
   process.stderr.write(`${error.message}\n`);
   process.exitCode = 1;
 }
 
-// A HealthCheckRequest without a service is empty; of a HealthCheckResponse only field 1, the status, is set.
-function ask(channelCredentials) {
+// No protobuf library is needed: the request is empty, and the second byte of the response is the status.
+function checkHealth(channelCredentials) {
   const client = new Client(`127.0.0.1:${port}`, channelCredentials, { 'grpc.enable_http_proxy': 0 });
   return new Promise((resolve, reject) => {
     client.makeUnaryRequest(

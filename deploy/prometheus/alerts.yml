@@ -1,8 +1,10 @@
-# What somebody who runs a fleet wants to be told. Each alert says what is the case (summary), what to do
-# (description), and where the manual says more (manual). critical: no node is provisioned, or soon none will be.
-# warning: some are not. info: have a look on a working day.
+# Alerting rules. Each has a summary, a description with the next step, and a link to the manual.
 #
-# Counters are there at zero from the start, so that increase() sees the first event as well.
+#   critical  provisioning has stopped, or will stop soon
+#   warning   some nodes are not being provisioned
+#   info      investigate during working hours
+#
+# Counters start at zero, so increase() also sees the first event.
 
 groups:
   - name: slipway
@@ -13,10 +15,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.job }} at {{ $labels.instance }} does not answer"
+          summary: "{{ $labels.job }} at {{ $labels.instance }} is down"
           description: >-
-            See whether the process runs and what its log says last. If it runs, see that its monitor port can be
-            reached from Prometheus.
+            Check that the process is running, and read the end of its log. If it is running, check that Prometheus
+            can reach its monitor port.
           manual: docs/guides/operate.md#health-checks
 
       - alert: SlipwayAbsent
@@ -25,8 +27,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No provisioner, or no discovery service, is known to Prometheus
-          description: See that both are among the targets of Prometheus, and that they run.
+          summary: "Prometheus has no metrics from the provisioner or from discovery"
+          description: >-
+            Check that both services are running and are Prometheus targets.
           manual: docs/guides/operate.md#health-checks
 
       - alert: SlipwayNobodyWatchesDiscovery
@@ -35,10 +38,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "No provisioner watches the discovery service {{ $labels.instance }} of site {{ $labels.site }}"
+          summary: "No provisioner is watching discovery service {{ $labels.instance }} in site {{ $labels.site }}"
           description: >-
-            Its nodes are not provisioned. See that the provisioner runs and names this service in its setting
-            "discovery"; "slipway status" says why it does not watch.
+            Its nodes are not being provisioned. Check that the provisioner is running and lists this service in its
+            "discovery" setting. "slipway status" shows the connection error.
           manual: docs/guides/deploy.md#several-discovery-services
 
       - alert: SlipwayNoDiscovery
@@ -47,10 +50,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "The provisioner {{ $labels.instance }} of site {{ $labels.site }} watches no discovery service"
+          summary: "Provisioner {{ $labels.instance }} in site {{ $labels.site }} is not connected to discovery"
           description: >-
-            It hears of no node. "slipway status" says why; mostly discovery is down, cannot be reached, or refuses the
-            provisioner's certificate.
+            It cannot find new nodes. "slipway status" shows the error. Usually discovery is down, is unreachable or
+            rejects the provisioner's certificate.
           manual: docs/guides/operate.md#health-checks
 
       - alert: SlipwayPausedLong
@@ -59,9 +62,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The provisioner of site {{ $labels.site }} has been paused for four hours"
+          summary: "The provisioner in site {{ $labels.site }} has been paused for four hours"
           description: >-
-            "slipway status" says who paused it, when and why. If that is over, "slipway resume".
+            "slipway status" shows who paused it, when and why. Run "slipway resume" if the pause is no longer needed.
           manual: docs/guides/operate.md#pause-provisioning
 
       - alert: SlipwayQueueOld
@@ -72,11 +75,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A host of site {{ $labels.site }} has waited for {{ $value | humanizeDuration }}"
+          summary: "A host in site {{ $labels.site }} has been queued for {{ $value | humanizeDuration }}"
           description: >-
-            More nodes come than can be run. See on the dashboard what runs take their time with; raise
-            "workers" or "helper_concurrency", or make the helper faster. If runs wait for what signs tokens,
-            renew it.
+            Nodes arrive faster than they are provisioned. Find the slow step on the dashboard, then raise "workers"
+            or "helper_concurrency", or speed up the helper. If runs are waiting for token signing credentials, renew
+            them.
           manual: docs/guides/deploy.md#sizing
 
       - alert: SlipwayQueueFull
@@ -84,10 +87,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The queue of site {{ $labels.site }} is full: sightings of hosts were dropped"
+          summary: "The queue in site {{ $labels.site }} is full, and sightings were dropped"
           description: >-
-            They come again with the next cycle. If it goes on, raise "queue_limit", and see why the queue does not get
-            shorter.
+            Dropped hosts are sighted again in the next discovery cycle. If this continues, raise "queue_limit" and
+            check why the queue is not draining.
           manual: docs/guides/deploy.md#sizing
 
       - alert: SlipwayRunsFail
@@ -99,10 +102,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the runs of site {{ $labels.site }} fail"
+          summary: "{{ $value | humanizePercentage }} of runs in site {{ $labels.site }} are failing"
           description: >-
-            The dashboard shows the reasons, the manual says for each what to do; "slipway events --follow"
-            says which nodes.
+            The dashboard shows the failure reasons, and the manual has a remedy for each. "slipway events --follow"
+            shows the affected nodes.
           manual: docs/reference/outcomes-and-errors.md#failure-reasons
 
       - alert: SlipwayHostsBackOff
@@ -111,10 +114,10 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "Hosts of site {{ $labels.site }} have been backing off for three hours, {{ $value }} of them now"
+          summary: "Site {{ $labels.site }} has had hosts in backoff for three hours (currently {{ $value }})"
           description: >-
-            They fail again and again, or come back unprovisioned. "slipway hosts --state backing-off" lists them,
-            "slipway why ID" says of each what to do.
+            These hosts keep failing or returning unprovisioned. List them with "slipway hosts --state backing-off",
+            and run "slipway why ID" for the cause and remedy.
           manual: docs/guides/troubleshoot.md#a-node-is-stuck
 
       - alert: SlipwayNodesLoop
@@ -123,12 +126,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Nodes of site {{ $labels.site }} go round in a loop: {{ $labels.reason }}"
+          summary: "Nodes in site {{ $labels.site }} are in a provisioning loop: {{ $labels.reason }}"
           description: >-
-            A run leaves them as they were: the helper turns provisioning on again, the node loses its configuration, or
-            an upgrade has no effect. The manual says what to do, under the reason; "slipway hosts --state backing-off"
-            says which nodes. Those that are provisioned again and again without a failure are told by "slipway events
-            --type provision-loop".
+            Runs have no lasting effect: the helper re-enables provisioning, the node loses its configuration, or an
+            upgrade changes nothing. Look up the reason in the manual. "slipway hosts --state backing-off" lists the
+            nodes, and "slipway events --type provision-loop" lists those that loop without a failure.
           manual: docs/reference/outcomes-and-errors.md#failure-reasons
 
       - alert: SlipwayConfirmationsMissed
@@ -136,10 +138,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Nodes of site {{ $labels.site }} were configured and did not say that they came up"
+          summary: "Nodes in site {{ $labels.site }} were configured but did not confirm"
           description: >-
-            "slipway events --type confirmation-missed" says which. Where a node is up, see that it reaches
-            discovery; else look at its console.
+            "slipway events --type confirmation-missed" lists the nodes. If a node is up, check that it can reach
+            discovery. Otherwise check its console.
           manual: docs/guides/troubleshoot.md#a-node-is-stuck
 
       - alert: SlipwayActivationFails
@@ -158,11 +160,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The helper of site {{ $labels.site }} gives no usable answer: {{ $labels.reason }}"
+          summary: "The helper in site {{ $labels.site }} is failing: {{ $labels.reason }}"
           description: >-
-            "slipway events --type step-failed" has what it wrote to its standard error. Try it with "slipway helper
-            test", which touches no node. If it fails for every node no runs start until it works again: "slipway status"
-            says so.
+            "slipway events --type step-failed" shows its standard error. Reproduce the failure with "slipway helper
+            test", which changes no node. If it fails for every node, the circuit breaker stops new runs until it
+            recovers; see "slipway status".
           manual: docs/guides/write-a-helper.md#failures
 
       - alert: SlipwayCredentialExpires
@@ -174,7 +176,8 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.name }} of {{ $labels.job }} at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: Put a new one in the place of the old file; it is taken up without a restart.
+          description: >-
+            Replace the credential file. It is reloaded without a restart.
           manual: docs/guides/rotate-credentials.md#rotate-credentials
 
       - alert: SlipwayCredentialExpiresSoon
@@ -187,8 +190,8 @@ groups:
         annotations:
           summary: "{{ $labels.name }} of {{ $labels.job }} at {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: >-
-            Put a new one in the place of the old file now. Once it has expired connections are refused, or tokens are
-            not signed, and no node is provisioned.
+            Replace the credential file now. After it expires, connections are refused or tokens cannot be signed, and
+            provisioning stops.
           manual: docs/guides/rotate-credentials.md#rotate-credentials
 
       - alert: SlipwayEventsLost
@@ -196,10 +199,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Events of site {{ $labels.site }} could not be written to the event log"
+          summary: "Events in site {{ $labels.site }} could not be written to the event log"
           description: >-
-            Provisioning goes on, and subscribers are told which events they miss. "slipway status" has the
-            error; mostly the disk of "data_dir" is full.
+            Provisioning continues, and subscribers receive a gap message. "slipway status" shows the error. Usually
+            the disk that holds "data_dir" is full.
           manual: docs/guides/subscribe-to-events.md#gaps
 
       - alert: SlipwayReportsRefused
@@ -209,10 +212,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Discovery of site {{ $labels.site }} refuses reports of nodes: {{ $labels.reason }}"
+          summary: "Discovery in site {{ $labels.site }} is refusing node reports: {{ $labels.reason }}"
           description: >-
-            Its log names an example once a minute. The manual says for each reason what to do; where nobody knows the
-            node, find out who it is.
+            Discovery logs a summary with source addresses once a minute (event "reports_refused"). The manual has a
+            remedy for each reason. Investigate any source that you do not recognise.
           manual: docs/reference/outcomes-and-errors.md#refused-reports
 
       - alert: SlipwayDiscoveryOverloaded
@@ -222,10 +225,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Discovery of site {{ $labels.site }} turns nodes away for more than a burst: {{ $labels.reason }}"
+          summary: "Discovery in site {{ $labels.site }} has been shedding load for 20 minutes: {{ $labels.reason }}"
           description: >-
-            Nodes come again later, so that new ones are noticed late. Raise "max_reports_per_second", or, if the
-            reason is OVERLOADED, give discovery a faster machine or a second service.
+            Nodes retry later, so new nodes are discovered late. Raise "max_reports_per_second" for RATE_LIMITED, or
+            "max_reports_per_source" for SOURCE_RATE_LIMITED. For OVERLOADED, use a faster machine or add a discovery
+            service.
           manual: docs/reference/outcomes-and-errors.md#refused-reports
 
       - alert: SlipwayNodeConflict
@@ -233,10 +237,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Two machines of site {{ $labels.site }} report under one name"
+          summary: "Two machines in site {{ $labels.site }} are reporting the same identity"
           description: >-
-            "slipway events --type node-conflict" has the name and both addresses. The first keeps the name while it
-            answers; give the other one a name of its own, or find out who it is.
+            "slipway events --type node-conflict" shows the identity and both addresses. The first machine keeps the
+            identity while it responds to probes. Rename the second one, or investigate it if you do not recognise it.
           manual: docs/guides/troubleshoot.md#log-lines
 
       - alert: SlipwaySightingsInvalid
@@ -244,8 +248,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The provisioner of site {{ $labels.site }} does not understand what discovery says"
-          description: Its log says of each what is wrong with it. Bring both services to one version.
+          summary: "The provisioner in site {{ $labels.site }} is receiving invalid events from discovery"
+          description: >-
+            The provisioner logs the problem with each event. Run the same version of both services.
           manual: docs/reference/metrics-and-alerts.md#metrics
 
       - alert: SlipwayVersionsDiffer
@@ -254,6 +259,8 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "Services of site {{ $labels.site }} are of different versions"
-          description: An upgrade was perhaps not finished; the label "version" of slipway_build_info tells which is which.
+          summary: "Services in site {{ $labels.site }} are running different versions"
+          description: >-
+            An upgrade may be incomplete. The "version" label of slipway_build_info shows the version of each
+            instance.
           manual: docs/reference/metrics-and-alerts.md#metrics

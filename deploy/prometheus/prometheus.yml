@@ -1,5 +1,5 @@
-# What Prometheus scrapes and which alerts it raises. The targets are those of docker-compose.yml; for services
-# elsewhere name the monitor ports of yours, and keep the names of the jobs: alerts and dashboard go by them.
+# Prometheus configuration for docker-compose.yml. For another deployment, replace the targets with your monitor
+# ports. Keep the job names, because the alerts and the dashboard depend on them.
 
 global:
   scrape_interval: 15s
@@ -17,7 +17,7 @@ scrape_configs:
     static_configs:
       - targets: [provisioner:7421]
 
-# Where alerts are sent:
+# To send alerts to Alertmanager:
 #
 # alerting:
 #   alertmanagers:

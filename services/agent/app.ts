@@ -49,7 +49,7 @@ export async function createApp(
   log: Logger,
   dependencies: AgentDependencies,
 ): Promise<App> {
-  const credentials = await checkFiles(config, (warning) => log.warn(warning));
+  const credentials = await checkFiles(config, (warning) => log.warn({ event: 'config_warning' }, warning));
   const control = await ControlSocket.lock(config.state_dir);
   try {
     return await start(config, credentials, control, log, dependencies);
@@ -72,7 +72,9 @@ async function start(
   readJournal(stateDir);
   const identity =
     config.identity ??
-    defaultIdentity(await readMachineNames(), previous?.identity, (line) => baseLog.warn(line));
+    defaultIdentity(await readMachineNames(), previous?.identity, (line) =>
+      baseLog.warn({ event: 'identity_derived' }, line),
+    );
   const log = baseLog.child({ identity });
   const ca = new SiteCa({ token, claims, caPem }, stateDir, log);
   const stopping = new AbortController();
@@ -89,7 +91,9 @@ async function start(
   });
 
   const clients = config.discovery.map((address) => {
-    const failures = new ReportFailureLog(clock, (message) => log.warn({ discovery: address }, message));
+    const failures = new ReportFailureLog(clock, (message) =>
+      log.warn({ event: 'report_failed', discovery: address }, message),
+    );
     const credentials = registryCredentials(ca.anchor, clock);
     const onFailure = failures.record.bind(failures);
     return { address, client: new RegistryClient({ address, credentials, lingerMs: 0, clock, onFailure }) };
@@ -101,7 +105,8 @@ async function start(
       (attempt) => {
         const isFirstSuccess =
           attempt.error === undefined && (lastReport === undefined || lastReport.error !== undefined);
-        if (isFirstSuccess) log.info({ discovery: attempt.discovery }, 'reported to discovery');
+        if (isFirstSuccess)
+          log.info({ event: 'discovery_reached', discovery: attempt.discovery }, 'reported to discovery');
         lastReport = attempt;
       },
     );
@@ -121,7 +126,7 @@ async function start(
       clock,
       random: systemRandom,
       log,
-      onCommitted: () => log.info('configuration committed'),
+      onCommitted: () => log.info({ event: 'configuration_committed' }, 'configuration committed'),
     },
     credentialsFor: (certificate) => ({
       certificate,
@@ -146,7 +151,7 @@ async function start(
     reset: async () => {
       // Without a configuration there is nothing to reset, and ending the boot could orphan an upgrade hook.
       if (statusOf(await readState(stateDir), undefined).mode === 'provisioning') return;
-      log.info('returning to provisioning mode on local request');
+      log.info({ event: 'reprovision_requested' }, 'returning to provisioning mode on local request');
       await running.betweenBoots(() => resetState(stateDir));
     },
   });

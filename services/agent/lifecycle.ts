@@ -66,7 +66,7 @@ export class Lifecycle {
       } catch (error) {
         if (signal.aborted) break;
         this.#startError = messageOf(error);
-        log.error({ err: error }, 'cannot start the node; retrying');
+        log.error({ event: 'boot_failed', err: error }, 'cannot start the node; retrying');
         if (this.#tasks.length > 0) continue;
         await sleep(clock, backoffMs(++failures, retryBackoff, random), signal).catch(() => {});
       }
@@ -98,7 +98,7 @@ export class Lifecycle {
     const certificate = await newBootCertificate(options.identity, clock.now());
     const boot = await startBoot(options, credentialsFor(certificate), {
       onStopAccepted: ({ rpc, runId, at }) => {
-        log.info({ run_id: runId }, `${rpc} accepted`);
+        log.info({ event: 'stop_accepted', run_id: runId }, `${rpc} accepted`);
         reportStop();
         clock.setTimer(at - clock.monotonic(), () => end(rpc));
       },
@@ -115,7 +115,10 @@ export class Lifecycle {
     }
 
     log.info(
-      { provisioning: boot.provisioning },
+      {
+        event: boot.provisioning ? 'awaiting_provisioning' : 'node_configured',
+        provisioning: boot.provisioning,
+      },
       boot.provisioning ? 'waiting to be provisioned' : 'node is configured',
     );
     const onAbort = () => end('SIGNAL');

@@ -50,7 +50,7 @@ export class SiteCa {
       writeFileSync(this.#cacheFile, pem);
     } catch (error) {
       this.#log.warn(
-        { err: error },
+        { event: 'ca_cache_failed', err: error },
         "cannot cache the site's CA; it will be fetched again at the next start",
       );
     }

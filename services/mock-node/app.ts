@@ -60,12 +60,15 @@ export async function createApp(
   const caPem = caFile === undefined ? undefined : readCa(caFile);
   const root = await openRoot(config.directory);
   const personas = new SwarmPersonas(config.personas, random);
-  if (personas.counts !== undefined) log.info(personas.counts, 'personas assigned');
+  if (personas.counts !== undefined)
+    log.info({ event: 'personas_assigned', ...personas.counts }, 'personas assigned');
   let swarm: Swarm | undefined;
   let listeners: Listeners | undefined;
   let faultConfig: FaultConfig | undefined;
   try {
-    const refusedProofs = new RefusedProofs(clock, (message) => log.warn(message));
+    const refusedProofs = new RefusedProofs(clock, (message) =>
+      log.warn({ event: 'proof_refused' }, message),
+    );
     const metrics = createMetrics(() => swarm?.counts ?? noNodes);
     faultConfig = await loadFaultConfig({
       faults: config.faults,
@@ -125,7 +128,7 @@ function createRegistries(
     caPem,
     lingerMs: config.identities.length === 1 ? 0 : swarmLingerMs,
     clock,
-    warn: (message) => log.warn(message),
+    warn: (message) => log.warn({ event: 'report_failed' }, message),
   });
 }
 

@@ -23,8 +23,8 @@ export async function runMockNode(process: NodeJS.Process): Promise<void> {
     level: config.logLevel,
     logfile: 'stdout',
   });
-  log.info({ version: productVersion(), node: process.version }, 'starting');
-  for (const warning of warningsOf(config)) log.warn(warning);
+  log.info({ event: 'starting', version: productVersion(), node: process.version }, 'starting');
+  for (const warning of warningsOf(config)) log.warn({ event: 'config_warning' }, warning);
   if (config.addressing === 'PORTS') warnIfFileLimitLow(2 * config.identities.length + 100, log);
   let readFaults = async () => {};
   if (config.faultFile !== undefined) process.on('SIGHUP', () => void readFaults());

@@ -88,7 +88,7 @@ export async function startBoot(
       random,
       log,
     });
-  log.debug({ boot_id: bootId, provisioning }, 'booted');
+  log.debug({ event: 'booted', boot_id: bootId, provisioning }, 'booted');
   return { agent, provisioning, reporter };
 }
 

@@ -43,7 +43,7 @@ describe('createLogger', () => {
   });
 
   it('escapes terminal control characters without losing them', () => {
-    const untrusted = 'node says \u001b[2J\u009b1m\u202e';
+    const untrusted = 'node output \u001b[2J\u009b1m\u202e';
     const written: string[] = [];
     const log = loggerTo(
       { write: (line) => written.push(line) },
@@ -61,12 +61,12 @@ describe('createLogger', () => {
   it('escapes control characters in pretty output, including stack traces', async () => {
     const terminal = new PassThrough();
     const log = loggerTo(prettyTo(terminal, false), { service: 'discovery', site: 'lab', level: 'debug' });
-    const untrusted = 'node says \u001b[2J\u009b1m\u202e';
+    const untrusted = 'node output \u001b[2J\u009b1m\u202e';
     log.warn({ err: new Error(untrusted), message: untrusted }, untrusted);
     const shown = String((await once(terminal, 'data'))[0]);
     expect(shown).not.toMatch(/[^\P{Cc}\n]|\p{Cf}/u);
-    expect(shown).toContain('WARN: node says \\u{1b}[2J\\u{9b}1m\\u{202e}');
-    expect(shown).toMatch(/^ +Error: node says .*\n +at /m);
+    expect(shown).toContain('WARN: node output \\u{1b}[2J\\u{9b}1m\\u{202e}');
+    expect(shown).toMatch(/^ +Error: node output .*\n +at /m);
   });
 
   it('appends to a file', () => {
@@ -93,7 +93,7 @@ describe('createLogger', () => {
     const script = `
       import { createLogger } from '${new URL('./logger.ts', import.meta.url).href}';
       const log = createLogger({ service: 'x', site: 'lab', level: 'info', logfile: '/dev/full' });
-      for (let line = 0; line < 20_000; line++) log.info('a line of which some 20,000 do not fit in what is kept');
+      for (let line = 0; line < 20_000; line++) log.info('20,000 copies of this line do not fit in the log buffer');
       process.exit(7);
     `;
     const { status, stderr } = spawnSync(

@@ -54,7 +54,7 @@ describe('a provisioner', () => {
     const address = holder.address();
     const port = typeof address === 'object' ? address?.port : undefined;
     await expect(site.start(['127.0.0.1:1'], { listen: `127.0.0.1:${port}` })).rejects.toThrow(
-      /another program/,
+      /already in use/,
     );
   });
 

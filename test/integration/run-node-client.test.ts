@@ -351,7 +351,7 @@ describe('a node that is not there', () => {
     ['[fe80::1]:7430', 'link-local'],
     ['192.0.2.1:0', 'port 0'],
     ['nonsense', 'no port'],
-    ['node.example.net:7430', 'no IP address'],
+    ['node.example.net:7430', 'not an IP address'],
   ])('is not dialled at %s', async (address, why) => {
     const { dial } = dialer({ networks: [] });
     expect(() => dial({ address, certificateSha256: '' })).toThrow(NodeCallError);

@@ -112,12 +112,15 @@ function createDispatcher(currentBoot: ListenerOptions['currentBoot']): Dispatch
       } catch (error) {
         if (storageErrorCodes.has(errorCode(error) ?? '')) {
           const message = `the agent cannot write to its disk: ${messageOf(error)}`;
-          context.log.error(message);
+          context.log.error({ event: 'storage_failed' }, message);
           throw new RpcError(status.FAILED_PRECONDITION, message, { reason: 'STORAGE_FAILED', cause: error });
         }
         const failure = toRpcError(error);
         if (failure instanceof RpcError)
-          context.log.warn({ reason: failure.reason }, `call failed: ${failure.message}`);
+          context.log.warn(
+            { event: 'call_failed', reason: failure.reason },
+            `call failed: ${failure.message}`,
+          );
         throw failure;
       }
     },

@@ -92,7 +92,10 @@ export class Activation {
     const { clock, log } = this.#options;
     const { runId } = configuration;
     const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';
-    log.info({ run_id: runId }, isInstalled ? 'resuming activation' : 'activating the configuration');
+    log.info(
+      { event: isInstalled ? 'activation_resumed' : 'activation_started', run_id: runId },
+      isInstalled ? 'resuming activation' : 'activating the configuration',
+    );
     const failure = (isInstalled ? undefined : this.#install(configuration)) ?? (await this.#runHooks(runId));
     const { transaction } = this.#journal;
     if (transaction === undefined) {
@@ -100,7 +103,7 @@ export class Activation {
     } else if (failure === undefined) {
       await this.#store.save((state) => completeStart(state, false, clock.now()));
       this.#commit(transaction);
-      log.info({ run_id: runId }, 'activation succeeded');
+      log.info({ event: 'activation_succeeded', run_id: runId }, 'activation succeeded');
     } else {
       this.#progress.remove();
       try {
@@ -169,7 +172,10 @@ export class Activation {
   async #waitIfShuttingDown(): Promise<void> {
     const { isShuttingDown, shutdownWaitMs, signal, clock, log } = this.#options;
     if (await isShuttingDown()) {
-      log.info('the machine is shutting down; activation continues after the next boot');
+      log.info(
+        { event: 'activation_interrupted' },
+        'the machine is shutting down; activation continues after the next boot',
+      );
       await sleep(clock, shutdownWaitMs, signal);
     }
     signal.throwIfAborted();
@@ -206,7 +212,7 @@ export class Activation {
       renameSync(backups, `${backups}-${runId}`);
       const paths = transaction.changes.map(({ path }) => path);
       log.error(
-        { run_id: runId, problems, backups: `${backups}-${runId}`, paths },
+        { event: 'restore_failed', run_id: runId, problems, backups: `${backups}-${runId}`, paths },
         'some files could not be restored',
       );
     }
@@ -220,7 +226,10 @@ export class Activation {
     const hook = hooks.has('rollback') || !this.#journal.has_activated ? 'rollback' : 'activate';
     const result = await hooks.run(hook, { SLIPWAY_RUN_ID: runId }, signal);
     if (result.failure !== undefined)
-      log.error({ run_id: runId }, `after the rollback, ${describeFailure(hook, result)}`);
+      log.error(
+        { event: 'rollback_hook_failed', run_id: runId },
+        `after the rollback, ${describeFailure(hook, result)}`,
+      );
   }
 
   async #recordFailure({ runId }: CommittedConfiguration, failure: string): Promise<void> {
@@ -233,7 +242,10 @@ export class Activation {
         activationFailure: { runId, message },
       }),
     );
-    log.error({ run_id: runId, why: message }, 'activation failed and was rolled back');
+    log.error(
+      { event: 'activation_failed', run_id: runId, why: message },
+      'activation failed and was rolled back',
+    );
   }
 
   #save<T extends Transaction | undefined>(transaction: T): T {

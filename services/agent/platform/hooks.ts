@@ -59,14 +59,14 @@ export class Hooks {
     signal: AbortSignal,
     prologue?: string,
   ): Promise<HookResult> {
-    if (this.has(name)) this.#options.log.info(`running hooks.${name}`);
+    if (this.has(name)) this.#options.log.info({ event: 'hook_started' }, `running hooks.${name}`);
     return await this.#execute(name, variables, this.#options.timeoutMs, signal, prologue);
   }
 
   /** Retries the check hook until it passes or the timeout ends. Otherwise like {@link run}. */
   async check(variables: NodeJS.ProcessEnv, signal: AbortSignal): Promise<HookResult> {
     const { clock, timeoutMs, log } = this.#options;
-    if (this.has('check')) log.info('running hooks.check');
+    if (this.has('check')) log.info({ event: 'hook_started' }, 'running hooks.check');
     const deadline = clock.monotonic() + timeoutMs;
     let result = await this.#execute('check', variables, timeoutMs, signal);
     while (result.failure !== undefined && deadline - clock.monotonic() > checkIntervalMs) {

@@ -79,7 +79,7 @@ export class LinuxPlatform implements Platform {
       mainCollective: '',
       dataPlugins: [],
       machinesJson: '[]',
-      factsJson: await readFactsJson(config, (message) => log.warn(message)),
+      factsJson: await readFactsJson(config, (message) => log.warn({ event: 'facts_incomplete' }, message)),
     };
   }
 
@@ -103,7 +103,10 @@ export class LinuxPlatform implements Platform {
     );
     const reason = this.#findReasonToReprovision(store);
     if (reason !== undefined) {
-      log.warn({ why: reason }, `returning to provisioning mode: ${reason}`);
+      log.warn(
+        { event: 'provisioning_mode_entered', why: reason },
+        `returning to provisioning mode: ${reason}`,
+      );
       await store.save(withdrawConfiguration);
     }
     const options = {
@@ -125,7 +128,10 @@ export class LinuxPlatform implements Platform {
     const { identity: stored, release } = store.state;
     if (stored === identity) return;
     const reason = `the state on this disk belongs to ${stored}, not to ${identity}`;
-    log.warn({ why: reason }, `returning to provisioning mode: ${reason}`);
+    log.warn(
+      { event: 'provisioning_mode_entered', why: reason },
+      `returning to provisioning mode: ${reason}`,
+    );
     const fresh = { ...initialState(identity), release };
     await store.replaceKeys(
       [],
@@ -140,7 +146,11 @@ export class LinuxPlatform implements Platform {
     if (configuration?.enablesProvisioning) return 'the committed configuration enables provisioning';
     if (configuration?.status !== 'INSTALLED') return undefined;
     const now = isClockSet(clock.now()) ? clock.now() : undefined;
-    if (now === undefined) log.warn('the clock is not set, so the expiry of credentials is not checked');
+    if (now === undefined)
+      log.warn(
+        { event: 'clock_not_set' },
+        'the clock is not set, so the expiry of credentials is not checked',
+      );
     return findReasonToReprovision(configuration.files, { identity, configDir: this.configDirectory, now });
   }
 }

@@ -98,8 +98,8 @@ test('skips nodes that shut down during an on-demand cycle', async () => {
   if (last === undefined) throw new Error('no nodes');
   bench.report({ ...last, sequence: last.sequence }, 'SHUTDOWN', { sequence: 99n });
   await bench.clock.advance(100);
-  const told = bench.told();
-  expect(told.filter((event) => event.startsWith('SIGHTED'))).toHaveLength(599);
+  const events = bench.told();
+  expect(events.filter((event) => event.startsWith('SIGHTED'))).toHaveLength(599);
 });
 
 test('sights nothing after it is stopped', async () => {

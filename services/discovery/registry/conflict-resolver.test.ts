@@ -175,10 +175,10 @@ describe('machines that keep sharing a name', () => {
     }
     expect(bench.prober.probed.length).toBeLessThanOrEqual(25);
     expect(bench.prober.mostAtOnce).toBe(1);
-    const told = bench.told();
-    expect(told[0]).toBe('SIGHTED a.example at 10.0.0.0');
-    expect(told.slice(1).every((event) => event === 'CONFLICT a.example at 10.0.0.0')).toBe(true);
-    expect(told.length).toBeLessThanOrEqual(25);
+    const events = bench.told();
+    expect(events[0]).toBe('SIGHTED a.example at 10.0.0.0');
+    expect(events.slice(1).every((event) => event === 'CONFLICT a.example at 10.0.0.0')).toBe(true);
+    expect(events.length).toBeLessThanOrEqual(25);
   });
 
   it('cause one CONFLICT per minute if there are two', async () => {
@@ -199,9 +199,9 @@ describe('machines that keep sharing a name', () => {
       bench.report(incumbent, 'ALIVE');
       await bench.pass(5000);
     }
-    const told = bench.told();
-    expect(told).toContain('CONFLICT a.example at 10.0.0.2');
-    expect(told.length).toBeLessThanOrEqual(14);
+    const events = bench.told();
+    expect(events).toContain('CONFLICT a.example at 10.0.0.2');
+    expect(events.length).toBeLessThanOrEqual(14);
     expect(bench.registry.liveCount).toBe(1);
   });
 

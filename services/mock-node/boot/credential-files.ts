@@ -22,10 +22,15 @@ export function readNodeSecrets(
 ): { readonly tokenFile: TokenFile | undefined; readonly secret: Secret | undefined } {
   const secret = secretFile === undefined ? undefined : new Secret(readText('secret-file', secretFile));
   if (tokenFile === undefined) return { tokenFile: undefined, secret };
-  const file = TokenFile.open(tokenFile, secret, (message) => log.warn(message));
+  const file = TokenFile.open(tokenFile, secret, (message) =>
+    log.warn({ event: 'token_file_invalid' }, message),
+  );
   const { expiresAt } = file.current();
   if (expiresAt !== undefined && expiresAt * 1000 <= clock.now()) {
-    log.warn({ expired_at: new Date(expiresAt * 1000).toISOString() }, 'the provisioning token has expired');
+    log.warn(
+      { event: 'token_expired', expired_at: new Date(expiresAt * 1000).toISOString() },
+      'the provisioning token has expired',
+    );
   }
   return { tokenFile: file, secret };
 }

@@ -43,7 +43,7 @@ export async function loadFaultConfig(options: FaultConfigOptions): Promise<Faul
           path,
           clock,
           onChange: (fileFaults) => faults.set([...flagFaults, ...fileFaults]),
-          warn: (message) => log.warn(message),
+          warn: (message) => log.warn({ event: 'fault_file_invalid' }, message),
         });
   const faults: ActiveFaults = new ActiveFaults(
     {
@@ -53,14 +53,14 @@ export async function loadFaultConfig(options: FaultConfigOptions): Promise<Faul
         onHit(hit.fault.effect.kind);
       },
       onChange: (list) => {
-        log.info(`faults: ${formatFaults(list)}`);
+        log.info({ event: 'faults_changed' }, `faults: ${formatFaults(list)}`);
         warnIfUnmatched(list, identities, log);
       },
     },
     [...flagFaults, ...(file?.faults ?? [])],
   );
   if (faults.list.length > 0) {
-    log.warn(`fault injection is active: ${formatFaults(faults.list)}`);
+    log.warn({ event: 'faults_active' }, `fault injection is active: ${formatFaults(faults.list)}`);
     warnIfUnmatched(faults.list, identities, log);
   }
   const injector = new FaultInjector(clock);
@@ -85,11 +85,14 @@ function warnIfUnmatched(list: readonly Fault[], identities: readonly Identity[]
   if (unmatched.length === 0) return;
   const [first = ''] = identities;
   const hint = identities.length > 1 ? `the first of the ${identities.length} nodes is` : 'the only node is';
-  log.warn(`faults match no node: ${formatFaults(unmatched)} (${hint} ${first})`);
+  log.warn(
+    { event: 'faults_unmatched' },
+    `faults match no node: ${formatFaults(unmatched)} (${hint} ${first})`,
+  );
 }
 
 function logHit({ identity, rpc: name, fault }: FaultHit, log: Logger): void {
   const rpc = rpcWordOf(name);
   const effect = formatEffect(fault.effect);
-  log.info({ identity, rpc, fault: effect }, `fault: ${rpc}:${effect}`);
+  log.info({ event: 'fault_injected', identity, rpc, fault: effect }, `fault: ${rpc}:${effect}`);
 }

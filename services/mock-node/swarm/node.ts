@@ -127,7 +127,10 @@ export class Node {
         await this.#options.boots.use(() => this.#bootOnce());
         return;
       } catch (error) {
-        this.#log.error({ err: error }, 'the node failed to boot from its stored state; retrying');
+        this.#log.error(
+          { event: 'boot_failed', err: error },
+          'the node failed to boot from its stored state; retrying',
+        );
         const { clock, random } = this.#options;
         await sleep(clock, backoffMs(attempt, bootBackoff, random), signal).catch(() => {});
       }
@@ -181,7 +184,10 @@ export class Node {
 
   #trackTransition(transition: Promise<void>): void {
     this.#transition = transition.catch((error) => {
-      this.#log.error({ err: error }, 'the node failed to stop or restart, and stays down');
+      this.#log.error(
+        { event: 'stop_failed', err: error },
+        'the node failed to stop or restart, and stays down',
+      );
     });
   }
 
@@ -199,7 +205,7 @@ export class Node {
 
   async #stopBoot(boot: MockBoot, { again, reportGraceMs }: StopOptions): Promise<void> {
     const { clock, random, downMs } = this.#options;
-    this.#log.debug({ again }, 'going down');
+    this.#log.debug({ event: 'node_stopping', again }, 'going down');
     const down = endMockBoot(boot, reportGraceMs);
     if (again) {
       this.#enter('DOWN');

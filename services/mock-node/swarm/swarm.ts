@@ -79,7 +79,10 @@ export class Swarm {
     await Promise.all(boots);
     this.#started = !signal.aborted;
     if (this.#started)
-      this.#log.info({ nodes: this.#nodes.length, ...lowerCase(this.#counts) }, 'all nodes are up');
+      this.#log.info(
+        { event: 'all_nodes_up', nodes: this.#nodes.length, ...lowerCase(this.#counts) },
+        'all nodes are up',
+      );
   }
 
   /** Stops all nodes, allowing `graceMs` for their SHUTDOWN reports. Their state stays on disk. */
@@ -94,11 +97,12 @@ export class Swarm {
     const { length } = this.#nodes;
     if (this.#ending.signal.aborted) return;
     if (to === 'STOPPED' && this.#counts.STOPPED === length) {
-      this.#log.info({ nodes: length }, 'all nodes were shut down');
+      this.#log.info({ event: 'all_nodes_shut_down', nodes: length }, 'all nodes were shut down');
       this.#resolveAllShutDown();
     }
     const allConfigured = this.#counts.CONFIGURED === length;
-    if (allConfigured && !this.#allConfigured) this.#log.info({ nodes: length }, 'all nodes are configured');
+    if (allConfigured && !this.#allConfigured)
+      this.#log.info({ event: 'all_nodes_configured', nodes: length }, 'all nodes are configured');
     this.#allConfigured = allConfigured;
   }
 }

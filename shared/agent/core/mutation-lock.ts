@@ -97,7 +97,10 @@ export class MutationLock {
     try {
       await this.save((state) => withStage(state, runId, 'FAILED', clock.now()));
     } catch (error) {
-      log.warn({ err: error, run_id: runId }, 'cannot record the failed call in the manifest');
+      log.warn(
+        { event: 'manifest_write_failed', err: error, run_id: runId },
+        'cannot record the failed call in the manifest',
+      );
     }
   }
 }

@@ -109,7 +109,10 @@ export class Upgrader {
       onUpgradeFailed();
     } catch (error) {
       // The state on disk is unknown. The next start reads it and recovers.
-      log.warn({ err: error, run_id: runId }, 'cannot record the failed upgrade in the manifest; restarting');
+      log.warn(
+        { event: 'manifest_write_failed', err: error, run_id: runId },
+        'cannot record the failed upgrade in the manifest; restarting',
+      );
       this.#scheduleRestart(runId);
     }
   }

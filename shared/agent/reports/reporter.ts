@@ -107,7 +107,10 @@ export class Reporter {
       () => {},
       (error) => {
         if (!signal.aborted && !this.#closing)
-          this.#options.log.error({ err: error }, 'reporting stopped after an unexpected error');
+          this.#options.log.error(
+            { event: 'reporting_stopped', err: error },
+            'reporting stopped after an unexpected error',
+          );
       },
     );
   }
@@ -146,14 +149,17 @@ export class Reporter {
         this.#intervalMs = intervalMs;
         signal.throwIfAborted();
         if (this.#closing) this.#loopAbort?.abort(abortReason);
-        log.debug({ report: report.type, sequence: report.sequence }, 'reported');
+        log.debug({ event: 'report_sent', report: report.type, sequence: report.sequence }, 'reported');
         return intervalMs;
       } catch (error) {
         const outcome = classifyFailure(error);
         if (outcome === 'UNCERTAIN') this.#mayBeRegistered = true;
         signal.throwIfAborted();
         if (this.#closing) throw error;
-        log.debug({ report: report.type, attempt, err: error }, 'report failed');
+        log.debug(
+          { event: 'report_attempt_failed', report: report.type, attempt, err: error },
+          'report failed',
+        );
         await sleep(clock, retryDelayMs(error, attempt, this.#intervalMs, random), signal);
         // A report that may have arrived is retried unchanged. A refused one gets a new sequence number.
         if (outcome === 'REFUSED') report = this.#newReport(event);

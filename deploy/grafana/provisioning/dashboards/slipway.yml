@@ -1,4 +1,4 @@
-# Which dashboards Grafana shows by itself: those in deploy/grafana/dashboards, as docker-compose.yml mounts it.
+# Loads the dashboards from deploy/grafana/dashboards, which docker-compose.yml mounts at the path below.
 
 apiVersion: 1
 

@@ -1,4 +1,4 @@
-# Where Grafana asks. The address is that of docker-compose.yml.
+# The Prometheus data source for docker-compose.yml.
 
 apiVersion: 1
 
@@ -10,5 +10,5 @@ datasources:
     url: http://prometheus:9090
     isDefault: true
     jsonData:
-      # That of prometheus.yml: intervals in queries go by it.
+      # Must match scrape_interval in prometheus.yml. Grafana derives query intervals from it.
       timeInterval: 15s
