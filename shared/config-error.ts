@@ -1,23 +1,23 @@
-// What is wrong with a configuration: all of it at once.
+// The error for an invalid configuration. It carries every problem that was found.
 
 export interface Problem {
-  /** The setting, dotted (`tls.mode`, `targets[1]`); empty where the file as a whole is meant. */
+  /** Dotted path of the setting (`tls.mode`, `targets[1]`). Empty if the problem concerns the whole file. */
   readonly path: string;
   readonly message: string;
 }
 
 export interface ConfigErrorOptions extends ErrorOptions {
-  /** What is no problem in itself, but may be why there is one. */
+  /** Hints that may explain the problems, such as a misspelled environment variable. */
   readonly notes?: readonly string[];
 }
 
-/** The message lists every problem on a line of its own, each with its path, and then the notes. */
+/** The message lists one problem per line, followed by the notes. */
 export class ConfigError extends Error {
   readonly reason = 'CONFIG_INVALID';
   readonly problems: readonly Problem[];
   readonly source: string;
 
-  /** @param source where the settings came from, in words: it heads the message */
+  /** @param source describes the origin of the settings; used in the first line of the message */
   constructor(source: string, problems: readonly Problem[], options: ConfigErrorOptions = {}) {
     const lines = problems.map(({ path, message }) =>
       path === '' ? `  ${message}` : `  ${path}: ${message}`,

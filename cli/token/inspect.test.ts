@@ -74,7 +74,7 @@ describe('slipway token view', () => {
   test('rejects input that is not a token', async () => {
     const { code, out, err } = await view('junk');
     expect({ code, out }).toEqual({ code: 1, out: '' });
-    expect(err).toContain('three parts');
+    expect(err).toContain('three dot-separated parts');
   });
 });
 

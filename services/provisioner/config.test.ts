@@ -206,6 +206,6 @@ describe("the provisioner's settings", () => {
     expect(warnings.join('\n')).toMatch(/jwt_signing_key has no effect/);
     expect(warnings.join('\n')).toMatch(/jwt_signing_token has no effect/);
     expect(warnings.join('\n')).toMatch(/upgrades_repository has no effect/);
-    expect(warnings.join('\n')).toMatch(/choria_insecure is a setting of Choria Provisioner/);
+    expect(warnings.join('\n')).toMatch(/choria_insecure is a Choria Provisioner setting/);
   });
 });

@@ -1,40 +1,40 @@
-// The settings that every service has (design, section 11), with the meaning of each.
+// Defines the settings that all services share.
 
 import { resolve } from 'node:path';
 import type { TlsConfig } from '../tls/tls-config.js';
 import { duration, enumOf, listenAddress, port, resolving, text } from './fields.js';
 import { tlsSettings } from './tls-settings.js';
 
-/** Goes into gRPC metadata and metric labels, hence ASCII. */
+/** ASCII only, because the site name is sent in gRPC metadata and used in metric labels. */
 const sitePattern = /^[!-~](?:[ -~]{0,62}[!-~])?$/;
 
 /**
- * The settings that every service has.
+ * Returns the schema fields that all services share.
  *
- * @param defaults what differs between services
+ * @param defaults the defaults that differ between services
  */
 export function commonFields(defaults: { readonly listen: string; readonly monitorPort: number }) {
   return {
-    /** The name of this installation: a label on every metric, log line and event. */
+    /** The name of this installation. Added to every metric, log line and event. */
     site: text('a name of at most 64 printable ASCII characters', sitePattern).default('default'),
     ...logFields(),
-    /** Where the service's own API listens. */
+    /** The listen address of the service's API. */
     listen: listenAddress().default(defaults.listen),
-    /** Where /livez, /readyz and /metrics are served. */
+    /** The host on which /livez, /readyz and /metrics are served. */
     monitor_host: text('a host name or an IP address').default('0.0.0.0'),
-    /** The port of the same; 0 turns it off. */
+    /** The port for those endpoints. 0 disables them. */
     monitor_port: port().default(defaults.monitorPort),
-    /** Encryption, and who is who. */
+    /** Encryption, authentication and roles. */
     tls: tlsSettings(),
-    /** How long a stop may take, in milliseconds, before what is left is cut off. */
+    /** The time allowed for a graceful shutdown, in milliseconds. Remaining work is then aborted. */
     shutdown_grace: duration().prefault('20s'),
   };
 }
 
-/** The settings of the log. */
+/** Returns the schema fields for logging. */
 export function logFields() {
   return {
-    /** What is logged: this level and those above it. */
+    /** The minimum level that is logged. */
     loglevel: enumOf(['debug', 'info', 'warn', 'error']).default('info'),
     /** `stdout`, or the file that log lines are appended to. */
     logfile: resolving('a path, or stdout', (folder, value) =>
@@ -43,16 +43,16 @@ export function logFields() {
   };
 }
 
-/** What a service says at start about running without TLS. */
+/** Returns the startup warnings for a service that runs without TLS. */
 export function insecureWarnings(config: { readonly tls: TlsConfig }): string[] {
   const { mode, cert, key, ca } = config.tls;
   if (mode !== 'insecure') return [];
-  const without =
-    'tls.mode is insecure: nothing is encrypted and no peer is authenticated; bearer tokens and proofs protect ' +
-    'nothing, and whoever reaches these ports can read and change what is sent';
-  const set = Object.entries({ cert, key, ca }).flatMap(([name, path]) =>
+  const noTlsWarning =
+    'tls.mode is insecure: traffic is not encrypted and peers are not authenticated; bearer tokens and proofs protect ' +
+    'nothing, so anyone who can reach these ports can read and modify the traffic';
+  const ignoredSettings = Object.entries({ cert, key, ca }).flatMap(([name, path]) =>
     path === undefined ? [] : `tls.${name}`,
   );
-  if (set.length === 0) return [without];
-  return [without, `${set.join(', ')}: without effect while tls.mode is insecure`];
+  if (ignoredSettings.length === 0) return [noTlsWarning];
+  return [noTlsWarning, `${ignoredSettings.join(', ')}: ignored because tls.mode is insecure`];
 }

@@ -1,12 +1,12 @@
-// How messages about configuration name a value. What should have been there is the fields' to say.
+// Describes values in configuration error messages.
 
-const longestShown = 60;
+const maxShownLength = 60;
 
-/** What a value is, with the value where it is short: `the text "abc"`, `the number 300`, `a list`. */
+/** Describes a value and shows it if it is a scalar: `the string "abc"`, `the number 300`, `a list`. */
 function describe(value: unknown): string {
   switch (typeof value) {
     case 'string':
-      return value === '' ? 'an empty text' : `the text ${shorten(value)}`;
+      return value === '' ? 'an empty string' : `the string ${quoteTruncated(value)}`;
     case 'number':
       return `the number ${value}`;
     case 'boolean':
@@ -16,13 +16,13 @@ function describe(value: unknown): string {
   }
 }
 
-/** What kind of value it is, without the value: for what may be secret, or is too large to be shown. */
+/** Describes only the type of a value. Use it for values that may be secret or large. */
 export function describeKind(value: unknown): string {
   if (value === undefined || value === null) return 'nothing';
   if (Array.isArray(value)) return 'a list';
   switch (typeof value) {
     case 'string':
-      return value === '' ? 'an empty text' : 'a text';
+      return value === '' ? 'an empty string' : 'a string';
     case 'number':
       return 'a number';
     case 'boolean':
@@ -32,13 +32,13 @@ export function describeKind(value: unknown): string {
   }
 }
 
-/** The sentence of a problem: what was expected, and what was there. */
+/** Formats a problem message from the expected and the actual value. */
 export function expectedButGot(expected: string, input: unknown, got = describe(input)): string {
   if (input === undefined) return `is required: expected ${expected}`;
   if (input === null) return `is empty: expected ${expected}`;
   return `expected ${expected}, got ${got}`;
 }
 
-function shorten(text: string): string {
-  return JSON.stringify(text.length > longestShown ? `${text.slice(0, longestShown)}…` : text);
+function quoteTruncated(text: string): string {
+  return JSON.stringify(text.length > maxShownLength ? `${text.slice(0, maxShownLength)}…` : text);
 }

@@ -13,7 +13,7 @@ const file = new URL('../../test/vectors/durations.json', import.meta.url);
 const { vectors } = JSON.parse(readFileSync(file, 'utf8')) as { vectors: readonly Vector[] };
 
 describe('parseDuration', () => {
-  it.each(vectors)('holds for $input', ({ input, ok, ns }) => {
+  it.each(vectors)('matches the test vector $input', ({ input, ok, ns }) => {
     if (ok) expect(parseDuration(input)).toBe(BigInt(ns ?? 'missing'));
     else expect(() => parseDuration(input)).toThrow(DurationError);
   });
@@ -27,7 +27,7 @@ describe('parseDuration', () => {
     expect(parseDuration('.5s')).toBe(500_000_000n);
   });
 
-  it('tells minutes from months and takes every other unit in either case', () => {
+  it('distinguishes minutes from months and accepts other units in either case', () => {
     expect(parseDuration('1m')).toBe(60_000_000_000n);
     expect(parseDuration('1M')).toBe(30n * 86_400_000_000_000n);
     for (const unit of ['s', 'h', 'd', 'w', 'y']) {
@@ -35,7 +35,7 @@ describe('parseDuration', () => {
     }
   });
 
-  it('adds fractions of a nanosecond exactly and drops what is left over', () => {
+  it('sums fractional nanoseconds exactly and rounds the total down', () => {
     expect(parseDuration('1.9ns')).toBe(1n);
     expect(parseDuration('0.5ns0.5ns')).toBe(1n);
     expect(parseDuration('0.9999999999s')).toBe(999_999_999n);
@@ -48,21 +48,21 @@ describe('parseDuration', () => {
   });
 
   it.each(['s', '.s', '1..5s', '1.s', '1e3s', '1s ago', '1h 1m', '1,5s', '١s', '1s\n1s', 'MS', '1Ms', '1NS'])(
-    'refuses %j',
+    'rejects %j',
     (text) => {
       expect(() => parseDuration(text)).toThrow(/expected a duration such as 30s, 1m30s or 7d, got /);
     },
   );
 
-  it('says that a bare number lacks its unit', () => {
+  it('reports a missing unit for a bare number', () => {
     expect(() => parseDuration('90')).toThrow(/"90" \(a number alone has no unit: "90s" is seconds\)/);
   });
 
-  it('refuses a text of megabytes at once, and does not repeat it', () => {
+  it('rejects very long input quickly and truncates it in the message', () => {
     expect(() => parseDuration(`${'9'.repeat(4_000_000)}s`)).toThrow(/^.{0,200}$/);
   });
 
-  it('is the sum of its terms', () => {
+  it('returns the sum of the terms', () => {
     const unit = fc.constantFrom('ns', 'us', 'ms', 's', 'm', 'h', 'd', 'w', 'M', 'y');
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(50), unit), { minLength: 1, maxLength: 5 }), (terms) => {
@@ -74,7 +74,7 @@ describe('parseDuration', () => {
 });
 
 describe('durationMs', () => {
-  it('gives milliseconds, rounded up', () => {
+  it('returns milliseconds, rounded up', () => {
     expect(durationMs('1m30s')).toBe(90_000);
     expect(durationMs('1.5ms')).toBe(2);
     expect(durationMs('1ns')).toBe(1);
@@ -96,11 +96,11 @@ describe('formatDuration', () => {
     [86_400_001, '1d0.001s'],
     [-1000, '-1s'],
     [Number.POSITIVE_INFINITY, 'forever'],
-  ])('writes %d ms as %s', (ms, text) => {
+  ])('formats %d ms as %s', (ms, text) => {
     expect(formatDuration(ms)).toBe(text);
   });
 
-  it('writes what parseDuration reads', () => {
+  it('round-trips through parseDuration', () => {
     fc.assert(
       fc.property(fc.nat(10 ** 12), (ms) => {
         expect(durationMs(formatDuration(ms))).toBe(ms);

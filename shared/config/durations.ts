@@ -1,7 +1,6 @@
-// Durations as people write them in configuration: `30s`, `1m30s`, `7d` (design, section 11). Exact, in
-// nanoseconds; only what goes to timers is made milliseconds.
+// Parses and formats durations such as `30s`, `1m30s` and `7d`. Parsing is exact to the nanosecond.
 
-/** Why a text is no duration. The message says what was expected. */
+/** Thrown for an invalid duration. The message describes the expected format. */
 export class DurationError extends Error {
   readonly reason: 'SYNTAX' | 'TOO_LONG';
 
@@ -35,30 +34,30 @@ const nanosecondsPer: ReadonlyMap<string, bigint> = new Map([
   ['Y', 365n * day],
 ]);
 
-const longest = 2n ** 63n - 1n;
-/** Helpers write durations too: a text of megabytes must not keep the process busy. */
-const longestText = 1000;
+const maxNanoseconds = 2n ** 63n - 1n;
+/** Helper replies also contain durations, so the length is limited to bound the parsing time. */
+const maxTextLength = 1000;
 const term = /(\d*)(?:\.(\d+))?(ns|us|\u00b5s|\u03bcs|ms|[sSmhHdDwWMyY])/y;
 
 /**
- * Reads a duration: one or more of number and unit with nothing between, white space around it aside. A number
- * is digits, digits.digits or .digits. No sign, no exponent, no bare number.
+ * Parses one or more number-unit pairs without separators. Surrounding whitespace is ignored. A number has
+ * the form `1`, `1.5` or `.5`. Signs, exponents and numbers without a unit are rejected.
  *
- * @returns nanoseconds, 0 to 2^63-1. Fractions count exactly; what is left of a nanosecond in the end is dropped.
+ * @returns nanoseconds, from 0 to 2^63-1. Fractions are summed exactly, and the total is rounded down.
  * @throws DurationError
  */
 export function parseDuration(text: string): bigint {
   const trimmed = text.trim();
-  if (trimmed === '' || trimmed.length > longestText) throw syntaxError(trimmed);
-  const terms = readTerms(trimmed);
-  // All fractions are brought to one power of ten, so that nothing is rounded before the sum is known.
+  if (trimmed === '' || trimmed.length > maxTextLength) throw syntaxError(trimmed);
+  const terms = parseTerms(trimmed);
+  // Scale all terms to the same power of ten, so that only the sum is rounded.
   const digits = Math.max(...terms.map(({ fraction }) => fraction.length));
   let scaled = 0n;
   for (const { whole, fraction, unit } of terms) {
     scaled += BigInt(whole + fraction.padEnd(digits, '0')) * unit;
   }
   const nanoseconds = scaled / 10n ** BigInt(digits);
-  if (nanoseconds > longest) {
+  if (nanoseconds > maxNanoseconds) {
     throw new DurationError(
       'TOO_LONG',
       `${quote(trimmed)} is too long: a duration is at most about 292 years`,
@@ -68,20 +67,20 @@ export function parseDuration(text: string): bigint {
 }
 
 /**
- * Reads a duration as {@link parseDuration} does.
+ * Parses a duration like {@link parseDuration}.
  *
- * @returns whole milliseconds, rounded up so that no wait becomes shorter than what was written
+ * @returns whole milliseconds, rounded up so that a wait is never shorter than configured
  * @throws DurationError
  */
 export function durationMs(text: string): number {
   return Number((parseDuration(text) + 999_999n) / 1_000_000n);
 }
 
-/** Writes milliseconds for people, in a form that {@link parseDuration} reads: `1m30s`, `250ms`, `1d12h`. */
+/** Formats milliseconds in a form that {@link parseDuration} accepts: `1m30s`, `250ms`, `1d12h`. */
 export function formatDuration(ms: number): string {
   if (!Number.isFinite(ms)) return 'forever';
   if (ms < 0) return `-${formatDuration(-ms)}`;
-  if (ms < 1000) return ms === 0 ? '0s' : `${trimmedNumber(ms)}ms`;
+  if (ms < 1000) return ms === 0 ? '0s' : `${formatDecimal(ms)}ms`;
   const whole = Math.round(ms);
   const parts = [
     [Math.floor(whole / 86_400_000), 'd'],
@@ -101,7 +100,7 @@ interface Term {
   readonly unit: bigint;
 }
 
-function readTerms(text: string): Term[] {
+function parseTerms(text: string): Term[] {
   const terms: Term[] = [];
   const pattern = new RegExp(term);
   while (pattern.lastIndex < text.length) {
@@ -127,7 +126,7 @@ function quote(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
 }
 
-/** At most three digits after the point; no exponent. */
-function trimmedNumber(value: number): string {
+/** Formats a number with at most three decimal places and no exponent. */
+function formatDecimal(value: number): string {
   return String(Number(Math.max(value, 0.001).toFixed(3)));
 }

@@ -11,14 +11,14 @@ function load(yaml: string, env: NodeJS.ProcessEnv = {}) {
   return loadSample({ file: files.file(yaml), env });
 }
 
-/** What is wrong with a configuration that is otherwise good. */
+/** Returns the problems after adding `yaml` and `env` to a valid configuration. */
 function problemsWith(yaml: string, env: NodeJS.ProcessEnv = {}): string[] {
   const valid = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_DISCOVERY: 'd:7412' };
   return problemsOf(() => load(yaml, { ...valid, ...env }));
 }
 
-describe('the environment', () => {
-  it('wins over the file, at any depth', () => {
+describe('environment variables', () => {
+  it('override file settings at any depth', () => {
     const { config } = load(`${minimalConfig}site: file\nevents: {max_count: 3, max_age: 1d}`, {
       SLIPWAY_SITE: 'env',
       SLIPWAY_EVENTS_MAX_COUNT: '4',
@@ -27,7 +27,7 @@ describe('the environment', () => {
     expect(config.events).toEqual({ max_count: 4, max_age: 86_400_000 });
   });
 
-  it('is read as what the setting takes', () => {
+  it("are converted to the setting's type", () => {
     const { config } = load(minimalConfig, {
       SLIPWAY_WORKERS: '8',
       SLIPWAY_RATIO: '0.25',
@@ -55,7 +55,7 @@ describe('the environment', () => {
     expect(config.token?.[0]).toBeInstanceOf(Secret);
   });
 
-  it('has paths that are relative to the file as well', () => {
+  it("resolve relative paths against the file's folder", () => {
     const file = files.file(minimalConfig);
     const { config } = loadSample({ file, env: { SLIPWAY_DATA_DIR: 'state' } });
     expect(config.data_dir).toBe(join(file, '..', 'state'));
@@ -64,15 +64,15 @@ describe('the environment', () => {
   it.each([
     [
       { SLIPWAY_WORKERS: 'many' },
-      'workers: expected a whole number from 1 to 1000, got the text "many" (from SLIPWAY_WORKERS)',
+      'workers: expected a whole number from 1 to 1000, got the string "many" (from SLIPWAY_WORKERS)',
     ],
     [
       { SLIPWAY_WORKERS: '0x10' },
-      'workers: expected a whole number from 1 to 1000, got the text "0x10" (from SLIPWAY_WORKERS)',
+      'workers: expected a whole number from 1 to 1000, got the string "0x10" (from SLIPWAY_WORKERS)',
     ],
     [
       { SLIPWAY_OPTIONAL: 'maybe' },
-      'optional: expected true or false, got the text "maybe" (from SLIPWAY_OPTIONAL)',
+      'optional: expected true or false, got the string "maybe" (from SLIPWAY_OPTIONAL)',
     ],
     [
       { SLIPWAY_INTERVAL: '60' },
@@ -84,30 +84,30 @@ describe('the environment', () => {
     ],
     [
       { SLIPWAY_TLS_ROLES_VIEWER: 'DNS:a,b' },
-      'tls.roles.viewer[1]: the pattern "b" begins neither with URI: nor with DNS: (from SLIPWAY_TLS_ROLES_VIEWER)',
+      'tls.roles.viewer[1]: the pattern "b" must start with URI: or DNS: (from SLIPWAY_TLS_ROLES_VIEWER)',
     ],
-  ])('has problems that name the variable: %j', (env, problem) => {
+  ])('are named in problem messages: %j', (env, problem) => {
     expect(problemsWith('', env)).toEqual([problem]);
   });
 
-  it('names the variable of an entry of a list', () => {
+  it('are named in problems with a list item', () => {
     const [problem] = problemsWith('', { SLIPWAY_TARGETS: 'a:1,b' });
     expect(problem).toMatch(/^targets\[1\]: expected host:port .*\(from SLIPWAY_TARGETS\)$/);
   });
 
-  it('does not hide that the file has something else where a map should be', () => {
+  it('do not hide a file value that should be a map', () => {
     expect(problemsWith('events: 5', { SLIPWAY_EVENTS_MAX_COUNT: '4' })).toEqual([
       expect.stringMatching(/^events: expected a map of settings, got the number 5/),
     ]);
   });
 
-  it('counts an empty variable as not set, and says so', () => {
+  it('are treated as unset, with a warning, if empty', () => {
     const { config, warnings } = load(`${minimalConfig}site: file`, { SLIPWAY_SITE: ' ' });
     expect(config.site).toBe('file');
-    expect(warnings).toEqual(['SLIPWAY_SITE is empty and counts as not set']);
+    expect(warnings).toEqual(['SLIPWAY_SITE is empty and is treated as unset']);
   });
 
-  it('may hold settings of other services: they only warn, with the nearest that is known', () => {
+  it('cause a warning with a suggestion if unknown', () => {
     const { warnings } = load(minimalConfig, {
       SLIPWAY_REPORT_INTERVAL: '3s',
       SLIPWAY_WORKRES: '3',
@@ -115,12 +115,12 @@ describe('the environment', () => {
       OTHER: 'x',
     });
     expect(warnings).toEqual([
-      'SLIPWAY_REPORT_INTERVAL is no setting of provisioner and is ignored',
-      'SLIPWAY_WORKRES is no setting of provisioner and is ignored; did you mean SLIPWAY_WORKERS?',
+      'SLIPWAY_REPORT_INTERVAL is not a setting of provisioner and is ignored',
+      'SLIPWAY_WORKRES is not a setting of provisioner and is ignored; did you mean SLIPWAY_WORKERS?',
     ]);
   });
 
-  it('may tell the slipway command where services are: nothing is said of that', () => {
+  it('cause no warning if they belong to the CLI', () => {
     expect(load(minimalConfig, { SLIPWAY_PROVISIONER: 'p:7420' }).warnings).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
-// Settings from the environment: SLIPWAY_ and the setting's name in upper case, with `_` between its parts. They
-// win over the file.
+// Overrides file settings with environment variables. A variable's name is SLIPWAY_ followed by the setting's
+// path in upper case, with `_` as the separator.
 
 import { z } from 'zod';
 import { isMap } from './freeze.js';
@@ -8,28 +8,29 @@ import { coreOf, type Setting } from './schema.js';
 
 const prefix = 'SLIPWAY_';
 
-/** Names the configuration file itself; no setting. */
+/** Selects the configuration file. It is not a setting. */
 export const configVariable = 'SLIPWAY_CONFIG';
 
-/** Tell the slipway command where services are; they may stand in the environment of a service as well. */
-const commandVariables: readonly string[] = ['SLIPWAY_PROVISIONER', 'SLIPWAY_DISCOVERY'];
+/** Variables of the `slipway` CLI. They cause no warning in a service's environment. */
+const cliVariables: readonly string[] = ['SLIPWAY_PROVISIONER', 'SLIPWAY_DISCOVERY'];
 
-/** Settings with those of the environment put over them. */
+/** The file's settings with the environment overrides applied. */
 export interface Overlaid {
   readonly settings: Readonly<Record<string, unknown>>;
-  /** By dotted path, the variable that a setting came from. */
+  /** Maps the dotted path of each overridden setting to its variable. */
   readonly variables: ReadonlyMap<string, string>;
   readonly warnings: readonly string[];
 }
 
-/** The variable that a setting is read from: SLIPWAY_TLS_MODE for `tls.mode`. */
+/** Returns the variable for a setting, such as SLIPWAY_TLS_MODE for `tls.mode`. */
 export function variableOf(path: string): string {
   return prefix + path.toUpperCase().replaceAll(/[.-]/g, '_');
 }
 
 /**
- * Puts the environment's settings over the file's. Variables that are empty count as not set, as compose files
- * make them. Those that no setting has are only warned about: several services may share one environment.
+ * Applies environment overrides to the file's settings. Empty variables are treated as unset, because Compose
+ * files often produce them. Unknown variables only cause a warning, because services may share an
+ * environment.
  */
 export function overlayEnvironment(
   fileSettings: Readonly<Record<string, unknown>>,
@@ -45,10 +46,10 @@ export function overlayEnvironment(
     const text = env[variable];
     if (text === undefined) continue;
     if (text.trim() === '') {
-      warnings.push(`${variable} is empty and counts as not set`);
+      warnings.push(`${variable} is empty and is treated as unset`);
       continue;
     }
-    overlaid = withSetting(overlaid, path.split('.'), fromText(text, schema));
+    overlaid = withSetting(overlaid, path.split('.'), coerce(text, schema));
     variables.set(path, variable);
   }
   return {
@@ -60,20 +61,20 @@ export function overlayEnvironment(
 
 function unknownVariables(settings: readonly Setting[], env: NodeJS.ProcessEnv, service: string): string[] {
   const known = new Set([configVariable, ...settings.map(({ path }) => variableOf(path))]);
-  // Compared without what all variables share, which would make unlike names look alike.
+  // Compare without the common prefix, which would make unrelated names look similar.
   const names = [...known].map((variable) => variable.slice(prefix.length));
   return Object.keys(env)
     .filter((variable) => variable.startsWith(prefix) && !known.has(variable))
-    .filter((variable) => !commandVariables.includes(variable))
+    .filter((variable) => !cliVariables.includes(variable))
     .sort()
     .map((variable) => {
-      const meant = nearest(variable.slice(prefix.length), names);
-      const hint = meant === undefined ? '' : `; did you mean ${prefix}${meant}?`;
-      return `${variable} is no setting of ${service} and is ignored${hint}`;
+      const closest = nearest(variable.slice(prefix.length), names);
+      const hint = closest === undefined ? '' : `; did you mean ${prefix}${closest}?`;
+      return `${variable} is not a setting of ${service} and is ignored${hint}`;
     });
 }
 
-/** A copy with one setting changed. Where a map should be and is something else, the schema will say so. */
+/** Returns a copy with one setting changed. If a parent is not a map, it is left for the schema to reject. */
 function withSetting(
   settings: Readonly<Record<string, unknown>>,
   [key = '', ...rest]: readonly string[],
@@ -84,24 +85,26 @@ function withSetting(
   return isMap(inner) ? { ...settings, [key]: withSetting(inner, rest, value) } : settings;
 }
 
-/** Makes of a text what the schema takes; a text that cannot be that stays one, for the schema to refuse. */
-function fromText(text: string, schema: z.core.$ZodType): unknown {
+/**
+ * Converts a string to the type that the schema expects. If that fails, returns it for the schema to reject.
+ */
+function coerce(text: string, schema: z.core.$ZodType): unknown {
   const core = coreOf(schema);
   const trimmed = text.trim();
   if (core instanceof z.ZodArray) {
     const parts = trimmed.split(',').map((part) => part.trim());
-    return parts.filter((part) => part !== '').map((part) => fromText(part, core.element));
+    return parts.filter((part) => part !== '').map((part) => coerce(part, core.element));
   }
   if (core instanceof z.ZodRecord) return toRecord(trimmed);
   if (core instanceof z.ZodBoolean) return toBoolean(trimmed);
   if (core instanceof z.ZodNumber) return toNumber(trimmed);
   if (core instanceof z.ZodLiteral) return toLiteral(trimmed, core.values);
   if (core instanceof z.ZodUnion)
-    return core.options.map((option) => fromText(text, option)).find(changed) ?? text;
+    return core.options.map((option) => coerce(text, option)).find(wasCoerced) ?? text;
   return trimmed;
 }
 
-function changed(value: unknown): boolean {
+function wasCoerced(value: unknown): boolean {
   return typeof value !== 'string';
 }
 
@@ -117,8 +120,8 @@ function toRecord(text: string): unknown {
 }
 
 function toBoolean(text: string): unknown {
-  const folded = text.toLowerCase();
-  return folded === 'true' || folded === 'false' ? folded === 'true' : text;
+  const lowerCase = text.toLowerCase();
+  return lowerCase === 'true' || lowerCase === 'false' ? lowerCase === 'true' : text;
 }
 
 function toNumber(text: string): unknown {

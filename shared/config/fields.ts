@@ -1,5 +1,4 @@
-// What settings are made of: each building block reads one kind of value from YAML or the environment, and its
-// message says what was expected and what was there. Which settings there are is the services' to say.
+// Provides zod field types for settings. Their error messages show the expected and the actual value.
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -12,13 +11,13 @@ import { DurationError, durationMs, formatDuration } from './durations.js';
 import { misplacedContent } from './misplaced.js';
 import { suggestion } from './nearest.js';
 
-/** Says which sentence an issue becomes, from what was expected. */
+/** Returns a zod error callback that reports the expected and the actual value. */
 function expecting(expected: string): (issue: { readonly input?: unknown }) => string {
   return ({ input }) => expectedButGot(expected, input);
 }
 
 /**
- * A duration in milliseconds, written as `30s`, `1m30s` or `7d`. Its default is written the same way:
+ * A duration such as `30s`, `1m30s` or `7d`, converted to milliseconds. Write defaults in the same form:
  * `duration().prefault('1m')`.
  */
 export function duration(bounds: { readonly min?: string; readonly max?: string } = {}) {
@@ -48,13 +47,13 @@ export function duration(bounds: { readonly min?: string; readonly max?: string 
   });
 }
 
-/** A text that is not empty, white space around it aside. `what` names it in messages: `a command`. */
-export function text(what = 'a text', pattern = /./s) {
-  const error = expecting(what);
+/** A non-empty string, trimmed. `description` appears in error messages, for example `a command`. */
+export function text(description = 'a string', pattern = /./s) {
+  const error = expecting(description);
   return z.string({ error }).trim().regex(pattern, { error });
 }
 
-/** A whole number within bounds, both included. */
+/** An integer within inclusive bounds. */
 export function wholeNumber(min = 0, max = Number.MAX_SAFE_INTEGER) {
   const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
   const error = ({ input }: { readonly input?: unknown }) => {
@@ -64,63 +63,63 @@ export function wholeNumber(min = 0, max = Number.MAX_SAFE_INTEGER) {
   return z.number({ error }).int({ error }).min(min, { error }).max(max, { error });
 }
 
-/** A TCP port to listen on; 0 has a meaning that the setting explains. */
+/** A TCP port to listen on. Each setting defines the meaning of 0. */
 export function port() {
   return wholeNumber(0, 65_535);
 }
 
-/** `true` or `false`, and nothing that looks like them. */
+/** A strict boolean: `yes`, `1` and `"true"` are rejected. */
 export function flag() {
   return z.boolean();
 }
 
 /** The address of a peer, `host:port` with IPv6 in brackets. */
 export function hostPort() {
-  return checked('host:port such as 10.0.0.1:7410, node.example.net:7410 or [::1]:7410', (value) => {
-    if (parseHostPort(value).port === 0) throw new AddressError('port 0 is no port that can be reached');
+  return validatedAddress('host:port such as 10.0.0.1:7410, node.example.net:7410 or [::1]:7410', (value) => {
+    if (parseHostPort(value).port === 0) throw new AddressError('port 0 cannot be dialled');
   });
 }
 
-/** An address to listen on: as {@link hostPort}, and port 0 lets the system choose one. */
+/** A listen address. Like {@link hostPort}, but port 0 selects a free port. */
 export function listenAddress() {
-  return checked('an address to listen on such as 0.0.0.0:7410 or [::]:7410', parseHostPort);
+  return validatedAddress('an address to listen on such as 0.0.0.0:7410 or [::]:7410', parseHostPort);
 }
 
-/** A network such as `10.0.0.0/8`, as text; an address alone stands for itself. */
+/** A CIDR range such as `10.0.0.0/8`, or a single address. The value stays a string. */
 export function network() {
-  return checked('a network such as 10.0.0.0/8 or fd00::/8', parseCidr);
+  return validatedAddress('a network such as 10.0.0.0/8 or fd00::/8', parseCidr);
 }
 
-/** A path. A relative one is made absolute, from the folder of the configuration file. */
+/** A path. Relative paths are resolved against the folder of the configuration file. */
 export function path() {
   return resolving('a path', resolve);
 }
 
 /**
- * A text of which some forms are paths: `resolveIn` makes those absolute and gives back all else as it is. It
- * is called before the field is checked.
+ * A string that may be a path. `resolveIn` runs before validation. It must make paths absolute and return
+ * other values unchanged.
  */
-export function resolving(what: string, resolveIn: (folder: string, value: string) => string) {
-  const error = expecting(what);
-  return z.string({ error }).min(1, { error }).superRefine(refuseContent).meta({ resolveIn });
+export function resolving(description: string, resolveIn: (folder: string, value: string) => string) {
+  const error = expecting(description);
+  return z.string({ error }).min(1, { error }).superRefine(rejectInlineContent).meta({ resolveIn });
 }
 
-/** What belongs into the file that is to be named would be shown in messages about that file. */
-function refuseContent(value: string, context: z.RefinementCtx): void {
+/** Rejects a key or token given in place of a path. A later file error would print it. */
+function rejectInlineContent(value: string, context: z.RefinementCtx): void {
   const content = misplacedContent(value);
   if (content === undefined) return;
-  const message = `expected a path, got ${content}; write it into a file and name that`;
+  const message = `expected a path, got ${content}; save it to a file and set that file's path`;
   context.addIssue({ code: 'custom', message });
 }
 
-/** A host:port, or the path of a file that holds more of them. */
+/** A host:port, or the path of a file that lists such addresses. */
 export function hostPortOrFile() {
   return resolving('host:port, or the path of a file of them', (folder, value) =>
     isHostPort(value) ? value : resolve(folder, value),
   );
 }
 
-/** A file that holds a key to verify tokens with, or an ed25519 public key itself, as 64 hex digits. */
+/** The path of a token verification key, or an ed25519 public key as 64 hex digits. */
 export function verificationKey() {
   return resolving('the path of a key file, or 64 hex digits', (folder, value) => {
     const file = resolve(folder, value);
@@ -128,23 +127,23 @@ export function verificationKey() {
   });
 }
 
-/** One of a few words. */
+/** One of a fixed set of strings. The error message suggests the closest match. */
 export function enumOf<const Values extends readonly [string, ...string[]]>(values: Values) {
   return z.enum(values, {
     error: ({ input }) => {
-      const meant = typeof input === 'string' ? suggestion(input, values) : '';
-      return expectedButGot(`one of ${values.join(', ')}`, input) + meant;
+      const hint = typeof input === 'string' ? suggestion(input, values) : '';
+      return expectedButGot(`one of ${values.join(', ')}`, input) + hint;
     },
   });
 }
 
-/** A list; in the environment, separated by commas. */
+/** A list. In an environment variable, items are separated by commas. */
 export function listOf<Item extends z.ZodType>(item: Item) {
-  // The value is not shown: the list may be one of secrets.
+  // Show only the type, because the list may contain secrets.
   return z.array(item, { error: ({ input }) => expectedButGot('a list', input, describeKind(input)) });
 }
 
-/** A list that may be written as its only entry. */
+/** A non-empty list. A single item may be written without list syntax. */
 export function oneOrList<Item extends z.ZodType>(item: Item) {
   return z.preprocess(
     (value) => (Array.isArray(value) || value === undefined || value === null ? value : [value]),
@@ -152,11 +151,11 @@ export function oneOrList<Item extends z.ZodType>(item: Item) {
   );
 }
 
-/** A secret text, white space around it aside. No message shows it. */
+/** A secret string, trimmed. Error messages never show it. */
 export function secret() {
   const error = ({ input }: { readonly input?: unknown }) => {
     const hint = typeof input === 'number' ? ' (put it in quotes)' : '';
-    return expectedButGot('a text', input, describeKind(input)) + hint;
+    return expectedButGot('a string', input, describeKind(input)) + hint;
   };
   return z
     .string({ error })
@@ -168,25 +167,30 @@ export function secret() {
 type Widened<T> = T extends boolean ? boolean : T extends number ? number : string;
 
 /**
- * A setting of something that this version cannot do yet. Its default passes; anything else is a problem that
- * says so.
+ * A setting for a feature that this version does not support. Only the default value is accepted.
  *
- * @param what is not available, as in "`what` is not available in this version"
+ * @param description names the feature in the error message
  */
-export function unsupportedSetting(initial: undefined, what: string): z.ZodOptional<z.ZodType<undefined>>;
+export function unsupportedSetting(
+  initial: undefined,
+  description: string,
+): z.ZodOptional<z.ZodType<undefined>>;
 export function unsupportedSetting<const T extends string | number | boolean>(
   initial: T,
-  what: string,
+  description: string,
 ): z.ZodDefault<z.ZodType<Widened<T>>>;
-export function unsupportedSetting(initial: string | number | boolean | undefined, what: string): z.ZodType {
+export function unsupportedSetting(
+  initial: string | number | boolean | undefined,
+  description: string,
+): z.ZodType {
   const expected = initial === undefined ? 'leave it out' : `leave it out, or ${JSON.stringify(initial)}`;
-  const error = `${what} is not available in this version; ${expected}`;
+  const error = `${description} is not available in this version; ${expected}`;
   if (initial === undefined) return z.undefined({ error }).optional();
   return z.literal(initial, { error }).default(initial);
 }
 
-/** A text that `check` throws an AddressError for, where it is not what is expected. */
-function checked(expected: string, check: (value: string) => void) {
+/** A string validated by `check`, which throws an AddressError if the value is invalid. */
+function validatedAddress(expected: string, check: (value: string) => void) {
   return z.string({ error: expecting(expected) }).superRefine((value, context) => {
     try {
       check(value);
@@ -197,7 +201,7 @@ function checked(expected: string, check: (value: string) => void) {
   });
 }
 
-/** Whether it is one is for whoever reads the key to say; one of another length is no file either. */
+/** Also matches hex of the wrong length, so that it is reported as a bad key and not as a missing file. */
 function looksLikeHexKey(value: string): boolean {
   return /^\s*[0-9a-fA-F]{32,}\s*$/.test(value);
 }

@@ -1,14 +1,14 @@
-// Configuration does not change after it was read; the type and the object both say so.
+// Makes a loaded configuration immutable, both in its type and at run time.
 
 import type { Secret } from '../trust/secret.js';
 
-// biome-ignore lint/complexity/noBannedTypes: any function at all, to leave it as it is
-type Untouched = string | number | boolean | bigint | symbol | null | undefined | Function | Secret | RegExp;
+// biome-ignore lint/complexity/noBannedTypes: every function type must pass through unchanged
+type Leaf = string | number | boolean | bigint | symbol | null | undefined | Function | Secret | RegExp;
 
 /** T with every property, at any depth, readonly. */
-export type DeepReadonly<T> = T extends Untouched ? T : { readonly [Key in keyof T]: DeepReadonly<T[Key]> };
+export type DeepReadonly<T> = T extends Leaf ? T : { readonly [Key in keyof T]: DeepReadonly<T[Key]> };
 
-/** Freezes maps and lists at any depth, in place; instances of classes look after themselves. */
+/** Recursively freezes plain objects and arrays in place. Class instances are left unchanged. */
 export function deepFreeze<T>(value: T): DeepReadonly<T> {
   if (Array.isArray(value) || isMap(value)) {
     Object.freeze(value);
@@ -17,7 +17,7 @@ export function deepFreeze<T>(value: T): DeepReadonly<T> {
   return value as DeepReadonly<T>;
 }
 
-/** Whether a value is a plain object, as YAML's maps are. */
+/** Returns whether a value is a plain object, such as a parsed YAML map. */
 export function isMap(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null) return false;
   const prototype = Object.getPrototypeOf(value);

@@ -1,5 +1,4 @@
-// Turns what zod reports into problems with a sentence each. Fields that know better say their own sentence
-// (fields.ts); this is for the plain zod types that services use beside them.
+// Converts zod issues to configuration problems, and provides default messages for plain zod types.
 
 import type { z } from 'zod';
 import type { Problem } from '../config-error.js';
@@ -9,7 +8,7 @@ import { suggestion } from './nearest.js';
 type Issue = z.core.$ZodIssue;
 
 const typeNames: Readonly<Record<string, string>> = {
-  string: 'a text',
+  string: 'a string',
   number: 'a number',
   int: 'a whole number',
   boolean: 'true or false',
@@ -19,31 +18,31 @@ const typeNames: Readonly<Record<string, string>> = {
   undefined: 'nothing',
 };
 
-/** The sentence for an issue of a field that has none of its own; zod's error map. */
-export function sentenceOf(issue: z.core.$ZodRawIssue): string | undefined {
+/** The zod error map for fields that do not define their own message. */
+export function defaultIssueMessage(issue: z.core.$ZodRawIssue): string | undefined {
   const { input } = issue;
   switch (issue.code) {
     case 'invalid_type':
       return expectedButGot(typeName(issue.expected), input) + typeHint(issue.expected, input);
     case 'too_small':
       return expectedButGot(
-        bound('at least', 'more than', issue.minimum, issue.inclusive, issue.origin),
+        describeBound('at least', 'more than', issue.minimum, issue.inclusive, issue.origin),
         input,
       );
     case 'too_big':
       return expectedButGot(
-        bound('at most', 'less than', issue.maximum, issue.inclusive, issue.origin),
+        describeBound('at most', 'less than', issue.maximum, issue.inclusive, issue.origin),
         input,
       );
     case 'invalid_value': {
       const values = issue.values.map(String);
-      const meant = typeof input === 'string' ? suggestion(input, values) : '';
+      const hint = typeof input === 'string' ? suggestion(input, values) : '';
       return (
-        expectedButGot(values.length === 1 ? `${values[0]}` : `one of ${values.join(', ')}`, input) + meant
+        expectedButGot(values.length === 1 ? `${values[0]}` : `one of ${values.join(', ')}`, input) + hint
       );
     }
     case 'invalid_union':
-      return expectedButGot(alternatives(issue.errors), input);
+      return expectedButGot(describeAlternatives(issue.errors), input);
     case 'not_multiple_of':
       return expectedButGot(`a multiple of ${issue.divisor}`, input);
     default:
@@ -51,16 +50,16 @@ export function sentenceOf(issue: z.core.$ZodRawIssue): string | undefined {
   }
 }
 
-/** An issue as problems at their dotted paths. Unknown keys are not reported here (unknown-keys.ts does). */
+/** Converts an issue to problems with dotted paths. Skips unknown keys, which unknown-keys.ts reports. */
 export function problemsOf(issue: Issue, prefix: readonly PropertyKey[] = []): Problem[] {
   const path = [...prefix, ...issue.path];
   switch (issue.code) {
     case 'unrecognized_keys':
       return [];
     case 'invalid_union': {
-      // Where one alternative was entered and failed inside, what is wrong inside is what helps.
-      const entered = issue.errors.find((branch) => branch.some((inner) => inner.path.length > 0));
-      if (entered !== undefined) return entered.flatMap((inner) => problemsOf(inner, path));
+      // If a branch matched the outer type and failed on a nested value, its issues are the most specific.
+      const matchingBranch = issue.errors.find((branch) => branch.some((inner) => inner.path.length > 0));
+      if (matchingBranch !== undefined) return matchingBranch.flatMap((inner) => problemsOf(inner, path));
       return [{ path: dotted(path), message: issue.message }];
     }
     default:
@@ -68,7 +67,7 @@ export function problemsOf(issue: Issue, prefix: readonly PropertyKey[] = []): P
   }
 }
 
-/** `targets`, 1, `host` as `targets[1].host`. */
+/** Formats `['targets', 1, 'host']` as `targets[1].host`. */
 export function dotted(path: readonly PropertyKey[]): string {
   return path.reduce<string>((text, part) => {
     if (typeof part === 'number') return `${text}[${part}]`;
@@ -93,17 +92,17 @@ function typeHint(expected: string, input: unknown): string {
   }
 }
 
-function bound(
-  atLeast: string,
-  moreThan: string,
+function describeBound(
+  inclusiveWords: string,
+  exclusiveWords: string,
   limit: number | bigint,
   inclusive: boolean | undefined,
   origin: string,
 ): string {
-  const words = `${inclusive === false ? moreThan : atLeast} ${limit}`;
+  const words = `${inclusive === false ? exclusiveWords : inclusiveWords} ${limit}`;
   switch (origin) {
     case 'string':
-      return `a text of ${words} ${limit === 1 ? 'character' : 'characters'}`;
+      return `a string of ${words} ${limit === 1 ? 'character' : 'characters'}`;
     case 'array':
       return `a list of ${words} ${limit === 1 ? 'entry' : 'entries'}`;
     default:
@@ -111,7 +110,7 @@ function bound(
   }
 }
 
-function alternatives(branches: readonly (readonly Issue[])[]): string {
+function describeAlternatives(branches: readonly (readonly Issue[])[]): string {
   const names = branches
     .flat()
     .map((issue) => (issue.code === 'invalid_type' ? typeName(issue.expected) : ''));

@@ -15,7 +15,7 @@ function load(yaml: string, env: NodeJS.ProcessEnv = {}) {
 }
 
 describe('a configuration file', () => {
-  it('gives typed settings, with the defaults of what it does not have', () => {
+  it('yields typed settings with defaults', () => {
     const { config, warnings } = load(`${minimalConfig}interval: 1m30s\nevents:\n  max_count: 5\n`);
     expect(config).toMatchObject({
       site: 'default',
@@ -34,18 +34,18 @@ describe('a configuration file', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('is frozen at any depth', () => {
+  it('is deeply frozen', () => {
     const { config } = load(minimalConfig);
     for (const part of [config, config.tls, config.discovery, config.targets, config.events]) {
       expect(Object.isFrozen(part)).toBe(true);
     }
   });
 
-  it('may hold a list as its only entry', () => {
+  it('may give a single item in place of a list', () => {
     expect(load('tls: {mode: insecure}\ndiscovery: d1:7412').config.discovery).toEqual(['d1:7412']);
   });
 
-  it('may be empty where the environment suffices', () => {
+  it('may be empty if the environment provides the required settings', () => {
     const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_DISCOVERY: 'd1:7412' };
     for (const yaml of ['', '# nothing yet\n', '---\n']) {
       expect(load(yaml, env).config.discovery).toEqual(['d1:7412']);
@@ -59,17 +59,17 @@ describe('a configuration file', () => {
     expect(config.logfile).toBe(join(file, '..', '..', 'slipway.log'));
   });
 
-  it('is taken from SLIPWAY_CONFIG where none is named', () => {
+  it('is selected by SLIPWAY_CONFIG if --config is absent', () => {
     const file = files.file(`${minimalConfig}site: lab`);
     expect(loadSample({ file: undefined, env: { SLIPWAY_CONFIG: file } }).config.site).toBe('lab');
   });
 
-  it('named on the command line comes before SLIPWAY_CONFIG', () => {
+  it('given with --config takes precedence over SLIPWAY_CONFIG', () => {
     const env = { SLIPWAY_CONFIG: '/does/not/exist' };
     expect(loadSample({ file: files.file(`${minimalConfig}site: lab`), env }).config.site).toBe('lab');
   });
 
-  it('in the default place may be missing', () => {
+  it('may be missing at the default path', () => {
     const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_DISCOVERY: 'd1:7412' };
     const source = { file: undefined, env };
     expect(loadConfig({ schema: sampleSchema, service: 'no-such-service', source }).config.discovery).toEqual(
@@ -77,7 +77,7 @@ describe('a configuration file', () => {
     );
   });
 
-  it('that is named must exist and be a file', () => {
+  it('must exist and be a file if selected explicitly', () => {
     expect(() => loadSample({ file: '/no/such.yaml', env: {} })).toThrow(
       '1 problem in /no/such.yaml (named by --config):\n  the configuration file does not exist',
     );
@@ -87,44 +87,42 @@ describe('a configuration file', () => {
     expect(() => loadSample({ file: files.folder(), env: {} })).toThrow(/this is a folder/);
   });
 
-  it.skipIf(process.getuid?.() === 0)('that may not be read says so', () => {
+  it.skipIf(process.getuid?.() === 0)('is reported if it is unreadable', () => {
     const file = files.file(minimalConfig);
     chmodSync(file, 0o000);
-    expect(() => loadSample({ file, env: {} })).toThrow(/may not be read by this user/);
+    expect(() => loadSample({ file, env: {} })).toThrow(/is not readable by this user/);
   });
 });
 
-describe('YAML that is wrong', () => {
+describe('invalid YAML', () => {
   it('is reported with line and column', () => {
     expect(() => load('site: lab\nlisten: [a\nworkers: 4\n')).toThrow(/line \d, column \d+: invalid YAML: /);
   });
 
-  it('is reported for a key that is there twice', () => {
-    expect(() => load('site: a\nworkers: 3\nsite: b\n')).toThrow(/line 3, column 1: this key is there twice/);
+  it('is reported for a duplicate key', () => {
+    expect(() => load('site: a\nworkers: 3\nsite: b\n')).toThrow(/line 3, column 1: duplicate key/);
   });
 
-  it('is reported where tabs indent it', () => {
+  it('is reported for tab indentation', () => {
     expect(() => load('tls:\n\tmode: insecure\n')).toThrow(/line 2, column \d: tabs cannot indent YAML/);
   });
 
-  it('is reported for an IPv6 address without quotes, with how to write it', () => {
+  it('is reported with a hint for an unquoted IPv6 address', () => {
     expect(() => load('listen: [::1]:7410\n')).toThrow('put an IPv6 address in quotes: "[::1]:7410"');
     expect(() => load('listen: [x:1]:7410\n')).toThrow(/invalid YAML/);
   });
 
   it.each([
     ['- a\n- b\n', 'a list'],
-    ['just words\n', 'a text'],
+    ['just words\n', 'a string'],
     ['42\n', 'a number'],
-  ])('is reported where %j is no map', (yaml, got) => {
+  ])('is reported if the document %j is not a map', (yaml, got) => {
     expect(() => load(yaml)).toThrow(`expected a map of settings (name: value), got ${got}`);
   });
 
-  it('is reported where there is more than one document, or an alias of nothing', () => {
+  it('is reported for multiple documents and undefined aliases', () => {
     expect(() => load('site: a\n---\nsite: b\n')).toThrow(/line 2, column 1: another document begins here/);
-    expect(() => load('site: *nothing\n')).toThrow(
-      /line 1, column 7: .* takes what begins with \* for an alias/,
-    );
+    expect(() => load('site: *nothing\n')).toThrow(/line 1, column 7: undefined YAML alias/);
   });
 
   it.each([
@@ -132,25 +130,27 @@ describe('YAML that is wrong', () => {
     ...['>hunter2', '@hunter2', '%hunter2', '&hunter2 *x', ']hunter2', '}hunter2', '"hunter2', "'hunter2"],
     ...['"a" hunter2', '"\\hunter2"', 'a: hunter2', '[hunter2', '{hunter2', '{[hunter2]: a}', '- hunter2'],
     '{{ hunter2 }}',
-  ])('is reported without a word of what it holds: token: %s', (value) => {
-    const warned = vi.spyOn(process, 'emitWarning');
-    onTestFinished(() => warned.mockRestore());
-    const said: string[] = [];
+  ])('is reported without revealing the value: token: %s', (value) => {
+    const emitWarning = vi.spyOn(process, 'emitWarning');
+    onTestFinished(() => emitWarning.mockRestore());
+    const messages: string[] = [];
     try {
-      said.push(...loadSample({ file: files.file(`${minimalConfig}token: ${value}\n`), env: {} }).warnings);
+      messages.push(
+        ...loadSample({ file: files.file(`${minimalConfig}token: ${value}\n`), env: {} }).warnings,
+      );
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
-      said.push(error.message);
+      messages.push(error.message);
     }
-    expect(said.join('\n')).toMatch(/token|line \d+, column \d+/);
-    expect(said.join('\n')).not.toMatch(/hunter2/);
-    expect(warned).not.toHaveBeenCalled();
+    expect(messages.join('\n')).toMatch(/token|line \d+, column \d+/);
+    expect(messages.join('\n')).not.toMatch(/hunter2/);
+    expect(emitWarning).not.toHaveBeenCalled();
   });
 });
 
 describe('tls.mode', () => {
   it.each(['discovery: [d:1]', 'discovery: [d:1]\ntls: {}', 'discovery: [d:1]\ntls: {mode: required}'])(
-    'must be written insecure where there are no certificates: %j',
+    'must be set to insecure if no certificates are configured: %j',
     (yaml) => {
       expect(() => load(yaml)).toThrow(
         /tls\.mode: TLS needs a certificate.*; or write `tls: \{mode: insecure\}`/,
@@ -158,7 +158,7 @@ describe('tls.mode', () => {
     },
   );
 
-  it('that is insecure is warned about', () => {
+  it('causes a warning if it is insecure', () => {
     const warn = insecureWarnings;
     const source = { file: files.file(minimalConfig), env: {} };
     const { warnings } = loadConfig({ schema: sampleSchema, service: 'provisioner', source, warn });

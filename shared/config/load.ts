@@ -1,19 +1,19 @@
-// Loads a service's configuration: file, environment over it, schema. Everything that is wrong is reported at
-// once; nothing that was written is silently ignored (design, section 11).
+// Loads a service's configuration: reads the file, applies environment overrides and validates the result.
+// All problems are reported together, and no setting is ignored silently.
 
 import type { z } from 'zod';
 import { ConfigError, type Problem } from '../config-error.js';
 import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.js';
 import { configVariable, type Overlaid, overlayEnvironment, variableOf } from './environment.js';
 import { type DeepReadonly, deepFreeze } from './freeze.js';
-import { problemsOf, sentenceOf } from './issues.js';
+import { defaultIssueMessage, problemsOf } from './issues.js';
 import { resolvePaths } from './paths.js';
 import { settingsOf } from './schema.js';
 import { unknownKeyProblem, unknownKeys } from './unknown-keys.js';
 
-/** Where settings come from; the environment wins over the file. */
+/** The sources of settings. The environment overrides the file. */
 export interface ConfigSource {
-  /** The file named on the command line. Without one, SLIPWAY_CONFIG or /etc/slipway/SERVICE.yaml. */
+  /** The file given on the command line. Defaults to SLIPWAY_CONFIG, then /etc/slipway/SERVICE.yaml. */
   readonly file: string | undefined;
   readonly env: NodeJS.ProcessEnv;
 }
@@ -23,22 +23,22 @@ export interface LoadOptions<S extends z.ZodObject> {
   /** The service's name: `discovery`. */
   readonly service: string;
   readonly source: ConfigSource;
-  /** Dotted keys of Choria Provisioner that have no meaning here: they warn. */
+  /** Dotted paths of Choria Provisioner settings that are ignored with a warning. */
   readonly ignoredChoriaKeys?: readonly string[];
-  /** Says what a configuration that is valid should be warned about. */
+  /** Returns additional warnings for a valid configuration. */
   readonly warn?: (config: DeepReadonly<z.output<S>>) => readonly string[];
 }
 
 export interface Loaded<Config> {
-  /** Frozen at any depth. */
+  /** Deeply frozen. */
   readonly config: Config;
   readonly warnings: string[];
 }
 
 /**
- * Loads and checks the configuration of a service.
+ * Loads and validates a service's configuration.
  *
- * @throws ConfigError with every problem, each with its path and where it was set
+ * @throws ConfigError listing every problem with its path and its line number or environment variable
  */
 export function loadConfig<S extends z.ZodObject>(
   options: LoadOptions<S>,
@@ -47,9 +47,9 @@ export function loadConfig<S extends z.ZodObject>(
   const file = readConfigFile(chooseFile(source, service));
   const settings = settingsOf(schema);
   const overlaid = overlayEnvironment(file.settings, settings, source.env, service);
-  const keys = judgeKeys(file, schema, options.ignoredChoriaKeys ?? []);
+  const keys = checkUnknownKeys(file, schema, options.ignoredChoriaKeys ?? []);
   const resolved = resolvePaths(overlaid.settings, schema, file.folder);
-  const parsed = schema.safeParse(resolved, { error: sentenceOf });
+  const parsed = schema.safeParse(resolved, { error: defaultIssueMessage });
   const problems = [
     ...keys.problems,
     ...(parsed.error?.issues ?? []).flatMap((issue) => problemsOf(issue)),
@@ -76,13 +76,13 @@ function chooseFile(source: ConfigSource, service: string): FileChoice {
   return { path: `/etc/slipway/${service}.yaml`, namedBy: undefined };
 }
 
-function judgeKeys(file: ConfigFile, schema: z.ZodObject, ignoredChoriaKeys: readonly string[]) {
+function checkUnknownKeys(file: ConfigFile, schema: z.ZodObject, ignoredChoriaKeys: readonly string[]) {
   const known = knownPaths(schema);
   const problems: Problem[] = [];
   const warnings: string[] = [];
   for (const path of unknownKeys(file.settings, schema)) {
     if (ignoredChoriaKeys.includes(path)) {
-      warnings.push(`${path} is a setting of Choria Provisioner that has no meaning here; it is ignored`);
+      warnings.push(`${path} is a Choria Provisioner setting that Slipway ignores`);
     } else {
       problems.push(unknownKeyProblem(path, known));
     }
@@ -90,7 +90,7 @@ function judgeKeys(file: ConfigFile, schema: z.ZodObject, ignoredChoriaKeys: rea
   return { problems, warnings };
 }
 
-/** Settings and the maps that they stand in. */
+/** Returns the paths of all settings and of their parent maps. */
 function knownPaths(schema: z.ZodObject): string[] {
   const paths = settingsOf(schema).flatMap(({ path }) => {
     const parts = path.split('.');
@@ -99,7 +99,7 @@ function knownPaths(schema: z.ZodObject): string[] {
   return [...new Set(paths)];
 }
 
-/** Says where a setting came from, so that the right place is corrected. */
+/** Appends the setting's line number or environment variable to a problem. */
 function withOrigin(problem: Problem, file: ConfigFile, overlaid: Overlaid): Problem {
   const { path, message } = problem;
   const setting = path.replace(/\[.*$/s, '');

@@ -1,18 +1,20 @@
-// What belongs into a file and stands where the file is to be named: a message about that file would show it.
+// Detects a key or token that was given in place of a file path, so that error messages do not print it.
 
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 
 /**
- * @param path absolute; hex that is no path yet may be meant as a key
- * @returns what it looks like that is no path, in words that show nothing of it; undefined where it may be one
+ * Describes the content that `path` appears to contain, without revealing it.
+ *
+ * @param path an absolute path. Bare hex is accepted, because it may be an intentional inline key.
+ * @returns undefined if the value is a plausible path
  */
 export function misplacedContent(path: string): string | undefined {
-  if (path.includes('-----BEGIN ')) return 'what looks like PEM';
-  if (/[\r\n]/.test(path)) return 'a text of several lines';
+  if (path.includes('-----BEGIN ')) return 'PEM content';
+  if (/[\r\n]/.test(path)) return 'multiple lines';
   const name = basename(path);
-  if (/^eyJ[\w-]*\.[\w-]*\.[\w-]*$/.test(name)) return 'what looks like a token';
+  if (/^eyJ[\w-]*\.[\w-]*\.[\w-]*$/.test(name)) return 'a value that looks like a token';
   const isKey = /^[0-9a-fA-F]{64}(?:[0-9a-fA-F]{64})?$/.test(name);
-  if (isKey && path !== name && !existsSync(path)) return 'what looks like a key';
+  if (isKey && path !== name && !existsSync(path)) return 'a value that looks like a key';
   return undefined;
 }

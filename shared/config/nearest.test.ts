@@ -32,22 +32,22 @@ test.each([
   ['MAX-NODES', 'max_nodes'],
   ['TLS_MODE', 'tls.mode'],
   ['events_max_count', 'events.max_count'],
-])('%s means %s', (name, meant) => {
-  expect(nearest(name, settings)).toBe(meant);
+])('for %s, suggests %s', (name, expected) => {
+  expect(nearest(name, settings)).toBe(expected);
 });
 
 test.each(['workers', 'helper', 'do', 'x', '', 'token', 'side_effect', 'unknown_thing', 'time', 'lists'])(
-  '%s is near nothing',
+  'suggests nothing for %s',
   (name) => {
     expect(nearest(name, settings)).toBeUndefined();
   },
 );
 
-test('of several that are near the nearest is meant', () => {
+test('picks the closest of several candidates', () => {
   expect(nearest('max_reports_per_secnd', settings)).toBe('max_reports_per_second');
   expect(nearest('max_reports_per_sorce', settings)).toBe('max_reports_per_source');
 });
 
-test('a name of any length costs little', () => {
+test('handles a very long name quickly', () => {
   expect(nearest('x'.repeat(10_000_000), settings)).toBeUndefined();
 });

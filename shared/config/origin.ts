@@ -1,17 +1,16 @@
-// Problems that come up once a configuration is loaded, such as a file that a setting names and that cannot be used, say
-// where the setting came from, as those do that loading finds.
+// Adds the environment variable's name to configuration problems that are found after loading, such as an
+// unusable file.
 
 import { ConfigError, type Problem } from '../config-error.js';
 import { variableOf } from './environment.js';
 
 /**
- * Does what finds such problems.
- *
- * @throws what it throws; a ConfigError with the variables that the settings came from
+ * Runs `action`. If it throws a ConfigError, adds the variable's name to each problem whose setting came from
+ * the environment. Other errors pass through.
  */
-export async function withVariableOrigins<T>(env: NodeJS.ProcessEnv, act: () => Promise<T>): Promise<T> {
+export async function withVariableOrigins<T>(env: NodeJS.ProcessEnv, action: () => Promise<T>): Promise<T> {
   try {
-    return await act();
+    return await action();
   } catch (error) {
     throw error instanceof ConfigError ? withVariables(error, env) : error;
   }
@@ -19,13 +18,13 @@ export async function withVariableOrigins<T>(env: NodeJS.ProcessEnv, act: () => 
 
 function withVariables(error: ConfigError, env: NodeJS.ProcessEnv): ConfigError {
   const problems = error.problems.map((problem) => withVariable(problem, env));
-  const isSame = problems.every((problem, index) => problem === error.problems[index]);
-  return isSame ? error : new ConfigError(error.source, problems, { cause: error });
+  const isUnchanged = problems.every((problem, index) => problem === error.problems[index]);
+  return isUnchanged ? error : new ConfigError(error.source, problems, { cause: error });
 }
 
 function withVariable(problem: Problem, env: NodeJS.ProcessEnv): Problem {
   const { path, message } = problem;
   const variable = variableOf(path.replace(/\[.*$/s, ''));
-  const isFromThere = (env[variable] ?? '').trim() !== '' && !message.endsWith(`(from ${variable})`);
-  return isFromThere ? { path, message: `${message} (from ${variable})` } : problem;
+  const needsOrigin = (env[variable] ?? '').trim() !== '' && !message.endsWith(`(from ${variable})`);
+  return needsOrigin ? { path, message: `${message} (from ${variable})` } : problem;
 }

@@ -1,14 +1,14 @@
-// Makes relative paths absolute before the settings are checked. Which settings are paths is said by the fields
-// (`path()`, `resolving()`), in their metadata.
+// Resolves relative paths in settings before validation. The `path()` and `resolving()` fields mark path
+// settings in their zod metadata.
 
 import { z } from 'zod';
 import { isMap } from './freeze.js';
 import { coreOf } from './schema.js';
 
-/** How a field makes a text absolute: {@link resolvePaths} calls it with the folder and the text. */
+/** A field's function for making its value absolute. Called by {@link resolvePaths}. */
 export type ResolveIn = (folder: string, value: string) => string;
 
-/** A copy of the settings in which every path is absolute, from `folder`. */
+/** Returns a copy of the settings with every path resolved against `folder`. */
 export function resolvePaths(value: unknown, schema: z.core.$ZodType, folder: string): unknown {
   const core = coreOf(schema);
   if (core instanceof z.ZodObject && isMap(value)) {

@@ -10,7 +10,7 @@ const files = new ConfigFiles();
 afterEach(() => files.remove());
 
 describe('a rule over several settings', () => {
-  const ruled = z
+  const schemaWithRule = z
     .object({
       run_timeout: duration().prefault('10m'),
       upgrade: z.object({ timeout: duration().prefault('2m') }).prefault({}),
@@ -24,7 +24,7 @@ describe('a rule over several settings', () => {
 
   function problems(yaml: string): string[] {
     const source = { file: files.file(yaml), env: {} };
-    return problemsOf(() => loadConfig({ schema: ruled, service: 'provisioner', source }));
+    return problemsOf(() => loadConfig({ schema: schemaWithRule, service: 'provisioner', source }));
   }
 
   it('is reported at its first setting', () => {
@@ -34,11 +34,11 @@ describe('a rule over several settings', () => {
     ]);
   });
 
-  it('is judged also where another setting is wrong', () => {
+  it('runs even if an unrelated setting is invalid', () => {
     expect(problems('run_timeout: 1m\nother: x')).toHaveLength(2);
   });
 
-  it('is not judged where one of its own settings is wrong', () => {
+  it('is skipped if one of its own settings is invalid', () => {
     expect(problems('run_timeout: x')).toHaveLength(1);
     expect(problems('upgrade: 3')).toHaveLength(1);
     expect(problems('upgrade: {timeout: 3}')).toHaveLength(1);

@@ -1,28 +1,28 @@
-// Rules over several settings at once, such as that one timeout must be longer than another.
+// Validation rules that span several settings, such as one timeout having to exceed another.
 
 import { z } from 'zod';
 import { dotted } from './issues.js';
 
 /**
- * A check for a schema of settings: `schema.check(rule(['run_timeout', 'upgrade_timeout'], (c) => …))`. It is
- * judged also where other settings are wrong, so that all problems are reported at once.
+ * Creates a zod check: `schema.check(rule(['run_timeout', 'upgrade_timeout'], (c) => …))`. It runs even if
+ * unrelated settings are invalid, so that all problems are reported together.
  *
- * @param needs dotted paths of the settings it reads; it is not judged while one of them is wrong. The first
- *   is the one that the problem is reported at.
- * @param judge returns what is wrong, or undefined
+ * @param paths dotted paths of the settings that the rule reads. The rule is skipped if any of them is
+ *   invalid. Its problem is reported at the first path.
+ * @param validate returns a problem message, or undefined
  */
 export function rule<Config>(
-  needs: readonly [string, ...string[]],
-  judge: (config: Config) => string | undefined,
+  paths: readonly [string, ...string[]],
+  validate: (config: Config) => string | undefined,
 ): z.core.$ZodCheck<Config> {
   const check = z.superRefine<Config>((config, context) => {
-    const message = judge(config);
-    if (message !== undefined) context.addIssue({ code: 'custom', path: needs[0].split('.'), message });
+    const message = validate(config);
+    if (message !== undefined) context.addIssue({ code: 'custom', path: paths[0].split('.'), message });
   });
   check._zod.def.when = ({ issues }) =>
     !issues.some((issue) => {
-      const wrong = dotted(issue.path ?? []);
-      return needs.some((need) => covers(need, wrong) || covers(wrong, need));
+      const invalidPath = dotted(issue.path ?? []);
+      return paths.some((path) => covers(path, invalidPath) || covers(invalidPath, path));
     });
   return check;
 }

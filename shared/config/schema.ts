@@ -1,17 +1,17 @@
-// Reads a zod schema as a list of settings: their dotted names and what each takes. The schema is the one place
-// where settings are listed; the environment, suggestions and paths are derived from it here.
+// Lists the settings in a zod schema. Environment variables, suggestions and path resolution are derived from
+// this list.
 
 import { z } from 'zod';
 
-/** A setting that takes a value, as opposed to a map of settings. */
+/** A leaf setting, as opposed to a map of settings. */
 export interface Setting {
   /** Dotted: `tls.mode`. */
   readonly path: string;
-  /** What the setting takes, without defaults and transformations around it. */
+  /** The setting's input type, without defaults and transforms. */
   readonly schema: z.core.$ZodType;
 }
 
-/** All settings of a schema, in its order; maps are walked into. */
+/** Returns all leaf settings in schema order. */
 export function settingsOf(schema: z.ZodObject, prefix = ''): Setting[] {
   return Object.entries(schema.shape).flatMap(([key, field]) => {
     const core = coreOf(field);
@@ -20,7 +20,7 @@ export function settingsOf(schema: z.ZodObject, prefix = ''): Setting[] {
   });
 }
 
-/** The schema of what is written in the file: without optional, default, transformation and the like. */
+/** Returns the input schema, without wrappers such as optional, default and transform. */
 export function coreOf(schema: z.core.$ZodType): z.core.$ZodType {
   if (
     schema instanceof z.ZodOptional ||

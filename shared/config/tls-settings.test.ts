@@ -19,7 +19,7 @@ function problemsWith(yaml: string): string[] {
 const all = 'cert: /a/cert.pem, key: /a/key.pem, ca: /a/ca.pem';
 
 describe('tls', () => {
-  it('is required where nothing else is written, with the default roles', () => {
+  it('defaults to required mode and the default roles', () => {
     expect(load(`tls: {${all}}`)).toEqual({
       mode: 'required',
       cert: '/a/cert.pem',
@@ -30,7 +30,7 @@ describe('tls', () => {
     });
   });
 
-  it('has paths that are relative to the file, and comes from the environment as well', () => {
+  it('resolves relative paths and accepts environment overrides', () => {
     const env = { SLIPWAY_TLS_KEY: '/b/key.pem', SLIPWAY_TLS_ROLES_OPERATOR: 'URI:a, DNS:b' };
     const tls = load(`tls: {${all.replace('/a/ca.pem', 'ca.pem')}}`, env);
     expect(tls.ca).toMatch(/^\/.*slipway-config-.*\/ca\.pem$/);
@@ -38,7 +38,7 @@ describe('tls', () => {
     expect(tls.roles.operator).toEqual(['URI:a', 'DNS:b']);
   });
 
-  it('has groups in the order in which they are written', () => {
+  it('preserves the order of groups', () => {
     expect(load(`tls: {${all}}`, { SLIPWAY_TLS_GROUPS: 'X25519, P-256' }).groups).toEqual([
       'X25519',
       'P-256',
@@ -46,7 +46,7 @@ describe('tls', () => {
   });
 
   it.each(['X25518', 'auto', 'X25519:P-256', '?X25519', 'secp256k1', 'P-256", "P-256'])(
-    'refuses the group %s, and says which there are',
+    'rejects the group %s and lists the valid ones',
     (name) => {
       expect(problemsWith(`tls: {${all}, groups: ["${name}"]}`)).toEqual([
         expect.stringMatching(/^tls\.groups.*: expected .*X25519, P-256/),
@@ -67,11 +67,11 @@ describe('tls', () => {
     expect(problemsWith(`tls: {${yaml}}`)).toEqual(problems);
   });
 
-  it('says once what it needs where there is no file at all', () => {
+  it('reports a single problem if no files are configured', () => {
     expect(problemsWith('tls: {}')).toEqual([expect.stringMatching(/^tls\.mode: TLS needs a certificate/)]);
   });
 
-  it('replaces the patterns of the roles that are named, and of no other', () => {
+  it('replaces the default patterns only for configured roles', () => {
     const { roles } = load(
       `tls: {${all}, roles: {viewer: ['DNS:.*\\.ops\\.example\\.net'], provisioner: []}}`,
     );
@@ -83,19 +83,19 @@ describe('tls', () => {
   });
 
   it.each([
-    ['viewer: [ops]', /^tls\.roles\.viewer\[0\]: the pattern "ops" begins neither with URI: nor with DNS: /],
+    ['viewer: [ops]', /^tls\.roles\.viewer\[0\]: the pattern "ops" must start with URI: or DNS: /],
     ['operator: ["URI:"]', /^tls\.roles\.operator\[0\]: the pattern "URI:" has nothing after URI: /],
     [
       'viewer: ["URI:a", "DNS:("]',
-      /^tls\.roles\.viewer\[1\]: the pattern "DNS:\(" is no RE2 regular expression: /,
+      /^tls\.roles\.viewer\[1\]: the pattern "DNS:\(" is not a valid RE2 regular expression: /,
     ],
-    ['viewer: ["DNS:(?=a)"]', /^tls\.roles\.viewer\[0\]: the pattern "DNS:\(\?=a\)" is no RE2/],
+    ['viewer: ["DNS:(?=a)"]', /^tls\.roles\.viewer\[0\]: the pattern "DNS:\(\?=a\)" is not a valid RE2/],
     ['admin: ["URI:a"]', /^tls\.roles\.admin: unknown setting/],
-  ])('refuses roles that mean nothing: %s', (roles, problem) => {
+  ])('rejects invalid role settings: %s', (roles, problem) => {
     expect(problemsWith(`tls: {${all}, roles: {${roles}}}`)).toEqual([expect.stringMatching(problem)]);
   });
 
-  it('that is insecure warns that files have no effect', () => {
+  it('warns that files are ignored in insecure mode', () => {
     const source = { file: files.file('discovery: [d:1]\ntls: {mode: insecure, cert: a, ca: b}'), env: {} };
     const { warnings } = loadConfig({
       schema: sampleSchema,
@@ -105,7 +105,7 @@ describe('tls', () => {
     });
     expect(warnings).toEqual([
       expect.stringMatching(/bearer tokens and proofs protect nothing/),
-      'tls.cert, tls.ca: without effect while tls.mode is insecure',
+      'tls.cert, tls.ca: ignored because tls.mode is insecure',
     ]);
   });
 });

@@ -1,4 +1,4 @@
-// The tls settings of a service (design, sections 8 and 11).
+// Defines the schema for a service's `tls` settings.
 
 import { z } from 'zod';
 import { areValidGroups, groupNames } from '../tls/groups.js';
@@ -6,31 +6,31 @@ import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.j
 import { enumOf, listOf, path, text } from './fields.js';
 import { rule } from './rule.js';
 
-interface Written {
+interface TlsInput {
   readonly mode: 'required' | 'insecure';
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
   readonly ca?: string | undefined;
 }
 
-/** Says so where files are missing; where all are, that is a word about TLS as a whole. */
-function missingFile(setting: 'cert' | 'key' | 'ca') {
-  return rule<Written>([setting, 'mode'], (tls) => {
-    if (tls.mode === 'insecure' || tls[setting] !== undefined || hasNone(tls)) return undefined;
+/** Reports one missing file setting. If all three are missing, `requireTlsFiles` reports that instead. */
+function requireFile(setting: 'cert' | 'key' | 'ca') {
+  return rule<TlsInput>([setting, 'mode'], (tls) => {
+    if (tls.mode === 'insecure' || tls[setting] !== undefined || hasNoFiles(tls)) return undefined;
     return 'is required: expected a path';
   });
 }
 
-const needsFiles = rule<Written>(['mode'], (tls) => {
-  if (tls.mode === 'insecure' || !hasNone(tls)) return undefined;
+const requireTlsFiles = rule<TlsInput>(['mode'], (tls) => {
+  if (tls.mode === 'insecure' || !hasNoFiles(tls)) return undefined;
   return (
-    'TLS needs a certificate, its key and a CA: set tls.cert, tls.key and tls.ca (`slipway certs dev DIR` makes ' +
-    'some for a trial); or write `tls: {mode: insecure}` (or SLIPWAY_TLS_MODE=insecure) to run without TLS, where ' +
-    'nobody but the nodes and the services can reach the network'
+    'TLS needs a certificate, its key and a CA: set tls.cert, tls.key and tls.ca (`slipway certs dev DIR` creates ' +
+    'development files); or write `tls: {mode: insecure}` (or SLIPWAY_TLS_MODE=insecure) to run without TLS, which ' +
+    'is safe only if the network is restricted to the nodes and services'
   );
 });
 
-function hasNone({ cert, key, ca }: Written): boolean {
+function hasNoFiles({ cert, key, ca }: TlsInput): boolean {
   return cert === undefined && key === undefined && ca === undefined;
 }
 
@@ -53,37 +53,39 @@ function groups() {
   return listOf(text('a group such as X25519'))
     .refine(areValidGroups, {
       error: ({ input }) =>
-        `expected some of ${groupNames.join(', ')}, each once, got ${JSON.stringify(input)}`,
+        `expected unique values from ${groupNames.join(', ')}, got ${JSON.stringify(input)}`,
     })
     .default([]);
 }
 
-/** Files are read when the service starts, not here. */
+/** Returns the `tls` schema. The files are not read until the service starts. */
 export function tlsSettings() {
   return z
     .object({
-      /** `insecure` has to be written: without TLS, bearer tokens and proofs protect nothing. */
+      /** `insecure` must be set explicitly, because bearer tokens and proofs protect nothing without TLS. */
       mode: enumOf(['required', 'insecure']).default('required'),
-      /** The service's certificate, and after it those between it and the CA; PEM. Read again when it changes. */
+      /** The service's PEM certificate, followed by any intermediates. Reloaded when it changes. */
       cert: path().optional(),
-      /** The certificate's private key, not encrypted; PEM. */
+      /** The certificate's unencrypted PEM private key. */
       key: path().optional(),
-      /** The CA certificates that clients, services and this service's own certificate lead to; PEM. */
+      /** The PEM CA certificates that verify clients, other services and this service's own certificate. */
       ca: path().optional(),
-      /** By which groups connections agree on keys, the preferred one first; empty: as the system has it. */
+      /** Key exchange groups in order of preference. If empty, the system default applies. */
       groups: groups(),
-      /** Which names in a client's certificate give it which role; a role that is named replaces its default. */
+      /**
+       * Patterns for the client certificate names that grant each role. Setting a role replaces its default.
+       */
       roles: z
         .object({
           /** May watch and list. */
           viewer: rolePatterns('viewer'),
-          /** May also steer: pause, provision, release, discover. */
+          /** May also pause, provision, release and discover. */
           operator: rolePatterns('operator'),
-          /** May watch nodes and ask for cycles: the provisioner itself. */
+          /** May watch nodes and request discovery cycles. Used by the provisioner. */
           provisioner: rolePatterns('provisioner'),
         })
         .prefault({}),
     })
-    .check(needsFiles, missingFile('cert'), missingFile('key'), missingFile('ca'))
+    .check(requireTlsFiles, requireFile('cert'), requireFile('key'), requireFile('ca'))
     .prefault({});
 }

@@ -1,4 +1,4 @@
-// Keys of the file that no setting has: nearly always a typing error that would otherwise be silently ignored.
+// Reports unknown keys in a configuration file. They are usually typos that would otherwise be ignored.
 
 import { z } from 'zod';
 import type { Problem } from '../config-error.js';
@@ -6,7 +6,7 @@ import { isMap } from './freeze.js';
 import { nearest } from './nearest.js';
 import { coreOf } from './schema.js';
 
-/** The dotted paths of all keys that the schema does not have, in the file's order. */
+/** Returns the dotted paths of all keys that are not in the schema, in file order. */
 export function unknownKeys(value: unknown, schema: z.core.$ZodType, path = ''): string[] {
   const core = coreOf(schema);
   if (core instanceof z.ZodArray && Array.isArray(value)) {
@@ -21,22 +21,22 @@ export function unknownKeys(value: unknown, schema: z.core.$ZodType, path = ''):
 }
 
 /**
- * The problem that an unknown key is.
+ * Builds the problem for an unknown key, with a suggestion if there is one.
  *
- * @param known the paths of all settings and maps of settings
+ * @param known the paths of all settings and their parent maps
  */
 export function unknownKeyProblem(path: string, known: readonly string[]): Problem {
-  if (known.includes(path)) return { path, message: `expected to be nested: ${nested(path)}` };
-  const meant = nearest(path, known) ?? nearestByName(path, known);
-  return { path, message: `unknown setting${meant === undefined ? '' : `; did you mean ${meant}?`}` };
+  if (known.includes(path)) return { path, message: `expected to be nested: ${nestedForm(path)}` };
+  const closest = nearest(path, known) ?? nearestByName(path, known);
+  return { path, message: `unknown setting${closest === undefined ? '' : `; did you mean ${closest}?`}` };
 }
 
-/** `tls.mode`, which names the setting everywhere else, as a file has to write it. */
-function nested(path: string): string {
+/** Formats a dotted path such as `tls.mode` as nested YAML. */
+function nestedForm(path: string): string {
   return path.split('.').reduceRight((inner, part) => `${part}: ${inner === '' ? '…' : `{ ${inner} }`}`, '');
 }
 
-/** A key that is right but for standing in another map, as `mode` for `tls.mode`. */
+/** Finds a setting with the same name in another map, such as `tls.mode` for `mode`. */
 function nearestByName(path: string, known: readonly string[]): string | undefined {
   const name = lastPart(path);
   return known.find((candidate) => candidate !== path && lastPart(candidate) === name);

@@ -1,5 +1,4 @@
-// The contracts as buf built them from proto/: for what has to know messages that it was not written for, such as
-// reflection and JSON.
+// Loads the protobuf descriptors that buf built from proto/, for reflection and JSON conversion.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -7,9 +6,9 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { type FileDescriptorSet, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 
 /**
- * Reads them, which takes milliseconds.
+ * Reads the descriptor set from disk, which takes a few milliseconds.
  *
- * @throws Error where the installation lacks proto/descriptors.binpb
+ * @throws Error if proto/descriptors.binpb is missing
  */
 export function descriptorSet(): FileDescriptorSet {
   return fromBinary(FileDescriptorSetSchema, readFileSync(descriptorsPath()));
@@ -21,5 +20,5 @@ function descriptorsPath(): string {
     const path = fileURLToPath(new URL(`${folder}/descriptors.binpb`, import.meta.url));
     if (existsSync(path)) return path;
   }
-  throw new Error('proto/descriptors.binpb is missing: it belongs to the installation');
+  throw new Error('proto/descriptors.binpb is missing; reinstall Slipway');
 }

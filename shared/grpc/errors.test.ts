@@ -22,7 +22,7 @@ function detailsBytes(sent: StatusObject): Buffer {
   return bytes;
 }
 
-test('all that an error says reaches the other side', () => {
+test('round-trips every field of an RpcError', () => {
   const sent = new RpcError(status.ABORTED, 'another site holds the node', {
     reason: 'LOCKED',
     metadata: { site: 'blue' },
@@ -42,7 +42,7 @@ test('all that an error says reaches the other side', () => {
   });
 });
 
-test('details are types that clients of every language know', () => {
+test('encodes details as standard google.rpc types', () => {
   const { details } = Status.decode(
     detailsBytes(
       toStatus(new RpcError(status.ABORTED, 'm', { reason: 'LOCKED', retryAfterMs: 0, violations: [] })),
@@ -54,11 +54,11 @@ test('details are types that clients of every language know', () => {
   ]);
 });
 
-test('an error without anything beside its message has no details', () => {
+test('omits details if the error has only a message', () => {
   expect(toStatus(new RpcError(status.NOT_FOUND, 'no such host')).metadata.getMap()).toEqual({});
 });
 
-test('an error that nobody planned does not show what it is', () => {
+test('hides the message of an unexpected error', () => {
   const sent = toStatus(new Error('ENOENT: /etc/slipway/secret'));
   expect(sent.code).toBe(status.INTERNAL);
   expect(sent.details).toBe('internal error');
@@ -66,7 +66,7 @@ test('an error that nobody planned does not show what it is', () => {
   expect(toStatus('a string')).toMatchObject({ code: status.INTERNAL, details: 'internal error' });
 });
 
-test('details stay within 4 KiB whatever they are to hold', () => {
+test('limits details to 4 KiB', () => {
   const long = '€'.repeat(100_000);
   const many = Array.from({ length: 500 }, (_, number) => ({ field: `${number}${long}`, description: long }));
   const sent = toStatus(
@@ -85,7 +85,7 @@ test('details stay within 4 KiB whatever they are to hold', () => {
   expect(got.violations[0]?.field).toMatch(/^0€+$/);
 });
 
-test('texts are cut no more than they must be', () => {
+test('does not truncate strings that fit', () => {
   const description = 'x'.repeat(900);
   const got = fromServiceError(
     received(
@@ -96,13 +96,13 @@ test('texts are cut no more than they must be', () => {
 });
 
 test.each([
-  ['no protobuf at all', Buffer.from('junk that is no protobuf')],
+  ['not protobuf', Buffer.from('junk that is no protobuf')],
   [
-    'cut short',
+    'truncated',
     detailsBytes(toStatus(new RpcError(status.ABORTED, 'm', { reason: 'LOCKED' }))).subarray(0, 20),
   ],
   [
-    'an ErrorInfo that is none',
+    'a malformed ErrorInfo',
     Buffer.from(
       Status.encode({
         code: 10,
@@ -111,7 +111,7 @@ test.each([
       }).finish(),
     ),
   ],
-])('details that are %s say nothing and break nothing', (_what, bytes) => {
+])('ignores details that are %s', (_what, bytes) => {
   expect(fromServiceError(withDetails(bytes))).toMatchObject({
     code: status.ABORTED,
     message: 'locked',
@@ -120,7 +120,7 @@ test.each([
   });
 });
 
-test('one detail that cannot be read does not hide the others', () => {
+test('decodes the remaining details if one is malformed', () => {
   const { details } = Status.decode(
     detailsBytes(toStatus(new RpcError(status.ABORTED, 'm', { reason: 'LOCKED', retryAfterMs: 5 }))),
   );
@@ -129,14 +129,14 @@ test('one detail that cannot be read does not hide the others', () => {
   expect(fromServiceError(withDetails(bytes))).toMatchObject({ reason: 'LOCKED', retryAfterMs: 5 });
 });
 
-test('a reason of another domain is none of ours', () => {
+test('ignores a reason from another domain', () => {
   const value = Buffer.from(ErrorInfo.encode({ reason: 'LOCKED', domain: 'envoy', metadata: {} }).finish());
   const any = Any.decode(Any.encode({ typeUrl: 'type.googleapis.com/google.rpc.ErrorInfo', value }).finish());
   const bytes = Buffer.from(Status.encode({ code: 10, message: '', details: [any] }).finish());
   expect(fromServiceError(withDetails(bytes)).reason).toBe('');
 });
 
-test('a code that gRPC does not have is UNKNOWN', () => {
+test('maps an invalid status code to UNKNOWN', () => {
   expect(fromServiceError(received({ code: 99 as status })).code).toBe(status.UNKNOWN);
   expect(statusName(99)).toBe('UNKNOWN');
   expect(statusName(14)).toBe('UNAVAILABLE');
@@ -176,7 +176,7 @@ test.each([
   expect(fromServiceError(received({ code, details })).neverConnected).toBe(neverConnected);
 });
 
-test('a peer that only says what grpc-js says was reached all the same', () => {
+test('does not set neverConnected if a peer imitates a grpc-js message', () => {
   const metadata = new Metadata();
   metadata.set('content-type', 'application/grpc+proto');
   const error = received({ code: status.UNAVAILABLE, details: 'No connection established', metadata });

@@ -1,5 +1,4 @@
-// The one error of calls, both ways: handlers throw it, callers catch it. How it is written to and read from
-// grpc-status-details-bin is status-details.ts's matter.
+// Defines RpcError, which handlers throw and callers catch, and converts it to and from a gRPC status.
 
 import { Metadata, type ServiceError, type StatusObject, status } from '@grpc/grpc-js';
 import { clip } from '../text.js';
@@ -7,12 +6,12 @@ import { decodeDetails, encodeDetails } from './status-details.js';
 
 export type StatusName = keyof typeof status;
 
-/** How much of a message goes to, or is taken from, a peer: bytes. */
-const longestMessage = 1024;
+/** Status messages are truncated to this size in both directions. */
+const maxMessageBytes = 1024;
 
 const detailsKey = 'grpc-status-details-bin';
 
-/** One argument that was refused, and why. */
+/** An invalid request field. */
 export interface FieldViolation {
   /** Name of the field in the request, in proto spelling. */
   readonly field: string;
@@ -20,30 +19,30 @@ export interface FieldViolation {
 }
 
 export interface RpcErrorOptions {
-  /** Stable name of what was wrong; goes into google.rpc.ErrorInfo of the domain `slipway`. */
+  /** A stable reason code, sent in google.rpc.ErrorInfo with the domain `slipway`. */
   readonly reason?: string;
-  /** Facts beside the reason. They reach the peer: no secrets. */
+  /** Additional context. It is sent to the peer, so it must not contain secrets. */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Milliseconds after which a retry may succeed; goes into google.rpc.RetryInfo. */
+  /** The delay before a retry may succeed, sent in google.rpc.RetryInfo. */
   readonly retryAfterMs?: number | undefined;
-  /** Go into google.rpc.BadRequest. */
+  /** Sent in google.rpc.BadRequest. */
   readonly violations?: readonly FieldViolation[];
   readonly neverConnected?: boolean;
-  /** Stays here: the peer never sees it. */
+  /** Never sent to the peer. */
   readonly cause?: unknown;
 }
 
-/** A call that failed, with all that one side tells the other about it. */
+/** A failed call, with its status code and error details. */
 export class RpcError extends Error {
   override readonly name = 'RpcError';
   readonly code: status;
-  /** Stable name of what was wrong; empty where there is none. */
+  /** A stable reason code, or an empty string. */
   readonly reason: string;
   readonly metadata: Readonly<Record<string, string>>;
-  /** Milliseconds; undefined where the peer gave no RetryInfo. */
+  /** Undefined if the peer sent no RetryInfo. */
   readonly retryAfterMs: number | undefined;
   readonly violations: readonly FieldViolation[];
-  /** Of calls: true where the request was certainly never sent, so that the call had no effect. */
+  /** True if the request was definitely never sent, so the call had no effect. */
   readonly neverConnected: boolean;
 
   constructor(code: status, message: string, options: RpcErrorOptions = {}) {
@@ -57,53 +56,53 @@ export class RpcError extends Error {
   }
 }
 
-/** @returns the name of a code: `UNAVAILABLE`; `UNKNOWN` where it is none of gRPC's */
+/** Returns the name of a status code, such as `UNAVAILABLE`, or `UNKNOWN` for an invalid code. */
 export function statusName(code: number): StatusName {
   return isCode(code) ? (status[code] as StatusName) : 'UNKNOWN';
 }
 
 /**
- * Makes the status that a peer is told: an RpcError as it is, its texts cut; anything else becomes INTERNAL
- * "internal error", for what nobody planned is not for the peer to read.
+ * Converts an error to the status sent to the peer, truncating long text. Anything other than an RpcError
+ * becomes INTERNAL "internal error", so that unexpected errors leak no details.
  */
 export function toStatus(error: unknown): StatusObject {
   if (!(error instanceof RpcError)) {
     return { code: status.INTERNAL, details: 'internal error', metadata: new Metadata() };
   }
   const code = isCode(error.code) && error.code !== status.OK ? error.code : status.INTERNAL;
-  const message = clip(error.message, longestMessage);
+  const message = clip(error.message, maxMessageBytes);
   const metadata = new Metadata();
   const details = encodeDetails({ ...error, code, message });
   if (details !== undefined) metadata.set(detailsKey, details);
   return { code, details: message, metadata };
 }
 
-/** Reads the status of a call that failed. Details that cannot be read are left out: a peer may send anything. */
+/** Converts a failed call's status to an RpcError. Malformed details are ignored. */
 export function fromStatus(
   failed: Pick<StatusObject, 'code' | 'details'> & { readonly metadata?: Metadata },
-  known: Pick<RpcErrorOptions, 'neverConnected' | 'cause'> = {},
+  overrides: Pick<RpcErrorOptions, 'neverConnected' | 'cause'> = {},
 ): RpcError {
   const [bytes] = failed.metadata?.get(detailsKey) ?? [];
   const details = Buffer.isBuffer(bytes) ? decodeDetails(bytes) : {};
   const code = isCode(failed.code) && failed.code !== status.OK ? failed.code : status.UNKNOWN;
-  return new RpcError(code, clip(failed.details || statusName(code), longestMessage), {
+  return new RpcError(code, clip(failed.details || statusName(code), maxMessageBytes), {
     ...details,
-    ...known,
+    ...overrides,
   });
 }
 
-/** Reads what a call over a channel tells of its failure. */
+/** Converts the error of a call on a grpc-js channel to an RpcError. */
 export function fromServiceError(error: ServiceError): RpcError {
   const { code, metadata, details, message } = error;
-  const known = { neverConnected: wasNeverSent(error), cause: error };
-  return fromStatus({ code, metadata, details: details || message }, known);
+  const overrides = { neverConnected: wasNeverSent(error), cause: error };
+  return fromStatus({ code, metadata, details: details || message }, overrides);
 }
 
 function isCode(code: number): code is status {
   return Number.isInteger(code) && status[code] !== undefined;
 }
 
-const neverSent: Partial<Record<status, readonly RegExp[]>> = {
+const neverSentPatterns: Partial<Record<status, readonly RegExp[]>> = {
   [status.UNAVAILABLE]: [
     /^No connection established/,
     /^Name resolution failed for target /,
@@ -116,12 +115,12 @@ const neverSent: Partial<Record<status, readonly RegExp[]>> = {
 };
 
 /**
- * grpc-js says only in words that a request never left. Those words count where the library itself made the
- * status (it then has no metadata, while a peer's has at least a content type) and no earlier attempt went
- * out under the same call.
+ * Detects an unsent request from the error text, the only indication that grpc-js gives. The text is trusted
+ * only if grpc-js created the status and made no earlier attempt. A local status has no metadata, whereas a
+ * peer's status has at least a content type.
  */
 function wasNeverSent(error: ServiceError): boolean {
   if (Object.keys(error.metadata?.getMap() ?? {}).length > 0) return false;
   if (/previous attempts|remote_addr=/.test(error.details)) return false;
-  return (neverSent[error.code] ?? []).some((words) => words.test(error.details));
+  return (neverSentPatterns[error.code] ?? []).some((pattern) => pattern.test(error.details));
 }

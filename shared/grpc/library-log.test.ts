@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { loggerTo } from '../telemetry/logger.js';
 import { routeLibraryLog } from './library-log.js';
 
-test('what grpc-js traces of the headers of a request shows neither token nor proof', () => {
+test('redacts tokens and proofs from traced request headers', () => {
   const lines: string[] = [];
   routeLibraryLog(
     loggerTo({ write: (line) => lines.push(line) }, { service: 'test', site: 'lab', level: 'debug' }),

@@ -1,22 +1,23 @@
-// What grpc-js itself has to say. By default it writes to stderr in a format of its own.
+// Redirects grpc-js log output, which otherwise goes to stderr in its own format.
 
 import { setLogger } from '@grpc/grpc-js';
 import type { Logger } from '../telemetry/logger.js';
 
 /**
- * Sends the messages of grpc-js to a logger at debug: what matters of them reaches the callers as errors.
- * It holds for the whole process, so it is for the start of a program.
+ * Routes grpc-js messages to `log` at debug level. Important failures also reach callers as errors. This
+ * affects the whole process, so call it once at startup.
  */
 export function routeLibraryLog(log: Logger): void {
   const library = log.child({ library: 'grpc-js' });
-  const write = (...parts: unknown[]) => library.debug(withoutSecrets(parts.map(String).join(' ')));
+  const write = (...parts: unknown[]) =>
+    library.debug({ event: 'grpc_library_message' }, redactSecrets(parts.map(String).join(' ')));
   setLogger({ error: write, info: write, debug: write });
 }
 
-/** With GRPC_TRACE set, servers write down the headers of every request. */
-function withoutSecrets(message: string): string {
+/** Servers log the headers of every request if GRPC_TRACE is set. */
+function redactSecrets(message: string): string {
   return message.replaceAll(secretHeaders, '"$1":["[redacted]"]');
 }
 
-/** In JSON: a list of texts. */
+/** Matches a secret header in JSON, whose value is an array of strings. */
 const secretHeaders = /"(authorization|slipway-proof)":\[(?:"(?:[^"\\]|\\.)*",?)*\]/gi;

@@ -12,11 +12,11 @@ const values: NodeMetadata = {
   fence: 2n ** 63n - 1n,
 };
 
-test('what is written is read back, fences beyond 2^53 among it', () => {
+test('round-trips metadata, including fences above 2^53', () => {
   expect(readNodeMetadata(writeNodeMetadata(values))).toEqual(values);
 });
 
-test('metadata that is not there reads as empty', () => {
+test('reads missing metadata as empty', () => {
   expect(readNodeMetadata(new Metadata())).toEqual({
     proof: '',
     identity: '',
@@ -29,7 +29,7 @@ test('metadata that is not there reads as empty', () => {
 });
 
 test.each(['', '-1', '1.5', '0x10', '1e3', ' 1', '9223372036854775808', '9'.repeat(400)])(
-  'the fence %j is none',
+  'ignores the invalid fence %j',
   (text) => {
     const metadata = writeNodeMetadata(values);
     metadata.set('slipway-fence', text);
@@ -37,13 +37,13 @@ test.each(['', '-1', '1.5', '0x10', '1e3', ' 1', '9223372036854775808', '9'.repe
   },
 );
 
-test('a key that was sent twice counts for nothing', () => {
+test('ignores a repeated key', () => {
   const metadata = writeNodeMetadata(values);
   metadata.add('slipway-identity', 'node2.example.net');
   expect(readNodeMetadata(metadata).identity).toBe('');
 });
 
-test('a value of absurd length counts for nothing', () => {
+test('ignores an oversized value', () => {
   const metadata = writeNodeMetadata({ ...values, site: 'x'.repeat(10_000) });
   expect(readNodeMetadata(metadata).site).toBe('');
 });

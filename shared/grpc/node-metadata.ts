@@ -1,15 +1,14 @@
-// The metadata that every call to a node but Identify carries (design, section 3). What it means is checked
-// by the agent.
+// Reads and writes the metadata sent with every node call except Identify.
 
 import { Metadata } from '@grpc/grpc-js';
 
-/** Who calls a node, and in which run. */
+/** Identifies the caller, its run and the intended node. */
 export interface NodeMetadata {
   /** Hex proof that the caller knows the provisioning secret (shared/trust/proof.ts). */
   readonly proof: string;
-  /** The node that the caller means to reach. */
+  /** The identity of the intended node. */
   readonly identity: string;
-  /** The boot that the caller means to reach. */
+  /** The boot ID of the intended node. */
   readonly boot: string;
   readonly site: string;
   /** The caller's instance id. */
@@ -18,18 +17,17 @@ export interface NodeMetadata {
   readonly fence: bigint;
 }
 
-/** As a caller sent it: an absent or unusable text is empty, an absent or unusable fence undefined. */
+/** Unvalidated metadata. A missing or malformed string is empty, and such a fence is undefined. */
 export type ReceivedNodeMetadata = Omit<NodeMetadata, 'fence'> & { readonly fence: bigint | undefined };
 
-/** Longest value that is taken: characters. */
-const longestValue = 512;
+const maxValueLength = 512;
 
-const greatestFence = 2n ** 63n - 1n;
+const maxFence = 2n ** 63n - 1n;
 
 /**
- * Writes the metadata of a call.
+ * Builds the metadata for a call.
  *
- * @throws Error where a value is not printable ASCII, which headers cannot carry
+ * @throws Error if a value is not printable ASCII
  */
 export function writeNodeMetadata(values: NodeMetadata): Metadata {
   const metadata = new Metadata();
@@ -43,7 +41,7 @@ export function writeNodeMetadata(values: NodeMetadata): Metadata {
   return metadata;
 }
 
-/** Reads the metadata of a call. Never throws: a caller may have sent anything. */
+/** Reads a call's metadata. Never throws on malformed input. */
 export function readNodeMetadata(metadata: Metadata): ReceivedNodeMetadata {
   return {
     proof: readText(metadata, 'slipway-proof'),
@@ -56,16 +54,16 @@ export function readNodeMetadata(metadata: Metadata): ReceivedNodeMetadata {
   };
 }
 
-/** A key that was sent twice says nothing: which of the two counts would depend on who reads it. */
+/** Ignores a repeated key, because different readers could pick different values. */
 function readText(metadata: Metadata, key: string): string {
   const values = metadata.get(key);
   const [value] = values;
-  return values.length === 1 && typeof value === 'string' && value.length <= longestValue ? value : '';
+  return values.length === 1 && typeof value === 'string' && value.length <= maxValueLength ? value : '';
 }
 
 function readFence(metadata: Metadata): bigint | undefined {
   const text = readText(metadata, 'slipway-fence');
   if (!/^\d{1,19}$/.test(text)) return undefined;
   const fence = BigInt(text);
-  return fence <= greatestFence ? fence : undefined;
+  return fence <= maxFence ? fence : undefined;
 }

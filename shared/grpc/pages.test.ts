@@ -8,18 +8,18 @@ test.each([
   [1001, 1000],
   [2 ** 31 - 1, 1000],
   [-1, undefined],
-])('who asks for %d items gets %s', (asked, size) => {
-  expect(pageSizeOf(asked)).toBe(size);
+])('a requested page size of %d becomes %s', (requested, size) => {
+  expect(pageSizeOf(requested)).toBe(size);
 });
 
-test('a token names where the next page begins, and does not show it', () => {
+test('a page token is opaque and decodes to the last name', () => {
   const token = encodePageToken('n7.example.net');
   expect(token).not.toContain('n7');
   expect(decodePageToken(token)).toBe('n7.example.net');
   expect(decodePageToken('')).toBe('');
 });
 
-test.each(['x', 'n7.example.net', '%%%'])('%s is no token', (text) => {
+test.each(['x', 'n7.example.net', '%%%'])('rejects the invalid token %s', (text) => {
   expect(decodePageToken(text)).toBeUndefined();
 });
 

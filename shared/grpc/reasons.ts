@@ -1,9 +1,8 @@
-// The reasons with which an agent refuses a call: stable names in google.rpc.ErrorInfo.
+// The stable reason codes that an agent sends in google.rpc.ErrorInfo when it rejects a call.
 
 /** Domain of every ErrorInfo that Slipway sends. */
 export const errorDomain = 'slipway';
 
-/** Reasons of agents (design, section 3). */
 export const agentReasons = [
   'IDENTITY_MISMATCH',
   'REBOOTED',
@@ -20,7 +19,7 @@ export const agentReasons = [
 
 export type AgentReason = (typeof agentReasons)[number];
 
-/** @returns the reason, or undefined where an agent of another version sent one that is not known here */
+/** Returns undefined for an unknown reason, which an agent of another version may send. */
 export function parseAgentReason(text: string): AgentReason | undefined {
   return agentReasons.find((reason) => reason === text);
 }

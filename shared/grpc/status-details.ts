@@ -1,5 +1,5 @@
-// google.rpc.Status in grpc-status-details-bin: ErrorInfo, RetryInfo and BadRequest, small enough that no
-// HTTP/2 peer chokes on them, and read with suspicion.
+// Encodes and decodes grpc-status-details-bin (ErrorInfo, RetryInfo and BadRequest), with size limits in both
+// directions.
 
 import type { Any } from '../gen/google/protobuf/any.js';
 import { BadRequest, ErrorInfo, RetryInfo } from '../gen/google/rpc/error_details.js';
@@ -8,7 +8,7 @@ import { clip } from '../text.js';
 import { errorDomain } from './reasons.js';
 import { fromDuration, toDuration } from './time.js';
 
-/** What the details of a status say. */
+/** The decoded details of a status. */
 export interface Details {
   reason?: string;
   metadata?: Record<string, string>;
@@ -25,23 +25,23 @@ interface Source {
   readonly violations: readonly { readonly field: string; readonly description: string }[];
 }
 
-/** Details over about 70 kB break the connection; 4 KiB leaves other headers their room. */
-const mostBytes = 4096;
-/** Entries of a list or map that are sent or read. */
-const mostEntries = 16;
-/** Longest text that is sent, and read, in bytes; where all together are too many, the next is tried. */
+/** Details over about 70 kB break the connection. 4 KiB leaves room for other headers. */
+const maxDetailsBytes = 4096;
+/** The maximum number of list or map entries that are encoded or decoded. */
+const maxEntries = 16;
+/** Byte limits per string. Encoding tries each in turn until the details fit. Decoding uses the first. */
 const textLimits = [1024, 256, 64, 16] as const;
 
 const typePrefix = 'type.googleapis.com/';
 
-/** @returns at most 4 KiB, texts cut where they must be; undefined where there is nothing to say */
+/** Encodes details in at most 4 KiB, truncating strings if needed. Returns undefined if there are none. */
 export function encodeDetails(source: Source): Buffer | undefined {
   if (source.reason === '' && source.retryAfterMs === undefined && source.violations.length === 0) {
     return undefined;
   }
   for (const limit of textLimits) {
     const bytes = encodeWithin(source, limit);
-    if (bytes.length <= mostBytes) return Buffer.from(bytes);
+    if (bytes.length <= maxDetailsBytes) return Buffer.from(bytes);
   }
   return undefined;
 }
@@ -50,7 +50,7 @@ function encodeWithin(source: Source, limit: number): Uint8Array {
   const details: Any[] = [];
   if (source.reason !== '') {
     const metadata: Record<string, string> = {};
-    for (const [key, value] of Object.entries(source.metadata).slice(0, mostEntries)) {
+    for (const [key, value] of Object.entries(source.metadata).slice(0, maxEntries)) {
       metadata[clip(key, limit)] = clip(value, limit);
     }
     const info = { reason: clip(source.reason, 63), domain: errorDomain, metadata };
@@ -61,7 +61,7 @@ function encodeWithin(source: Source, limit: number): Uint8Array {
     details.push(pack('google.rpc.RetryInfo', RetryInfo.encode({ retryDelay }).finish()));
   }
   if (source.violations.length > 0) {
-    const fieldViolations = source.violations.slice(0, mostEntries).map(({ field, description }) => ({
+    const fieldViolations = source.violations.slice(0, maxEntries).map(({ field, description }) => ({
       field: clip(field, limit),
       description: clip(description, limit),
     }));
@@ -74,34 +74,34 @@ function pack(type: string, bytes: Uint8Array): Any {
   return { typeUrl: `${typePrefix}${type}`, value: Buffer.from(bytes) };
 }
 
-/** Reads the details that are known; what is malformed or of another domain is left out. */
+/** Decodes the known detail types. Skips malformed details and ErrorInfo from other domains. */
 export function decodeDetails(bytes: Buffer): Details {
-  const found: Details = {};
-  for (const any of attempt(() => Status.decode(bytes).details) ?? []) {
-    attempt(() => readDetail(any, found));
+  const details: Details = {};
+  for (const any of ignoreErrors(() => Status.decode(bytes).details) ?? []) {
+    ignoreErrors(() => readDetail(any, details));
   }
-  return found;
+  return details;
 }
 
-function readDetail(any: Any, found: Details): void {
+function readDetail(any: Any, details: Details): void {
   switch (any.typeUrl.slice(any.typeUrl.lastIndexOf('/') + 1)) {
     case 'google.rpc.ErrorInfo': {
       const info = ErrorInfo.decode(any.value);
       if (info.domain !== errorDomain) return;
-      found.reason = clip(info.reason, 63);
-      found.metadata = Object.fromEntries(
+      details.reason = clip(info.reason, 63);
+      details.metadata = Object.fromEntries(
         Object.entries(info.metadata)
-          .slice(0, mostEntries)
+          .slice(0, maxEntries)
           .map(([key, value]) => [clip(key, textLimits[0]), clip(value, textLimits[0])]),
       );
       return;
     }
     case 'google.rpc.RetryInfo':
-      found.retryAfterMs = Math.max(fromDuration(RetryInfo.decode(any.value).retryDelay), 0);
+      details.retryAfterMs = Math.max(fromDuration(RetryInfo.decode(any.value).retryDelay), 0);
       return;
     case 'google.rpc.BadRequest':
-      found.violations = BadRequest.decode(any.value)
-        .fieldViolations.slice(0, mostEntries)
+      details.violations = BadRequest.decode(any.value)
+        .fieldViolations.slice(0, maxEntries)
         .map(({ field, description }) => ({
           field: clip(field, textLimits[0]),
           description: clip(description, textLimits[0]),
@@ -111,8 +111,8 @@ function readDetail(any: Any, found: Details): void {
   }
 }
 
-/** Malformed bytes from a peer are no reason to fail: they say nothing. */
-function attempt<T>(read: () => T): T | undefined {
+/** Returns undefined if decoding fails, so that malformed details do not hide the call's status. */
+function ignoreErrors<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {

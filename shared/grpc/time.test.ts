@@ -17,19 +17,19 @@ test.each([
   expect(toDuration(ms)).toEqual({ seconds, nanos });
 });
 
-test('a Duration survives the wire', () => {
+test('a Duration round-trips through encoding', () => {
   expect(fromDuration(Duration.decode(Duration.encode(toDuration(61_234.5)).finish()))).toBe(61_234.5);
 });
 
-test('a Duration that is not set is no time', () => {
+test('an unset Duration is 0', () => {
   expect(fromDuration(undefined)).toBe(0);
 });
 
-test('a Duration out of all bounds is a number', () => {
+test('an out-of-range Duration converts without throwing', () => {
   expect(fromDuration({ seconds: 2n ** 63n - 1n, nanos: -(2 ** 31) })).toBeGreaterThan(1e20);
 });
 
-test('every number of milliseconds is a moment', () => {
+test('toTimestamp returns a valid Date for any number', () => {
   expect(toTimestamp(1_900_000_000_123).getTime()).toBe(1_900_000_000_123);
   for (const ms of [Number.NaN, 1e300, -1e300]) expect(toTimestamp(ms).getTime()).not.toBeNaN();
 });

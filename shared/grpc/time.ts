@@ -1,30 +1,29 @@
-// Spans and moments between the wire and domain types, which count milliseconds. What a peer sends may be
-// any value: nothing here throws on it.
+// Converts between milliseconds and protobuf durations and timestamps. Never throws on out-of-range values.
 
 import type { Duration } from '../gen/google/protobuf/duration.js';
 
-/** The longest span of google.protobuf.Duration: about 10,000 years. */
-const longestMs = 315_576_000_000_000;
+/** The maximum of google.protobuf.Duration: about 10,000 years. */
+const maxDurationMs = 315_576_000_000_000;
 
-/** The latest moment that a Date can hold. */
-const latestMs = 8_640_000_000_000_000;
+/** The maximum time that a Date can represent. */
+const maxDateMs = 8_640_000_000_000_000;
 
-/** Converts milliseconds, which may be fractional, to a Duration. Beyond its range it is clipped; NaN is 0. */
+/** Converts possibly fractional milliseconds to a Duration. Clamps to the valid range; NaN becomes 0. */
 export function toDuration(ms: number): Duration {
-  const clipped = Number.isNaN(ms) ? 0 : Math.min(Math.max(ms, -longestMs), longestMs);
-  const seconds = Math.trunc(clipped / 1000);
-  const nanos = Math.round((clipped - seconds * 1000) * 1e6);
+  const clamped = Number.isNaN(ms) ? 0 : Math.min(Math.max(ms, -maxDurationMs), maxDurationMs);
+  const seconds = Math.trunc(clamped / 1000);
+  const nanos = Math.round((clamped - seconds * 1000) * 1e6);
   if (Math.abs(nanos) < 1e9) return { seconds: BigInt(seconds), nanos };
   return { seconds: BigInt(seconds + Math.sign(nanos)), nanos: 0 };
 }
 
-/** @returns milliseconds, which may be fractional or negative; 0 where the Duration is not set */
+/** Returns milliseconds, possibly fractional or negative, or 0 if the Duration is unset. */
 export function fromDuration(duration: Duration | undefined): number {
   if (duration === undefined) return 0;
   return Number(duration.seconds) * 1000 + duration.nanos / 1e6;
 }
 
-/** Converts Unix milliseconds to the Date that generated code takes. Beyond its range it is clipped. */
+/** Converts Unix milliseconds to a Date for generated code. Clamps to the valid range. */
 export function toTimestamp(ms: number): Date {
-  return new Date(Number.isNaN(ms) ? 0 : Math.min(Math.max(ms, -latestMs), latestMs));
+  return new Date(Number.isNaN(ms) ? 0 : Math.min(Math.max(ms, -maxDateMs), maxDateMs));
 }

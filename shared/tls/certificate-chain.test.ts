@@ -11,22 +11,22 @@ beforeAll(async () => {
   leaf = new X509Certificate((await makeCertificate({ issuer: ca })).certificatePem);
 });
 
-test('a path ends with the certificate that has signed itself', () => {
+test('ends the path at the self-signed certificate', () => {
   const root = new X509Certificate(ca.certificatePem);
   const path = pathFrom(leaf, [leaf, root]);
   expect(path.map(({ subject }) => subject)).toEqual([leaf.subject, root.subject]);
   expect(leadsTo(path, [root])).toBe(true);
 });
 
-test('a CA of the same name and key id, with another key, has issued nothing', async () => {
-  const twin = new X509Certificate((await makeAuthority({ name: 'site CA' })).certificatePem);
-  expect(pathFrom(leaf, [twin])).toEqual([leaf]);
+test('ignores a CA with the same name and key ID but a different key', async () => {
+  const impostor = new X509Certificate((await makeAuthority({ name: 'site CA' })).certificatePem);
+  expect(pathFrom(leaf, [impostor])).toEqual([leaf]);
 });
 
-test('a CA whose key is of a kind that nobody knows has issued nothing', () => {
+test('ignores a CA with an unknown key type', () => {
   const ecKey = Buffer.from('06072a8648ce3d0201', 'hex');
   const der = Buffer.from(new X509Certificate(ca.certificatePem).raw);
   der[der.indexOf(ecKey) + ecKey.length - 1] = 0x7f;
-  const strange = new X509Certificate(der);
-  expect(pathFrom(leaf, [strange])).toEqual([leaf]);
+  const unknownKeyCa = new X509Certificate(der);
+  expect(pathFrom(leaf, [unknownKeyCa])).toEqual([leaf]);
 });

@@ -1,13 +1,12 @@
-// Follows certificates to who issued them. It tells an operator what is missing and takes access away; to whom it is
-// given in the first place is for OpenSSL to verify.
+// Builds issuer chains, for diagnostics and for revoking access. Only OpenSSL's verification grants access.
 
 import type { X509Certificate } from 'node:crypto';
 
 /**
- * Finds the path of issuers, by names, key identifiers and signatures.
+ * Builds a chain by matching names, key identifiers and signatures.
  *
- * @returns the certificate, its issuer, the issuer's, and so on as far as they are among the candidates; a
- *   certificate that has signed itself ends it
+ * @returns the certificate followed by its issuers, up to a self-signed one or the last one among the
+ *   candidates
  */
 export function pathFrom(
   certificate: X509Certificate,
@@ -24,7 +23,7 @@ export function pathFrom(
   return path;
 }
 
-/** True where one of the path is one of the authorities. */
+/** Returns whether the path contains one of the authorities. */
 export function leadsTo(path: readonly X509Certificate[], authorities: readonly X509Certificate[]): boolean {
   return path.some((each) => authorities.some(({ raw }) => raw.equals(each.raw)));
 }
@@ -40,7 +39,7 @@ function hasIssued(issuer: X509Certificate, certificate: X509Certificate): boole
 const pemCertificate =
   /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----[^-]*-----END (?:X509 |TRUSTED )?CERTIFICATE-----/g;
 
-/** @returns the PEM certificates in a text, each as a text of its own */
+/** Returns each PEM certificate in the text as a separate string. */
 export function pemCertificates(text: string): string[] {
   return text.match(pemCertificate) ?? [];
 }

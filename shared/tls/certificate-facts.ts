@@ -1,4 +1,4 @@
-// What Slipway reads from a certificate beyond what OpenSSL verifies.
+// Extracts the validity period, subject alternative names and extended key usages from a certificate.
 
 import {
   ExtendedKeyUsageExtension,
@@ -13,9 +13,9 @@ export interface CertificateFacts {
   /** Unix milliseconds. */
   readonly notBefore: number;
   readonly notAfter: number;
-  /** Those of its URIs and DNS names as they are written in it. */
+  /** The URI and DNS subject alternative names, unmodified. */
   readonly names: readonly AlternativeName[];
-  /** Extended key usages that it names; none where it has no such extension. */
+  /** Empty if the certificate has no extended key usage extension. */
   readonly usages: ReadonlySet<Usage>;
 }
 
@@ -25,10 +25,10 @@ const usageOf: Readonly<Record<string, Usage>> = {
 };
 
 /**
- * Reads a certificate.
+ * Parses a certificate.
  *
  * @param certificate DER or PEM
- * @throws Error where it cannot be read
+ * @throws Error if the certificate is malformed
  */
 export function readCertificate(certificate: Buffer | string): CertificateFacts {
   const parsed = new X509Certificate(certificate);

@@ -1,12 +1,15 @@
-// The groups by which TLS connections agree on keys (RFC 8446, section 4.2.7). One may cost ten times as much as another,
-// and there is a connection for each node and each report.
+// Configures TLS key exchange groups (RFC 8446, section 4.2.7). Their CPU cost varies tenfold, which matters
+// because every node and every report needs a connection.
 
 import tls from 'node:tls';
 
-/** By the version: to try a name that OpenSSL does not know leaves an error behind, of which the next use of a key fails. */
+/**
+ * Detected by version, because probing an unknown group leaves an OpenSSL error that fails the next key
+ * operation.
+ */
 const hasMlKem = process.versions.openssl.localeCompare('3.5', 'en', { numeric: true }) >= 0;
 
-/** Those that may be named. OpenSSL knows more, and takes some with which no handshake of TLS 1.3 succeeds. */
+/** The allowed groups. OpenSSL accepts more, but some of them do not work with TLS 1.3. */
 export const groupNames: readonly string[] = [
   'X25519',
   'P-256',
@@ -16,15 +19,15 @@ export const groupNames: readonly string[] = [
   ...(hasMlKem ? ['X25519MLKEM768'] : []),
 ];
 
-/** @returns whether each is one of {@link groupNames}, and none is there twice */
+/** Returns whether all names are in {@link groupNames} and none is repeated. */
 export function areValidGroups(names: readonly string[]): boolean {
   return names.every((name) => groupNames.includes(name)) && new Set(names).size === names.length;
 }
 
 /**
- * Has this process offer and accept these groups and no others. To be called before any credentials are made.
+ * Restricts this process to the given groups. Call it before creating any credentials.
  *
- * @param names the preferred one first; none: as the system's OpenSSL configuration has it
+ * @param names in order of preference. If empty, the system's OpenSSL configuration applies.
  */
 export function useGroups(names: readonly string[]): void {
   tls.DEFAULT_ECDH_CURVE = names.join(':') || 'auto';

@@ -1,5 +1,4 @@
-// The client's half of a TLS handshake, bounded in time. Whom it accepts is its callers' matter, and they decide
-// it before anything is sent.
+// Performs a client TLS handshake with a timeout, and reads the peer's certificates.
 
 import type { Socket } from 'node:net';
 import {
@@ -11,27 +10,29 @@ import {
 } from 'node:tls';
 import type { Clock } from '../async/clock.js';
 
-/** The oldest version that Slipway speaks (design, section 8). */
+/** The minimum TLS version for all connections. */
 export const minVersion = 'TLSv1.3';
 
-export interface Handshake {
+export interface HandshakeOptions {
   readonly clock: Clock;
-  /** How long it may take: milliseconds. */
-  readonly limitMs: number;
+  readonly timeoutMs: number;
   readonly tls: Pick<
     ConnectionOptions,
     'secureContext' | 'servername' | 'rejectUnauthorized' | 'checkServerIdentity'
   >;
-  /** Looks at the peer before anything is sent to it. @throws where it is not acceptable */
-  readonly judge: (socket: TLSSocket) => void;
+  /** Verifies the peer before any data is sent. Throws to reject it. */
+  readonly verify: (socket: TLSSocket) => void;
 }
 
 /**
- * Shakes hands over a connected socket, which is destroyed where that fails.
+ * Performs the handshake on a connected socket, and destroys the socket on failure.
  *
- * @returns a promise of a socket that speaks HTTP/2 and to which nothing was sent yet
+ * @returns a TLS socket that has negotiated HTTP/2 and has sent no data
  */
-export function shakeHands(socket: Socket, { clock, limitMs, tls, judge }: Handshake): Promise<TLSSocket> {
+export function clientHandshake(
+  socket: Socket,
+  { clock, timeoutMs, tls, verify }: HandshakeOptions,
+): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const secured = connect({ socket, ALPNProtocols: ['h2'], ...tls });
     const fail = (error: Error) => {
@@ -40,59 +41,59 @@ export function shakeHands(socket: Socket, { clock, limitMs, tls, judge }: Hands
       secured.destroy();
       socket.destroy();
     };
-    const timer = clock.setTimer(limitMs, () => fail(new Error(`no TLS handshake within ${limitMs} ms`)));
-    const closed = () => fail(new Error('the connection was closed during the TLS handshake'));
-    // It stays: a connection that breaks later is told to the calls on it by its end.
-    secured.on('error', (error) => fail(inWords(error)));
-    secured.once('close', closed);
+    const timer = clock.setTimer(timeoutMs, () => fail(new Error(`no TLS handshake within ${timeoutMs} ms`)));
+    const onClose = () => fail(new Error('the connection was closed during the TLS handshake'));
+    // This listener stays after the handshake. Calls detect a later error when the socket closes.
+    secured.on('error', (error) => fail(simplifyTlsError(error)));
+    secured.once('close', onClose);
     secured.once('secureConnect', () => {
       try {
-        judge(secured);
+        verify(secured);
         if (secured.alpnProtocol !== 'h2') throw new Error('the peer does not speak HTTP/2 over TLS');
       } catch (error) {
         fail(error instanceof Error ? error : new Error(String(error)));
         return;
       }
       timer.cancel();
-      secured.off('close', closed);
+      secured.off('close', onClose);
       resolve(secured);
     });
   });
 }
 
 /**
- * For a connection whose certificate nobody else asks for: of Node 20, getPeerX509Certificate() takes it away from those
- * that ask later. It costs a tenth of {@link peerCertificate}, which reads the key and all fields.
+ * Returns the DER of the peer's certificate, about ten times faster than {@link peerCertificate}. Use it only
+ * if no other code reads the certificate: on Node.js 20, getPeerX509Certificate() removes it from the socket.
  *
- * @returns the DER of the peer's certificate
- * @throws Error where there is none
+ * @throws Error if the peer presented no certificate
  */
 export function takePeerCertificate(socket: TLSSocket): Buffer {
-  return shown(socket.getPeerX509Certificate()?.raw);
+  return requireCertificate(socket.getPeerX509Certificate()?.raw);
 }
 
 /**
- * @returns the DER of the peer's certificate
- * @throws Error where there is none
+ * Returns the DER of the peer's certificate.
+ *
+ * @throws Error if the peer presented no certificate
  */
 export function peerCertificate(socket: TLSSocket): Buffer {
   const certificate: Partial<PeerCertificate> | null = socket.getPeerCertificate();
-  return shown(certificate?.raw);
+  return requireCertificate(certificate?.raw);
 }
 
-function shown(der: Buffer | undefined): Buffer {
-  if (der === undefined) throw new Error('the peer showed no certificate');
+function requireCertificate(der: Buffer | undefined): Buffer {
+  if (der === undefined) throw new Error('the peer presented no certificate');
   return der;
 }
 
-/** Certificates that a peer may present; nobody has more. */
-const longestChain = 16;
+/** Longer than any realistic chain. */
+const maxChainLength = 16;
 
-/** @returns the DER of the peer's certificate and of those that it presents as its issuers, in that order */
+/** Returns the DER of the peer's certificate, followed by the issuers that it presented. */
 export function presentedChain(socket: TLSSocket): Buffer[] {
   const chain: Buffer[] = [];
   let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
-  while (next?.raw !== undefined && chain.length < longestChain) {
+  while (next?.raw !== undefined && chain.length < maxChainLength) {
     chain.push(next.raw);
     // A root is its own issuer.
     next = next.issuerCertificate === next ? undefined : next.issuerCertificate;
@@ -100,8 +101,8 @@ export function presentedChain(socket: TLSSocket): Buffer[] {
   return chain;
 }
 
-/** OpenSSL's own messages have codes and source files in them; what they mean is in `reason`. */
-function inWords(error: Error): Error {
+/** Uses the error's `reason`, because OpenSSL's full message includes codes and source locations. */
+function simplifyTlsError(error: Error): Error {
   const reason = 'reason' in error && typeof error.reason === 'string' ? error.reason : error.message;
   return new Error(`TLS: ${reason}`, { cause: error });
 }

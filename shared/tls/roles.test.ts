@@ -12,7 +12,7 @@ function rolesWith(patterns: Partial<RolePatterns>, ...names: string[]): string[
 }
 
 describe('roles', () => {
-  it('are by default the URIs that are named after them', () => {
+  it('are granted by slipway:role URIs by default', () => {
     const names = ['URI:slipway:role:provisioner', 'URI:slipway:role:viewer', 'DNS:slipway:role:operator'];
     expect(rolesWith(defaultRolePatterns, ...names)).toEqual(['viewer', 'provisioner']);
   });
@@ -31,22 +31,22 @@ describe('roles', () => {
     ['DNS:.*\\.ops\\.example\\.net', 'DNS:a.ops.example.net.evil.org', false],
     ['DNS:a', 'URI:a', false],
     ['URI:.*', 'DNS:a', false],
-  ])('the pattern %s and the name %j: %s', (pattern, name, matches) => {
+  ])('pattern %s matches name %j: %s', (pattern, name, matches) => {
     expect(rolesWith({ viewer: [pattern] }, name)).toEqual(matches ? ['viewer'] : []);
   });
 
-  it('are given by any of several patterns, and several by one name', () => {
+  it('are granted by any matching pattern, and one name can grant several', () => {
     const patterns = { viewer: ['URI:x', 'DNS:a'], operator: ['DNS:a'] };
     expect(rolesWith(patterns, 'DNS:a')).toEqual(['viewer', 'operator']);
   });
 
   it.each([
-    ['slipway', 'the role operator: the pattern "slipway" begins neither with URI: nor with DNS:'],
-    ['uri:a', 'the role operator: the pattern "uri:a" begins neither with URI: nor with DNS:'],
+    ['slipway', 'the role operator: the pattern "slipway" must start with URI: or DNS:'],
+    ['uri:a', 'the role operator: the pattern "uri:a" must start with URI: or DNS:'],
     ['DNS:', 'the role operator: the pattern "DNS:" has nothing after DNS:'],
-    ['URI:[', /^the role operator: the pattern "URI:\[" is no RE2 regular expression: /],
-    ['URI:(a)\\1', /is no RE2 regular expression/],
-  ])('refuse the pattern %s', (pattern, message) => {
+    ['URI:[', /^the role operator: the pattern "URI:\[" is not a valid RE2 regular expression: /],
+    ['URI:(a)\\1', /is not a valid RE2 regular expression/],
+  ])('reject the invalid pattern %s', (pattern, message) => {
     expect(() => compileRoles({ ...none, operator: [pattern] })).toThrow(message);
   });
 });

@@ -1,14 +1,19 @@
-// Roles: what a peer may do, read from the SANs of its certificate (design, section 8, "Transport"). Which RPC
-// needs which role is each service's matter.
+// Maps a certificate's subject alternative names (SANs) to roles.
 
 import { RE2JS } from 're2js';
 
-/** viewer: watch and list. operator: also steer. provisioner: watch nodes and ask for cycles. */
+/**
+ * A viewer can watch and list. An operator can also use control commands. A provisioner can watch nodes and
+ * request discovery cycles.
+ */
 export const roles = ['viewer', 'operator', 'provisioner'] as const;
 
 export type Role = (typeof roles)[number];
 
-/** Patterns over whole SANs of each role, as configured: `URI:…` or `DNS:…`, RE2, anchored. */
+/**
+ * The configured patterns for each role: `URI:` or `DNS:`, then an RE2 expression that must match the whole
+ * SAN.
+ */
 export type RolePatterns = Readonly<Record<Role, readonly string[]>>;
 
 export const defaultRolePatterns: RolePatterns = {
@@ -17,16 +22,16 @@ export const defaultRolePatterns: RolePatterns = {
   provisioner: ['URI:slipway:role:provisioner'],
 };
 
-/** A subject alternative name of one of the kinds that roles are read from. */
+/** A SAN of a kind that can grant a role. */
 export interface AlternativeName {
   readonly kind: 'URI' | 'DNS';
   readonly value: string;
 }
 
-/** Says which roles the bearer of these names has. */
+/** Returns the roles that the names grant. */
 export type RolesOf = (names: readonly AlternativeName[]) => ReadonlySet<Role>;
 
-/** @throws Error naming the role, the pattern and what is wrong with it */
+/** @throws Error naming the role and the pattern, if a pattern is invalid */
 export function compileRoles(patterns: RolePatterns): RolesOf {
   const rules = roles.flatMap((role) =>
     patterns[role].map((pattern) => {
@@ -40,23 +45,22 @@ export function compileRoles(patterns: RolePatterns): RolesOf {
   return (names) => new Set(rules.filter(({ matches }) => names.some(matches)).map(({ role }) => role));
 }
 
-/** @throws Error naming the pattern and what is wrong with it */
+/** @throws Error if the pattern is invalid */
 export function checkRolePattern(pattern: string): void {
   compilePattern(pattern);
 }
 
 function compilePattern(pattern: string): (name: AlternativeName) => boolean {
-  const [, wanted, text = ''] = /^(URI|DNS):(.*)$/s.exec(pattern) ?? [];
-  if (wanted === undefined)
-    throw new Error(`the pattern "${pattern}" begins neither with URI: nor with DNS:`);
-  if (text === '') throw new Error(`the pattern "${pattern}" has nothing after ${wanted}:`);
+  const [, patternKind, text = ''] = /^(URI|DNS):(.*)$/s.exec(pattern) ?? [];
+  if (patternKind === undefined) throw new Error(`the pattern "${pattern}" must start with URI: or DNS:`);
+  if (text === '') throw new Error(`the pattern "${pattern}" has nothing after ${patternKind}:`);
   let compiled: RE2JS;
   try {
-    // DNS names are the same in upper and lower case.
-    compiled = RE2JS.compile(text, wanted === 'DNS' ? RE2JS.CASE_INSENSITIVE : 0);
+    // DNS names are case-insensitive.
+    compiled = RE2JS.compile(text, patternKind === 'DNS' ? RE2JS.CASE_INSENSITIVE : 0);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new Error(`the pattern "${pattern}" is no RE2 regular expression: ${why}`);
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new Error(`the pattern "${pattern}" is not a valid RE2 regular expression: ${reason}`);
   }
-  return ({ kind, value }) => kind === wanted && compiled.matches(value);
+  return ({ kind, value }) => kind === patternKind && compiled.matches(value);
 }

@@ -2,7 +2,7 @@
 
 import type { RolePatterns } from './roles.js';
 
-/** The tls settings as they are loaded (shared/config/common.ts). */
+/** The parsed `tls` settings. The schema is in shared/config/tls-settings.ts. */
 export interface TlsConfig {
   readonly mode: 'required' | 'insecure';
   readonly cert?: string | undefined;

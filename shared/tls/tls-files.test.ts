@@ -59,35 +59,35 @@ async function problemsOf(folder: TlsFolder): Promise<string[]> {
   }
 }
 
-async function issued(wish: CertificateWish = {}): Promise<TestCertificate> {
-  return makeCertificate({ name: 'discovery', issuer: ca, ...wish });
+async function issued(options: CertificateWish = {}): Promise<TestCertificate> {
+  return makeCertificate({ name: 'discovery', issuer: ca, ...options });
 }
 
 describe('TLS files', () => {
-  it('give the certificate, and the chain with its root', async () => {
-    const between = await makeAuthority({ name: 'between', issuer: ca });
-    const leaf = await makeCertificate({ issuer: between });
+  it('provide the chain with and without its root', async () => {
+    const intermediate = await makeAuthority({ name: 'between', issuer: ca });
+    const leaf = await makeCertificate({ issuer: intermediate });
     const folder = folderWith(leaf, other, ca);
-    folder.write('cert', `a comment\n${leaf.certificatePem}${between.certificatePem}`);
+    folder.write('cert', `a comment\n${leaf.certificatePem}${intermediate.certificatePem}`);
     const { current } = (await open(folder)).files;
-    expect(current.certificatePem).toBe(leaf.certificatePem + between.certificatePem);
+    expect(current.certificatePem).toBe(leaf.certificatePem + intermediate.certificatePem);
     expect(current.chainToRootPem).toBe(current.certificatePem + ca.certificatePem);
     expect(current.caPem).toBe(other.certificatePem + ca.certificatePem);
   });
 
-  it('may have the root in the certificate file, what is between in the CA file, and no root at all', async () => {
-    const between = await makeAuthority({ name: 'between', issuer: ca });
-    const leaf = await makeCertificate({ issuer: between });
-    const folder = folderWith(leaf, between, ca);
+  it('accept a root in the certificate file, an intermediate in the CA file, or no root', async () => {
+    const intermediate = await makeAuthority({ name: 'between', issuer: ca });
+    const leaf = await makeCertificate({ issuer: intermediate });
+    const folder = folderWith(leaf, intermediate, ca);
     const { current } = (await open(folder)).files;
-    expect(current.certificatePem).toBe(leaf.certificatePem + between.certificatePem);
-    folder.write('cert', leaf.certificatePem + between.certificatePem + ca.certificatePem);
+    expect(current.certificatePem).toBe(leaf.certificatePem + intermediate.certificatePem);
+    folder.write('cert', leaf.certificatePem + intermediate.certificatePem + ca.certificatePem);
     expect((await open(folder)).files.current).toEqual({ ...current, caPem: expect.any(String) });
-    folder.put(leaf, [between]);
+    folder.put(leaf, [intermediate]);
     expect((await open(folder)).files.current.chainToRootPem).toBe(current.certificatePem);
   });
 
-  it('lead to the CA that is valid, where the one before had the same key', async () => {
+  it('prefer the valid CA if an expired one has the same key', async () => {
     const past = { notBefore: new Date('2020-01-01T00:00:00Z'), notAfter: new Date('2021-01-01T00:00:00Z') };
     const old = await makeAuthority({ name: 'site CA', ...past });
     const renewed = await makeAuthority({ name: 'site CA', keys: old.keys });
@@ -101,12 +101,12 @@ describe('TLS files', () => {
     expect((await open(folder)).files.current.chainToRootPem).toBe(chain);
   });
 
-  it.each(['P-256', 'ED25519', 'RSA'] as const)('take keys of the kind %s', async (key) => {
+  it.each(['P-256', 'ED25519', 'RSA'] as const)('accept %s keys', async (key) => {
     const leaf = await issued({ key });
     expect((await open(folderWith(leaf, ca))).files.current.keyPem).toBe(leaf.keyPem);
   });
 
-  it('warn of a key that everybody may read', async () => {
+  it('warn about a world-readable key', async () => {
     const folder = folderWith(service, ca);
     expect((await open(folder)).lines).toEqual([]);
     chmodSync(folder.paths.key, 0o644);
@@ -116,8 +116,8 @@ describe('TLS files', () => {
   });
 });
 
-describe('TLS files that cannot be used are told, all at once:', () => {
-  it('missing ones', async () => {
+describe('opening TLS files reports', () => {
+  it('missing files', async () => {
     const folder = folderWith(service, ca);
     rmSync(folder.paths.cert);
     rmSync(folder.paths.key);
@@ -127,37 +127,37 @@ describe('TLS files that cannot be used are told, all at once:', () => {
     ]);
   });
 
-  it('files that hold something else', async () => {
+  it('files with the wrong content', async () => {
     const folder = folderWith(service, ca);
     folder.write('cert', service.keyPem);
     folder.write('key', service.certificatePem);
     folder.write('ca', '');
     expect(await problemsOf(folder)).toEqual([
-      'tls.cert: cert.pem: holds no PEM certificate: it is a private key',
-      'tls.key: key.pem: holds no PEM private key',
-      'tls.ca: ca.pem: holds no PEM certificate: it is empty',
+      'tls.cert: cert.pem: contains no PEM certificate: it is a private key',
+      'tls.key: key.pem: contains no PEM private key',
+      'tls.ca: ca.pem: contains no PEM certificate: it is empty',
     ]);
   });
 
-  it('DER', async () => {
+  it('a DER certificate, with a conversion hint', async () => {
     const folder = folderWith(service, ca);
     folder.write('cert', Buffer.from([0x30, 0x82, 0x01, 0x00]).toString('latin1'));
     expect(await problemsOf(folder)).toEqual([
-      expect.stringMatching(/where it is DER, convert it: openssl x509/),
+      expect.stringMatching(/if it is DER, convert it: openssl x509/),
     ]);
   });
 
-  it('a certificate that is cut off, or garbled', async () => {
+  it('a truncated or corrupt certificate', async () => {
     const folder = folderWith(service, ca);
     folder.write('cert', service.certificatePem.slice(0, -40));
     folder.write('ca', ca.certificatePem.replace(/^M.../m, 'AAAA'));
     expect(await problemsOf(folder)).toEqual([
-      'tls.cert: cert.pem: holds a certificate that is cut off',
-      expect.stringMatching(/^tls\.ca: ca\.pem: certificate 1 in it cannot be read: /),
+      'tls.cert: cert.pem: contains a truncated certificate',
+      expect.stringMatching(/^tls\.ca: ca\.pem: certificate 1 cannot be parsed: /),
     ]);
   });
 
-  it('an encrypted key, with how to write it in plain', async () => {
+  it('an encrypted key, with a decryption hint', async () => {
     const folder = folderWith(service, ca);
     for (const traditional of [[], ['-traditional']]) {
       const options = ['-aes256', '-passout', 'pass:x', ...traditional];
@@ -168,11 +168,11 @@ describe('TLS files that cannot be used are told, all at once:', () => {
     }
   });
 
-  it('a key of another certificate', async () => {
+  it('a key that does not match the certificate', async () => {
     const folder = folderWith(service, ca);
     folder.write('key', next.keyPem);
     expect(await problemsOf(folder)).toEqual([
-      'tls.key: key.pem: is not the key of the certificate of tls.cert',
+      'tls.key: key.pem: does not match the certificate in tls.cert',
     ]);
   });
 
@@ -196,27 +196,27 @@ describe('TLS files that cannot be used are told, all at once:', () => {
       notBefore: new Date('2020-01-01T00:00:00Z'),
     });
     expect(await problemsOf(folderWith(await makeCertificate({ issuer: old }), old))).toEqual([
-      'tls.cert: cert.pem: the certificate of CN=old CA, which issued it, expired at 2021-01-01T00:00:00.000Z',
+      'tls.cert: cert.pem: the issuer certificate CN=old CA expired at 2021-01-01T00:00:00.000Z',
     ]);
   });
 
-  it('a certificate of a CA that is not there, also one of the same name', async () => {
-    const twin = await makeAuthority({ name: 'site CA' });
-    for (const trusted of [other, twin]) {
+  it("a certificate from an untrusted CA, even one with a trusted CA's name", async () => {
+    const impostor = await makeAuthority({ name: 'site CA' });
+    for (const trusted of [other, impostor]) {
       expect(await problemsOf(folderWith(service, trusted))).toEqual([
-        'tls.cert: cert.pem: the certificate does not lead to one of tls.ca, so that no peer could verify it: ' +
-          'CN=site CA is not there',
+        'tls.cert: cert.pem: the certificate does not chain to a CA in tls.ca: ' +
+          'its issuer CN=site CA is missing',
       ]);
     }
   });
 
-  it('a CA that is none', async () => {
+  it('a non-CA certificate in the CA file', async () => {
     expect(await problemsOf(folderWith(service, ca, next))).toEqual([
-      'tls.ca: ca.pem: holds CN=discovery, which is no CA certificate',
+      'tls.ca: ca.pem: contains CN=discovery, which is not a CA certificate',
     ]);
   });
 
-  it('a certificate for another use', async () => {
+  it('a missing extended key usage', async () => {
     expect(await problemsOf(folderWith(await issued({ usages: ['serverAuth'] }), ca))).toEqual([
       'tls.cert: cert.pem: the certificate lacks the extended key usage clientAuth',
     ]);
@@ -227,7 +227,7 @@ describe('TLS files that cannot be used are told, all at once:', () => {
 });
 
 describe('TLS files that change', () => {
-  it('are used within a second, whether replaced or written in place', async () => {
+  it('are reloaded within a second, whether replaced or written in place', async () => {
     const folder = folderWith(service, ca);
     const { files, clock, lines } = await open(folder);
     for (const [fresh, change] of [
@@ -246,7 +246,7 @@ describe('TLS files that change', () => {
     );
   });
 
-  it('that do not fit together are not used until they do, and then without a word', async () => {
+  it('are reloaded without a warning once the certificate and key match', async () => {
     const folder = folderWith(service, ca);
     const { files, lines } = await open(folder);
     folder.write('cert', next.certificatePem);
@@ -258,35 +258,35 @@ describe('TLS files that change', () => {
     expect(lines.filter((line) => line.startsWith('warn'))).toEqual([]);
   });
 
-  it('that stay unusable are warned about once, and looked at again', async () => {
+  it('cause one warning while unusable, and are reloaded once fixed', async () => {
     const folder = folderWith(service, ca);
     const { files, lines } = await open(folder);
     folder.write('cert', next.certificatePem.slice(0, 300));
-    for (let look = 0; look < 5; look++) await files.refresh();
+    for (let attempt = 0; attempt < 5; attempt++) await files.refresh();
     expect(lines).toEqual([
-      expect.stringMatching(/^warn: the TLS files have changed and cannot be used; .*cut off/),
+      expect.stringMatching(/^warn: the TLS files have changed and cannot be used; .*truncated/),
     ]);
     folder.put(next, [ca]);
     await files.refresh();
     expect(files.current.certificatePem).toBe(next.certificatePem);
   });
 
-  it('that vanish leave what was there in use, and are warned about once', async () => {
+  it('stay in use after deletion, with one warning', async () => {
     const folder = folderWith(service, ca);
     const { files, lines } = await open(folder);
     rmSync(folder.paths.key);
-    for (let look = 0; look < 5; look++) await files.refresh();
+    for (let attempt = 0; attempt < 5; attempt++) await files.refresh();
     expect(files.current.keyPem).toBe(service.keyPem);
     expect(lines).toEqual([expect.stringMatching(/^warn: .*tls\.key: .*cannot be read: ENOENT/)]);
     folder.write('key', service.keyPem);
-    for (let look = 0; look < 5; look++) await files.refresh();
-    expect(lines.slice(1)).toEqual([expect.stringMatching(/^info: .* again as they are in use/)]);
+    for (let attempt = 0; attempt < 5; attempt++) await files.refresh();
+    expect(lines.slice(1)).toEqual([expect.stringMatching(/^info: .* match the loaded ones again/)]);
     rmSync(folder.paths.key);
-    for (let look = 0; look < 5; look++) await files.refresh();
+    for (let attempt = 0; attempt < 5; attempt++) await files.refresh();
     expect(lines).toHaveLength(3);
   });
 
-  it('are used once their time has come', async () => {
+  it('are reloaded when the new certificate becomes valid', async () => {
     const folder = folderWith(service, ca);
     const { files, clock } = await open(folder);
     const early = await issued({ notBefore: new Date(Date.now() + dayMs) });
@@ -298,63 +298,63 @@ describe('TLS files that change', () => {
     expect(files.current.certificatePem).toBe(early.certificatePem);
   });
 
-  it('are told to nobody who has gone, and not looked at once closed', async () => {
+  it('do not notify unsubscribed listeners, and are not polled after close()', async () => {
     const folder = folderWith(service, ca);
     const { files, clock } = await open(folder);
-    let told = 0;
-    const off = files.onChange(() => told++);
-    off();
+    let notifications = 0;
+    const unsubscribe = files.onChange(() => notifications++);
+    unsubscribe();
     folder.put(next, [ca]);
     await files.refresh();
-    expect(told).toBe(0);
+    expect(notifications).toBe(0);
     files.close();
     expect(clock.pendingTimers).toBe(0);
   });
 });
 
-describe('the end of a certificate', () => {
-  it('is warned about before it comes, and told when it is there', async () => {
+describe('certificate expiry', () => {
+  it('logs a warning beforehand and an error afterwards', async () => {
     const { lines, clock, files } = await open(folderWith(service, ca));
-    const looked = async () => {
+    const poll = async () => {
       await clock.advance(1000);
       await files.refresh();
       await clock.advance(0);
     };
-    await looked();
+    await poll();
     expect(lines).toEqual([]);
     clock.jumpWall(29 * dayMs);
-    await looked();
-    await looked();
+    await poll();
+    await poll();
     expect(lines).toEqual(['warn: the TLS certificate expires soon']);
     clock.jumpWall(2 * dayMs);
-    await looked();
-    await looked();
+    await poll();
+    await poll();
     expect(lines.slice(1)).toEqual([
       'error: the TLS certificate has expired: peers refuse it until it is replaced',
     ]);
   });
 
-  it('is a reason until another one is there, and those who listen are told of both once', async () => {
+  it('sets expiryMessage until renewal, and notifies listeners once per change', async () => {
     const folder = folderWith(await issued({ notAfter: new Date(Date.now() + dayMs) }), ca);
     const { files, clock } = await open(folder);
-    const told: (string | undefined)[] = [];
-    files.onExpiryChange(() => told.push(files.expiryMessage));
-    const looked = async () => {
+    const notifications: (string | undefined)[] = [];
+    files.onExpiryChange(() => notifications.push(files.expiryMessage));
+    const poll = async () => {
       await clock.advance(1000);
       await files.refresh();
       await clock.advance(0);
     };
-    await looked();
+    await poll();
     expect(files.expiryMessage).toBeUndefined();
     clock.jumpWall(2 * dayMs);
-    await looked();
-    await looked();
+    await poll();
+    await poll();
     expect(files.expiryMessage).toMatch(
       /^the TLS certificate \S+cert\.pem expired at \d{4}-.*: peers refuse it/,
     );
     folder.put(service, [ca]);
-    await looked();
-    await looked();
-    expect(told).toEqual([expect.stringContaining('expired at'), undefined]);
+    await poll();
+    await poll();
+    expect(notifications).toEqual([expect.stringContaining('expired at'), undefined]);
   });
 });

@@ -1,5 +1,4 @@
-// A service's certificate, key and CA: read, checked, and read again when the files change, without dropping what
-// is connected (design, section 8, "Transport").
+// Loads a service's certificate, key and CA, and reloads them when they change without dropping connections.
 
 import { readFile } from 'node:fs/promises';
 import type { Clock, Timer } from '../async/clock.js';
@@ -11,9 +10,9 @@ import { checkTlsTexts, problemOf, type TlsMaterial, type TlsText, type TlsTexts
 
 export type { TlsMaterial } from './tls-material.js';
 
-/** Paths, all PEM. */
+/** Paths of PEM files. */
 export interface TlsPaths {
-  /** The service's certificate, and after it those between it and the CA. */
+  /** The service's certificate, followed by any intermediates. */
   readonly cert: string;
   readonly key: string;
   /** The CA certificates that peers are verified with. */
@@ -23,29 +22,29 @@ export interface TlsPaths {
 export interface TlsFilesOptions {
   readonly clock: Clock;
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>;
-  /** Extended key usages that the certificate must have, where it has any. */
+  /** Extended key usages that the certificate must include, if it has that extension. */
   readonly usages?: readonly Usage[];
 }
 
-/** How often the files are looked at: milliseconds. They are small, and reading them tells more than their dates. */
-const everyMs = 1000;
+/** Polling compares contents, because the files are small and modification times are unreliable. */
+const pollIntervalMs = 1000;
 
-/** Of a certificate's life, what may have passed before its end is warned about. */
-const oldAge = 0.9;
+/** Warn when this fraction of the certificate's lifetime has passed. */
+const expiryWarningFraction = 0.9;
 
 export class TlsFiles {
   readonly #paths: TlsPaths;
   readonly #options: TlsFilesOptions;
   readonly #listeners = new Set<(material: TlsMaterial) => void>();
   readonly #expiryListeners = new Set<() => void>();
-  /** What was read when `#material` was made. */
-  #used: TlsTexts;
+  /** The file contents from which `#material` was built. */
+  #loadedTexts: TlsTexts;
   #material: TlsMaterial;
-  /** Why the last look found nothing to use, and what was last warned about. */
-  #failure = '';
-  #warned = '';
-  #age: 'YOUNG' | 'OLD' | 'EXPIRED' = 'YOUNG';
-  /** What those who listen for it were told last. */
+  /** The error from the latest poll, and the last error that was logged. */
+  #lastFailure = '';
+  #lastWarning = '';
+  #validity: 'VALID' | 'EXPIRING' | 'EXPIRED' = 'VALID';
+  /** The state last reported to the expiry listeners. */
   #expired = false;
   #refreshing = Promise.resolve();
   #timer: Timer | undefined;
@@ -53,16 +52,16 @@ export class TlsFiles {
   private constructor(paths: TlsPaths, options: TlsFilesOptions, texts: TlsTexts, material: TlsMaterial) {
     this.#paths = paths;
     this.#options = options;
-    this.#used = texts;
+    this.#loadedTexts = texts;
     this.#material = material;
-    this.#look();
+    this.#poll();
   }
 
   /**
-   * Reads the files and keeps watching them; a change that cannot be used is warned about, and what was there
-   * stays.
+   * Loads the files and starts polling them. An unusable change is logged, and the previous files stay in
+   * use.
    *
-   * @throws ConfigError naming each setting whose file cannot be used, and what to do
+   * @throws ConfigError naming each setting whose file is unusable
    */
   static async open(paths: TlsPaths, options: TlsFilesOptions): Promise<TlsFiles> {
     const texts = await readTexts(paths);
@@ -75,13 +74,13 @@ export class TlsFiles {
     return this.#material;
   }
 
-  /** Calls back after each change. @returns what takes the listener off again */
+  /** Calls the listener after each reload. Returns a function that unsubscribes it. */
   onChange(listener: (material: TlsMaterial) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Why nobody will talk to a service that shows this certificate, for people; undefined while it is valid. */
+  /** A human-readable message if the certificate has expired, otherwise undefined. */
   get expiryMessage(): string | undefined {
     const { expiresAt } = this.#material;
     if (this.#options.clock.now() <= expiresAt) return undefined;
@@ -89,12 +88,12 @@ export class TlsFiles {
     return `the TLS certificate ${this.#paths.cert} expired at ${when}: peers refuse it until it is replaced`;
   }
 
-  /** Calls back within about a second after {@link expiryMessage} begins or ends. */
+  /** Calls the listener within about a second after the certificate expires or an expired one is replaced. */
   onExpiryChange(listener: () => void): void {
     this.#expiryListeners.add(listener);
   }
 
-  /** Looks at the files now. */
+  /** Checks the files for changes now. */
   refresh(): Promise<void> {
     this.#refreshing = this.#refreshing.then(() => this.#refresh());
     return this.#refreshing;
@@ -107,13 +106,13 @@ export class TlsFiles {
     this.#expiryListeners.clear();
   }
 
-  /** The end of the certificate is seen to here, and the next look is arranged. */
-  #look(): void {
-    this.#watchAge();
-    this.#watchExpiry();
-    this.#timer = this.#options.clock.setTimer(everyMs, () => {
+  /** Checks for expiry and schedules the next poll. */
+  #poll(): void {
+    this.#logValidityChange();
+    this.#notifyExpiryChange();
+    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
       void this.refresh().then(() => {
-        if (this.#timer !== undefined) this.#look();
+        if (this.#timer !== undefined) this.#poll();
       });
     });
   }
@@ -122,56 +121,64 @@ export class TlsFiles {
     const { clock, usages = [] } = this.#options;
     try {
       const texts = await readTexts(this.#paths);
-      if (!isSame(texts, this.#used)) this.#use(texts, checkTlsTexts(texts, clock.now(), usages));
-      else if (this.#warned !== '') this.#options.log.info('the TLS files are again as they are in use');
-      this.#failure = '';
-      this.#warned = '';
+      if (!isSame(texts, this.#loadedTexts)) this.#apply(texts, checkTlsTexts(texts, clock.now(), usages));
+      else if (this.#lastWarning !== '')
+        this.#options.log.info({ event: 'tls_files_restored' }, 'the TLS files match the loaded ones again');
+      this.#lastFailure = '';
+      this.#lastWarning = '';
     } catch (error) {
-      this.#keep(error);
+      this.#reportFailure(error);
     }
   }
 
-  #use(texts: TlsTexts, material: TlsMaterial): void {
-    this.#used = texts;
+  #apply(texts: TlsTexts, material: TlsMaterial): void {
+    this.#loadedTexts = texts;
     this.#material = material;
-    this.#age = 'YOUNG';
+    this.#validity = 'VALID';
     const expires = new Date(material.expiresAt).toISOString();
     const fields = { certificate: this.#paths.cert, expires };
-    this.#options.log.info(fields, 'the TLS files have changed and are in use');
+    this.#options.log.info(
+      { event: 'tls_files_reloaded', ...fields },
+      'the TLS files have changed and are in use',
+    );
     for (const listener of this.#listeners) listener(material);
   }
 
-  /** Warns once of what is still so at the next look: what is half-written is not worth a word. */
-  #keep(error: unknown): void {
-    const failure = inOneLine(error);
-    const settled = failure === this.#failure;
-    this.#failure = failure;
-    if (!settled || failure === this.#warned) return;
-    this.#warned = failure;
-    const what = 'the TLS files have changed and cannot be used; what was read before stays in use';
-    this.#options.log.warn(`${what}: ${failure}`);
+  /** Warns once, and only if the same error occurs on two consecutive polls, to ignore half-written files. */
+  #reportFailure(error: unknown): void {
+    const failure = formatOneLine(error);
+    const isRepeated = failure === this.#lastFailure;
+    this.#lastFailure = failure;
+    if (!isRepeated || failure === this.#lastWarning) return;
+    this.#lastWarning = failure;
+    const summary = 'the TLS files have changed and cannot be used; the previous files stay in use';
+    this.#options.log.warn({ event: 'tls_files_invalid' }, `${summary}: ${failure}`);
   }
 
-  #watchExpiry(): void {
+  #notifyExpiryChange(): void {
     const expired = this.expiryMessage !== undefined;
     if (expired === this.#expired) return;
     this.#expired = expired;
     for (const listener of this.#expiryListeners) listener();
   }
 
-  #watchAge(): void {
+  #logValidityChange(): void {
     const { validFrom, expiresAt } = this.#material;
     const now = this.#options.clock.now();
-    const old = validFrom + (expiresAt - validFrom) * oldAge;
-    const age = now > expiresAt ? 'EXPIRED' : now > old ? 'OLD' : 'YOUNG';
-    if (age === this.#age) return;
-    this.#age = age;
-    if (age === 'YOUNG') return;
+    const warnAt = validFrom + (expiresAt - validFrom) * expiryWarningFraction;
+    const validity = now > expiresAt ? 'EXPIRED' : now > warnAt ? 'EXPIRING' : 'VALID';
+    if (validity === this.#validity) return;
+    this.#validity = validity;
+    if (validity === 'VALID') return;
     const fields = { certificate: this.#paths.cert, expires: new Date(expiresAt).toISOString() };
-    if (age === 'OLD') this.#options.log.warn(fields, 'the TLS certificate expires soon');
+    if (validity === 'EXPIRING')
+      this.#options.log.warn(
+        { event: 'tls_certificate_expiring', ...fields },
+        'the TLS certificate expires soon',
+      );
     else
       this.#options.log.error(
-        fields,
+        { event: 'tls_certificate_expired', ...fields },
         'the TLS certificate has expired: peers refuse it until it is replaced',
       );
   }
@@ -196,7 +203,7 @@ async function readTexts(paths: TlsPaths): Promise<TlsTexts> {
   return { cert, key, ca };
 }
 
-function inOneLine(error: unknown): string {
+function formatOneLine(error: unknown): string {
   if (!(error instanceof ConfigError)) return error instanceof Error ? error.message : String(error);
   return error.problems.map(({ path, message }) => `${path}: ${message}`).join('; ');
 }

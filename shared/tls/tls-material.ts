@@ -1,5 +1,5 @@
-// What a service's TLS files hold, checked as a whole: a certificate that is valid now, its key, and CA
-// certificates that it leads to. What cannot be used is told as an operator needs it.
+// Validates a service's TLS files together: the certificate must be currently valid, match the key and chain
+// to a configured CA.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
@@ -9,15 +9,15 @@ import { isSelfSigned, leadsTo, pathFrom, pemCertificates } from './certificate-
 import { readCertificate, type Usage } from './certificate-facts.js';
 import { minVersion } from './handshake.js';
 
-/** What the files held when they were last usable. */
+/** The validated contents of the TLS files. */
 export interface TlsMaterial {
-  /** The certificate and what leads to a root, without the root. */
+  /** The certificate and its intermediates, without the root. */
   readonly certificatePem: string;
-  /** The same with the root at its end. */
+  /** The same chain, including the root. */
   readonly chainToRootPem: string;
   readonly keyPem: string;
   readonly caPem: string;
-  /** Unix milliseconds: when the certificate begins to be valid and when it expires. */
+  /** The certificate's validity period, in Unix milliseconds. */
   readonly validFrom: number;
   readonly expiresAt: number;
 }
@@ -31,11 +31,11 @@ export interface TlsText {
 export type TlsTexts = Readonly<Record<'cert' | 'key' | 'ca', TlsText>>;
 
 /**
- * Checks the texts of a service's TLS files.
+ * Validates the contents of a service's TLS files.
  *
  * @param now Unix milliseconds
- * @param usages extended key usages that the certificate must not leave out, where it has any
- * @throws ConfigError with a problem for each setting whose file cannot be used
+ * @param usages extended key usages that the certificate must include, if it has that extension
+ * @throws ConfigError with a problem for each unusable file
  */
 export function checkTlsTexts(texts: TlsTexts, now: number, usages: readonly Usage[]): TlsMaterial {
   const problems: Problem[] = [];
@@ -53,7 +53,7 @@ export function checkTlsTexts(texts: TlsTexts, now: number, usages: readonly Usa
   const [leaf] = certificates ?? [];
   if (leaf !== undefined && certificates !== undefined) {
     attempt('cert', () => checkLeaf(leaf, now, usages));
-    if (key !== undefined) attempt('key', () => checkFits(leaf, key));
+    if (key !== undefined) attempt('key', () => checkKeyMatches(leaf, key));
     const chain = authorities && attempt('cert', () => chainOf(certificates, authorities, now));
     if (problems.length === 0 && chain !== undefined) {
       const material = materialOf(leaf, chain, texts);
@@ -65,52 +65,52 @@ export function checkTlsTexts(texts: TlsTexts, now: number, usages: readonly Usa
 }
 
 export function problemOf(setting: keyof TlsTexts, path: string, error: unknown): Problem {
-  const why = error instanceof Error ? error.message : String(error);
-  return { path: `tls.${setting}`, message: `${path}: ${why}` };
+  const reason = error instanceof Error ? error.message : String(error);
+  return { path: `tls.${setting}`, message: `${path}: ${reason}` };
 }
 
 function readCertificates(text: string): X509Certificate[] {
   const blocks = pemCertificates(text);
-  const begun = text.split(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/).length - 1;
-  if (begun === 0) throw new Error(`holds no PEM certificate${whatElse(text)}`);
-  if (blocks.length !== begun) throw new Error('holds a certificate that is cut off');
+  const headerCount = text.split(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/).length - 1;
+  if (headerCount === 0) throw new Error(`contains no PEM certificate${contentHint(text)}`);
+  if (blocks.length !== headerCount) throw new Error('contains a truncated certificate');
   return blocks.map((block, index) => {
     try {
       return new X509Certificate(block);
     } catch (error) {
-      throw new Error(`certificate ${index + 1} in it cannot be read: ${reasonOf(error)}`);
+      throw new Error(`certificate ${index + 1} cannot be parsed: ${reasonOf(error)}`);
     }
   });
 }
 
-function whatElse(text: string): string {
+function contentHint(text: string): string {
   if (text.trim() === '') return ': it is empty';
   if (/PRIVATE KEY-----/.test(text)) return ': it is a private key';
   if (/-----BEGIN /.test(text)) return '';
-  return '; where it is DER, convert it: openssl x509 -inform der -in FILE -out FILE.pem';
+  return '; if it is DER, convert it: openssl x509 -inform der -in FILE -out FILE.pem';
 }
 
 function readKey(text: string): KeyObject {
   if (/-----BEGIN ENCRYPTED PRIVATE KEY-----|Proc-Type: *4,ENCRYPTED/.test(text)) {
     throw new Error(
-      'is encrypted, and there is nobody to ask for its passphrase: write it in plain, for this user only ' +
+      'is encrypted, which is not supported: decrypt it into a file that only this user can read ' +
         '(openssl pkey -in FILE -out PLAIN)',
     );
   }
   if (!/-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----/.test(text)) {
-    throw new Error(`holds no PEM private key${text.trim() === '' ? ': it is empty' : ''}`);
+    throw new Error(`contains no PEM private key${text.trim() === '' ? ': it is empty' : ''}`);
   }
   try {
     return createPrivateKey(text);
   } catch (error) {
-    throw new Error(`holds a private key that cannot be read: ${reasonOf(error)}`);
+    throw new Error(`contains a private key that cannot be parsed: ${reasonOf(error)}`);
   }
 }
 
 function readAuthorities(text: string): X509Certificate[] {
   const authorities = readCertificates(text);
   for (const { ca, subject } of authorities) {
-    if (!ca) throw new Error(`holds ${nameOf(subject)}, which is no CA certificate`);
+    if (!ca) throw new Error(`contains ${nameOf(subject)}, which is not a CA certificate`);
   }
   return authorities;
 }
@@ -124,45 +124,45 @@ function checkLeaf(leaf: X509Certificate, now: number, usages: readonly Usage[])
   }
 }
 
-function checkDates(certificate: X509Certificate, now: number, what: string): void {
-  const why = whyNotValid(certificate, now);
-  if (why !== undefined) throw new Error(`${what} ${why}`);
+function checkDates(certificate: X509Certificate, now: number, description: string): void {
+  const reason = validityProblem(certificate, now);
+  if (reason !== undefined) throw new Error(`${description} ${reason}`);
 }
 
-/** @returns undefined where it is valid now */
-function whyNotValid(certificate: X509Certificate, now: number): string | undefined {
+/** Returns undefined if the certificate is valid at `now`. */
+function validityProblem(certificate: X509Certificate, now: number): string | undefined {
   const { notBefore, notAfter } = readCertificate(certificate.raw);
   if (now > notAfter) return `expired at ${new Date(notAfter).toISOString()}`;
   if (now < notBefore) return `is not valid before ${new Date(notBefore).toISOString()}`;
   return undefined;
 }
 
-function checkFits(leaf: X509Certificate, key: KeyObject): void {
-  if (!leaf.checkPrivateKey(key)) throw new Error('is not the key of the certificate of tls.cert');
+function checkKeyMatches(leaf: X509Certificate, key: KeyObject): void {
+  if (!leaf.checkPrivateKey(key)) throw new Error('does not match the certificate in tls.cert');
 }
 
-/** @returns the certificate and what leads to the last that is there, which is the root where the files have it */
+/** Returns the certificate and its issuers, ending with the root if the files contain it. */
 function chainOf(
-  [leaf, ...between]: readonly X509Certificate[],
+  [leaf, ...intermediates]: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
   now: number,
 ): X509Certificate[] {
   if (leaf === undefined) return [];
-  const isValid = (each: X509Certificate) => Number(whyNotValid(each, now) === undefined);
+  const isValid = (each: X509Certificate) => Number(validityProblem(each, now) === undefined);
   const validFirst = (candidates: X509Certificate[]) =>
     candidates.toSorted((one, other) => isValid(other) - isValid(one));
-  // A CA that was renewed under its key is there twice, and either may stand first.
-  const asGiven = pathFrom(leaf, validFirst([...between, ...authorities]));
+  // A CA that was renewed with the same key can appear twice, in either order.
+  const asGiven = pathFrom(leaf, validFirst([...intermediates, ...authorities]));
   const chain = leadsTo(asGiven, authorities)
     ? asGiven
-    : pathFrom(leaf, validFirst([...authorities, ...between]));
+    : pathFrom(leaf, validFirst([...authorities, ...intermediates]));
   for (const issuer of chain.slice(1)) {
-    checkDates(issuer, now, `the certificate of ${nameOf(issuer.subject)}, which issued it,`);
+    checkDates(issuer, now, `the issuer certificate ${nameOf(issuer.subject)}`);
   }
   if (leadsTo(chain, authorities)) return chain;
   throw new Error(
-    `the certificate does not lead to one of tls.ca, so that no peer could verify it: ` +
-      `${nameOf(chain.at(-1)?.issuer ?? '')} is not there`,
+    `the certificate does not chain to a CA in tls.ca: ` +
+      `its issuer ${nameOf(chain.at(-1)?.issuer ?? '')} is missing`,
   );
 }
 
@@ -179,7 +179,7 @@ function materialOf(leaf: X509Certificate, chain: X509Certificate[], texts: TlsT
   };
 }
 
-/** The last word is OpenSSL's: keys that are too small, for instance. */
+/** Catches problems that only OpenSSL detects, such as a key that is too small. */
 function checkOpenSsl({ certificatePem, keyPem, caPem }: TlsMaterial): void {
   try {
     createSecureContext({ minVersion, cert: certificatePem, key: keyPem, ca: caPem });
@@ -188,7 +188,7 @@ function checkOpenSsl({ certificatePem, keyPem, caPem }: TlsMaterial): void {
   }
 }
 
-/** A subject on one line. */
+/** Formats a subject on one line. */
 function nameOf(subject: string): string {
   return subject === '' ? 'a certificate without a subject' : subject.replaceAll('\n', ', ');
 }

@@ -8,7 +8,7 @@ const { publicKey: key } = generateKeyPairSync('ed25519');
 test.each([
   ['ed25519', generateKeyPairSync('ed25519')],
   ['P-384', generateKeyPairSync('ec', { namedCurve: 'P-384' })],
-])('a key of %s is given back as it was, among few and among many', (_kind, { publicKey }) => {
+])('returns an equal %s key below and above the parsed-key limit', (_kind, { publicKey }) => {
   const keys = new BootKeyCache(new FakeClock(), 10_000);
   for (let index = 0; index <= 2_000; index++) keys.use(String(index), publicKey);
   expect(keys.get('0')).toBe(publicKey);
@@ -17,13 +17,13 @@ test.each([
   expect(keys.get('b')).toBeUndefined();
 });
 
-test('RSA keys, which are large, are not kept', () => {
+test('does not cache RSA keys', () => {
   const keys = new BootKeyCache(new FakeClock(), 10);
   keys.use('a', generateKeyPairSync('rsa', { modulusLength: 2048 }).publicKey);
   expect(keys.size).toBe(0);
 });
 
-test('where there are too many, the one that was not used for longest is forgotten', () => {
+test('evicts the least recently used key when full', () => {
   const keys = new BootKeyCache(new FakeClock(), 2);
   for (const certificate of ['a', 'b', 'a', 'c']) keys.use(certificate, key);
   expect(['a', 'b', 'c'].map((certificate) => keys.get(certificate) !== undefined)).toEqual([
@@ -34,7 +34,7 @@ test('where there are too many, the one that was not used for longest is forgott
   expect(keys.size).toBe(2);
 });
 
-test('keys that are not used are forgotten in time', async () => {
+test('expires unused keys after the TTL', async () => {
   const clock = new FakeClock();
   const keys = new BootKeyCache(clock, 10);
   keys.use('a', key);

@@ -1,46 +1,47 @@
-// The keys of the boots that report, by their certificates: to read a certificate takes as long as to verify a signature,
-// and boots say again and again that they are there.
+// Caches boot public keys by certificate hash. Nodes report repeatedly, and parsing a certificate takes as
+// long as verifying a signature.
 
 import { createPublicKey, type JsonWebKey, KeyObject } from 'node:crypto';
 import type { Clock } from '../async/clock.js';
 import { TtlCache } from '../async/ttl-cache.js';
 
-/** How long a key is kept that is not asked for: as long as the lease of boots that say seldom that they are there. Milliseconds. */
-const keptMs = 1_800_000;
+/** Matches the lease of nodes with the longest report interval. */
+const ttlMs = 1_800_000;
 
 /**
- * A key that is ready for use takes 1 to 3 kB. A JWK takes a tenth of that, but reading it nearly doubles
- * the time to verify. So many are kept ready: small fleets are those that report most often.
+ * Keys beyond this count are stored as JWK. A KeyObject uses 1 to 3 kB and a JWK a tenth of that, but
+ * importing a JWK nearly doubles verification time. Small fleets, which report most often, stay below the
+ * limit.
  */
-const mostReady = 2_000;
+const maxParsedKeys = 2_000;
 
-/** Bounded in number and in time. */
+/** A size-bounded cache with a TTL. */
 export class BootKeyCache {
-  readonly #kept: TtlCache<string, KeyObject | JsonWebKey>;
+  readonly #cache: TtlCache<string, KeyObject | JsonWebKey>;
 
-  /** @param capacity how many are kept: fewer than there are boots are of little use, for each comes round in its turn */
+  /** @param capacity should cover all boots. Nodes report in rotation, so a smaller cache rarely hits. */
   constructor(clock: Clock, capacity: number) {
-    this.#kept = new TtlCache(clock, { maxEntries: capacity, ttlMs: keptMs });
+    this.#cache = new TtlCache(clock, { maxEntries: capacity, ttlMs });
   }
 
   get size(): number {
-    return this.#kept.size;
+    return this.#cache.size;
   }
 
   /** @param certificateSha256 lower case hex */
   get(certificateSha256: string): KeyObject | undefined {
-    const key = this.#kept.get(certificateSha256);
+    const key = this.#cache.get(certificateSha256);
     return key === undefined || key instanceof KeyObject ? key : createPublicKey({ format: 'jwk', key });
   }
 
   /**
-   * Notes that a key is in use. Where there are too many, the one that was not used for longest is forgotten. RSA keys are
-   * large, and nobody needs them for a boot: they are read anew each time.
+   * Stores a key or refreshes its TTL, and evicts the least recently used key if the cache is full. RSA keys
+   * are not cached, because they are large and boots do not need them.
    */
   use(certificateSha256: string, key: KeyObject): void {
     if (key.asymmetricKeyType === 'rsa') return;
-    const kept =
-      this.#kept.get(certificateSha256) ?? (this.size < mostReady ? key : key.export({ format: 'jwk' }));
-    this.#kept.set(certificateSha256, kept);
+    const entry =
+      this.#cache.get(certificateSha256) ?? (this.size < maxParsedKeys ? key : key.export({ format: 'jwk' }));
+    this.#cache.set(certificateSha256, entry);
   }
 }

@@ -16,10 +16,10 @@ import { parseVerificationKey } from './verification-key.js';
 
 const key = parseVerificationKey(publicOf(seeds.organization));
 
-describe('a token of a chain is refused', () => {
+describe('chained token verification', () => {
   const id = newKsuid(issuedAt);
   const chain = `${provisionerClaims.tcs}.${signatureBy(seeds.provisioner, `${id}.${provisionerClaims.tcs}`)}`;
-  const good = {
+  const validClaims = {
     identity: 'n1.example.net',
     collectives: ['choria'],
     purpose: 'choria_server',
@@ -33,17 +33,17 @@ describe('a token of a chain is refused', () => {
     jti: id,
   };
 
-  function made(own: object, signer = seeds.provisioner): Promise<string> {
-    return signToken({ ...good, ...own }, parseSigningKey(signer));
+  function signChained(overrides: object, signer = seeds.provisioner): Promise<string> {
+    return signToken({ ...validClaims, ...overrides }, parseSigningKey(signer));
   }
 
-  async function refusal(own: object, signer?: string): Promise<string> {
-    const token = await made(own, signer);
+  async function faultFor(overrides: object, signer?: string): Promise<string> {
+    const token = await signChained(overrides, signer);
     return faultOf(() => verifyServerToken(token, key, issuedAt));
   }
 
-  test('not where it is as it must be', async () => {
-    expect(await refusal({})).toBe('none');
+  test('accepts a valid token', async () => {
+    expect(await faultFor({})).toBe('none');
   });
 
   test.each<[string, object, string]>([
@@ -53,20 +53,20 @@ describe('a token of a chain is refused', () => {
     ['no time of issue', { iat: undefined }, 'CLAIM'],
     ['no id', { jti: undefined }, 'CLAIM'],
     ['no key', { public_key: '' }, 'CLAIM'],
-    ['an id that is no KSUID', { jti: 'x' }, 'CLAIM'],
-    ['an id of another second', { iat: issuedAt + 1 }, 'CLAIM'],
-    ['collectives that are a text', { collectives: 'choria' }, 'CLAIM'],
+    ['an ID that is not a KSUID', { jti: 'x' }, 'CLAIM'],
+    ['an ID whose time differs from iat', { iat: issuedAt + 1 }, 'CLAIM'],
+    ['collectives that are a string', { collectives: 'choria' }, 'CLAIM'],
     ['permissions that are a list', { permissions: [] }, 'CLAIM'],
-    ['a permission that is a text', { permissions: { streams: 'true' } }, 'CLAIM'],
+    ['a permission that is a string', { permissions: { streams: 'true' } }, 'CLAIM'],
     ['no chain', { tcs: undefined }, 'CHAIN'],
     ['a chain of one part', { tcs: provisionerClaims.tcs }, 'CHAIN'],
     ['a chain of three parts', { tcs: `${chain}.aa` }, 'CHAIN'],
     ['a chain whose first part is empty', { tcs: `.${chain.split('.')[1]}` }, 'CHAIN'],
-    ['a chain that is no hex', { tcs: chain.replaceAll('a', 'g') }, 'CHAIN'],
+    ['a chain that is not hex', { tcs: chain.replaceAll('a', 'g') }, 'CHAIN'],
     ['an issuer of one part', { iss: `C-${publicOf(seeds.provisioner)}` }, 'CHAIN'],
-    ['an issuer of three parts', { iss: `${good.iss}.a` }, 'CHAIN'],
+    ['an issuer of three parts', { iss: `${validClaims.iss}.a` }, 'CHAIN'],
     ['an issuer without an id', { iss: `C-.${publicOf(seeds.provisioner)}` }, 'CHAIN'],
-    ['an issuer whose key is short', { iss: good.iss.slice(0, -2) }, 'CHAIN'],
+    ['an issuer whose key is short', { iss: validClaims.iss.slice(0, -2) }, 'CHAIN'],
     [
       'an issuer that the organisation did not sign for',
       { iss: `C-${newKsuid(issuedAt)}.${publicOf(seeds.provisioner)}` },
@@ -74,39 +74,39 @@ describe('a token of a chain is refused', () => {
     ],
     ['the id of another token', { jti: newKsuid(issuedAt) }, 'CHAIN'],
     ['an issuer that has expired', { issexp: issuedAt }, 'EXPIRED'],
-    ['its expiry past', { exp: issuedAt }, 'EXPIRED'],
-    ['a time before it is valid', { nbf: issuedAt + 1 }, 'NOT_YET_VALID'],
-    ['a chain, under an issuer of none', { iss: `I-${publicOf(seeds.organization)}` }, 'SIGNATURE'],
-  ])('for %s', async (_what, own, fault) => {
-    expect(await refusal(own)).toBe(fault);
+    ['an expiry in the past', { exp: issuedAt }, 'EXPIRED'],
+    ['an nbf in the future', { nbf: issuedAt + 1 }, 'NOT_YET_VALID'],
+    ['a tcs but an unchained issuer', { iss: `I-${publicOf(seeds.organization)}` }, 'SIGNATURE'],
+  ])('rejects a token with %s', async (_what, overrides, fault) => {
+    expect(await faultFor(overrides)).toBe(fault);
   });
 
-  test('for another signer', async () => {
-    expect(await refusal({}, seeds.node)).toBe('SIGNATURE');
-    expect(await refusal({}, seeds.organization)).toBe('SIGNATURE');
+  test('rejects a token from another signer', async () => {
+    expect(await faultFor({}, seeds.node)).toBe('SIGNATURE');
+    expect(await faultFor({}, seeds.organization)).toBe('SIGNATURE');
   });
 
-  test("for an issuer's key that was put in the place of the one that the organisation signed for", async () => {
+  test('rejects a substituted issuer key', async () => {
     const tcs = `${provisionerClaims.tcs}.${signatureBy(seeds.node, `${id}.${provisionerClaims.tcs}`)}`;
     expect(
-      await refusal({ iss: `C-${provisionerClaims.jti}.${publicOf(seeds.node)}`, tcs }, seeds.node),
+      await faultFor({ iss: `C-${provisionerClaims.jti}.${publicOf(seeds.node)}`, tcs }, seeds.node),
     ).toBe('CHAIN');
   });
 
-  test('for a plain token that says it has a chain', async () => {
-    expect(await refusal({ iss: 'Choria Provisioner' }, seeds.organization)).toBe('CHAIN');
-    expect(await refusal({ iss: 'Choria Provisioner', tcs: undefined }, seeds.organization)).toBe('none');
+  test('rejects an unchained token with a tcs claim', async () => {
+    expect(await faultFor({ iss: 'Choria Provisioner' }, seeds.organization)).toBe('CHAIN');
+    expect(await faultFor({ iss: 'Choria Provisioner', tcs: undefined }, seeds.organization)).toBe('none');
   });
 
-  test('with an RSA key', async () => {
+  test('rejects an RSA organisation key', async () => {
     const { publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const rsaKey = parseVerificationKey(publicKey.export({ format: 'pem', type: 'spki' }).toString());
-    const token = await made({});
+    const token = await signChained({});
     expect(await faultOf(() => verifyServerToken(token, rsaKey, issuedAt))).toBe('KEY_UNSUITABLE');
   });
 
-  test('for any other character in it', async () => {
-    const token = await made({});
+  test('rejects any single-character change', async () => {
+    const token = await signChained({});
     const characters = fc.constantFrom(...'ABCDabcd0189-_.= \n');
     await fc.assert(
       fc.asyncProperty(fc.nat({ max: token.length - 1 }), characters, async (index, character) => {
@@ -118,11 +118,11 @@ describe('a token of a chain is refused', () => {
     );
   });
 
-  test('for claims of any kind, with nothing thrown but a TrustError', async () => {
+  test('throws only TrustError for arbitrary claims', async () => {
     const names = fc.constantFrom('iss', 'tcs', 'jti', 'iat', 'exp', 'issexp', 'collectives', 'permissions');
     await fc.assert(
-      fc.asyncProperty(fc.dictionary(names, fc.jsonValue()), async (own) => {
-        await refusal(own);
+      fc.asyncProperty(fc.dictionary(names, fc.jsonValue()), async (overrides) => {
+        await faultFor(overrides);
       }),
     );
   });

@@ -1,5 +1,5 @@
-// The chain of issuers of a token: an organisation's key signs for an issuer's key, and that one for the token
-// (design, section 8). Each token is signed by its issuer's key, and says in `iss` and `tcs` why that is trusted.
+// Creates and verifies issuer chains. The organisation's key signs an issuer's key, and the issuer's key
+// signs the token. The `iss` and `tcs` claims carry the chain.
 
 import { type KeyObject, sign, verify } from 'node:crypto';
 import { type Claims, formatUnixTime, textClaim, timeClaim } from './claims.js';
@@ -9,12 +9,12 @@ import { publicKeyFromRaw } from './raw-keys.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
 
-/** Issuer of a token that the organisation's key signed, followed by that key. */
+/** The `iss` prefix of a token signed by the organisation. The organisation's key follows it. */
 export const organizationPrefix = 'I-';
-/** Issuer of a token that a chain's issuer signed, followed by that one's token id, a dot and its key. */
+/** The `iss` prefix of a token signed by a chain issuer. `<issuer's token ID>.<issuer's key>` follows it. */
 export const chainPrefix = 'C-';
 
-/** Who issues: what of its token goes into what it issues. */
+/** The claims of an issuer's token that are copied into the tokens it issues. */
 export interface ChainIssuer {
   readonly id: string;
   /** 64 hex digits. */
@@ -23,36 +23,36 @@ export interface ChainIssuer {
   readonly chainSignature: string;
 }
 
-/** @returns `iss` and `tcs` of a token with that id */
+/** Returns the `iss` and `tcs` claims for a token with the given ID. */
 export function chainClaims(issuer: ChainIssuer, id: string, key: KeyObject): { iss: string; tcs: string } {
-  const own = sign(null, issuedData(id, issuer.chainSignature), key).toString('hex');
+  const tokenSignature = sign(null, issuedData(id, issuer.chainSignature), key).toString('hex');
   return {
     iss: `${chainPrefix}${issuer.id}.${issuer.publicKey}`,
-    tcs: `${issuer.chainSignature}.${own}`,
+    tcs: `${issuer.chainSignature}.${tokenSignature}`,
   };
 }
 
-/** @throws TrustError CHAIN where the organisation did not sign for the issuer */
+/** @throws TrustError CHAIN if the organisation did not sign the issuer */
 export function checkIssuer(issuer: ChainIssuer, organization: KeyObject): void {
-  // Signed is the key as it is written in lower case, whatever the token has.
+  // The signature covers the lower-case key, regardless of its case in the token.
   const data = Buffer.from(`${issuer.id}.${issuer.publicKey.toLowerCase()}`);
-  if (!verify(null, data, organization, signature(issuer.chainSignature))) {
-    throw new TrustError(
-      'CHAIN',
-      "the chain's issuer (iss, tcs) is not one that the organisation's key signed for",
-    );
+  if (!verify(null, data, organization, decodeSignature(issuer.chainSignature))) {
+    throw new TrustError('CHAIN', "the chain's issuer (iss, tcs) is not signed by the organisation's key");
   }
 }
 
 /**
- * Follows the chain of a token whose issuer is one of a chain.
+ * Verifies the issuer chain of a chained token.
  *
- * @returns the issuer's key, which must have signed the token
- * @throws TrustError CLAIM, CHAIN; KEY_UNSUITABLE where the organisation's key is not ed25519
+ * @returns the issuer's key, with which the caller must verify the token's signature
+ * @throws TrustError CLAIM or CHAIN; KEY_UNSUITABLE if the organisation's key is not ed25519
  */
 export function verifyChain(claims: Claims, organization: VerificationKey): VerificationKey {
   if (organization.key.asymmetricKeyType !== 'ed25519') {
-    throw new TrustError('KEY_UNSUITABLE', "a chain is verified with the organisation's ed25519 key");
+    throw new TrustError(
+      'KEY_UNSUITABLE',
+      "a chained token must be verified with the organisation's ed25519 key",
+    );
   }
   const id = requiredText(claims, 'jti');
   requiredText(claims, 'public_key');
@@ -64,14 +64,14 @@ export function verifyChain(claims: Claims, organization: VerificationKey): Veri
   if (idTime !== issuedAt) {
     throw new TrustError(
       'CLAIM',
-      `the token's id is of ${formatUnixTime(idTime)}, its iat of ${formatUnixTime(issuedAt)}`,
+      `the time in the token's jti (${formatUnixTime(idTime)}) differs from its iat (${formatUnixTime(issuedAt)})`,
     );
   }
-  const [issuerId, publicKey] = twoParts(textClaim(claims, 'iss').slice(chainPrefix.length), 'iss');
-  const [chainSignature, own] = twoParts(textClaim(claims, 'tcs'), 'tcs');
+  const [issuerId, publicKey] = splitPair(textClaim(claims, 'iss').slice(chainPrefix.length), 'iss');
+  const [chainSignature, tokenSignature] = splitPair(textClaim(claims, 'tcs'), 'tcs');
   checkIssuer({ id: issuerId, publicKey, chainSignature }, organization.key);
   const key = issuerKey(publicKey);
-  if (!verify(null, issuedData(id, chainSignature), key, signature(own))) {
+  if (!verify(null, issuedData(id, chainSignature), key, decodeSignature(tokenSignature))) {
     throw new TrustError('CHAIN', "the token's chain (tcs) is not signed by its issuer for this token's id");
   }
   return { key, algorithms: ['EdDSA'] };
@@ -83,24 +83,24 @@ function issuedData(id: string, chainSignature: string): Buffer {
 
 function requiredText(claims: Claims, name: string): string {
   const value = textClaim(claims, name);
-  if (value === '') throw missing(name);
+  if (value === '') throw missingClaim(name);
   return value;
 }
 
 function requiredTime(claims: Claims, name: string): number {
   const value = timeClaim(claims, name);
-  if (value === undefined) throw missing(name);
+  if (value === undefined) throw missingClaim(name);
   return value;
 }
 
-function missing(name: string): TrustError {
-  return new TrustError('CLAIM', `the claim ${name} is missing, which a token of a chain must have`);
+function missingClaim(name: string): TrustError {
+  return new TrustError('CLAIM', `the claim ${name} is required in a chained token`);
 }
 
-function twoParts(text: string, name: string): [string, string] {
-  const [first = '', second = '', ...more] = text.split('.');
-  if (first === '' || second === '' || more.length > 0) {
-    throw new TrustError('CHAIN', `the claim ${name} of a token of a chain must have two parts with a dot`);
+function splitPair(text: string, name: string): [string, string] {
+  const [first = '', second = '', ...rest] = text.split('.');
+  if (first === '' || second === '' || rest.length > 0) {
+    throw new TrustError('CHAIN', `the claim ${name} of a chained token must have two dot-separated parts`);
   }
   return [first, second];
 }
@@ -109,7 +109,7 @@ function issuerKey(publicKey: string): KeyObject {
   return asChainFault(() => publicKeyFromRaw('ed25519', decodeHex(publicKey, 32, "the issuer's key in iss")));
 }
 
-function signature(hex: string): Buffer {
+function decodeSignature(hex: string): Buffer {
   return asChainFault(() => decodeHex(hex, 64, 'a signature in tcs'));
 }
 

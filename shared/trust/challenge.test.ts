@@ -12,12 +12,12 @@ const input: ChallengeInput = {
   nonce: Buffer.alloc(32, 0xab),
 };
 
-test('what is signed is four lines', () => {
+test('signs the prefix, identity, run ID and nonce as four lines', () => {
   const text = `slipway/v1/ed25519-challenge\nnode1.example.net\n${input.runId}\n${'ab'.repeat(32)}`;
   expect(signChallenge(input, privateKey)).toEqual(sign(null, Buffer.from(text), privateKey));
 });
 
-test('an answer fits the challenge that it was made for', () => {
+test('accepts a signature for the same challenge', () => {
   expect(verifyChallenge(input, publicKey, signChallenge(input, privateKey))).toBe(true);
 });
 
@@ -25,24 +25,24 @@ test.each<[string, Partial<ChallengeInput>]>([
   ['identity', { identity: 'node2.example.net' }],
   ['run', { runId: '01890a5d-ac96-774b-bcce-b302099a8058' }],
   ['nonce', { nonce: Buffer.alloc(32, 0xac) }],
-])('an answer for another %s does not fit', (_what, other) => {
+])('rejects a signature for another %s', (_what, other) => {
   expect(verifyChallenge({ ...input, ...other }, publicKey, signChallenge(input, privateKey))).toBe(false);
 });
 
-test("another key's answer does not fit", () => {
+test('rejects a signature from another key', () => {
   const other = generateKeyPairSync('ed25519').privateKey;
   expect(verifyChallenge(input, publicKey, signChallenge(input, other))).toBe(false);
 });
 
-test.each([0, 31, 33, 64])('a key of %d bytes is none', (length) => {
+test.each([0, 31, 33, 64])('rejects a key of %d bytes', (length) => {
   expect(verifyChallenge(input, Buffer.alloc(length, 1), signChallenge(input, privateKey))).toBe(false);
 });
 
-test.each([0, 63, 65, 128])('a signature of %d bytes is none', (length) => {
+test.each([0, 63, 65, 128])('rejects a signature of %d bytes', (length) => {
   expect(verifyChallenge(input, publicKey, Buffer.alloc(length, 1))).toBe(false);
 });
 
-// Each of them has signatures that fit many messages or all of them: R the neutral point, S zero.
+// These keys allow forged signatures for many or all messages: R is the neutral point and S is zero.
 test.each([
   '0000000000000000000000000000000000000000000000000000000000000000',
   '0000000000000000000000000000000000000000000000000000000000000080',
@@ -55,7 +55,7 @@ test.each([
   '26e8958fc2b227b045c3f489f2ef98f0d5dfac05d3c63339b13802886d53fc85',
   'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac037a',
   'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac03fa',
-])('a key of low order is none: %s', (hex) => {
+])('rejects the low-order key %s', (hex) => {
   const forged = Buffer.alloc(64);
   forged[0] = 1;
   for (let run = 0; run < 50; run += 1) {
@@ -63,7 +63,7 @@ test.each([
   }
 });
 
-test('any bytes are answered with false, and never thrown at', () => {
+test('returns false for random bytes without throwing', () => {
   const bytes = fc.uint8Array({ minLength: 30, maxLength: 34 });
   const signatures = fc.uint8Array({ minLength: 62, maxLength: 66 });
   fc.assert(fc.property(bytes, signatures, (key, signature) => !verifyChallenge(input, key, signature)));

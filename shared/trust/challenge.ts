@@ -1,5 +1,5 @@
-// The challenge that shows that a node holds its new ed25519 key: bound to identity, run and nonce, so that an
-// answer is good for nothing else (design, section 3).
+// The challenge with which a node proves that it holds its new ed25519 key. The signature covers the
+// identity, run ID and nonce, so it cannot be replayed.
 
 import { type KeyObject, sign, verify } from 'node:crypto';
 import { publicKeyFromRaw } from './raw-keys.js';
@@ -15,7 +15,7 @@ export function signChallenge(input: ChallengeInput, privateKey: KeyObject): Buf
   return sign(null, challenge(input), privateKey);
 }
 
-/** False for any malformed value: lengths other than 32 and 64 bytes, a point that is none. Never throws. */
+/** Never throws. Returns false for malformed input, such as a wrong length or an invalid curve point. */
 export function verifyChallenge(
   input: ChallengeInput,
   publicKey: Uint8Array,

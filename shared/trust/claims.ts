@@ -1,33 +1,33 @@
-// Claims of tokens, read as Choria's own types have them: a claim of another type is refused, null is none.
+// Reads typed token claims with Choria's rules: a claim of the wrong type is rejected, and null means absent.
 
 import { TrustError } from './trust-error.js';
 
 export type Claims = ReadonlyMap<string, unknown>;
 
-/** @returns '' where there is none */
+/** Returns an empty string if the claim is absent. */
 export function textClaim(claims: Claims, name: string): string {
   const value = claims.get(name) ?? '';
-  if (typeof value !== 'string') throw wrongType(name, 'a text');
+  if (typeof value !== 'string') throw wrongType(name, 'a string');
   return value;
 }
 
-/** @returns undefined where there is none */
+/** Returns undefined if the claim is absent. */
 export function flagClaim(claims: Claims, name: string): boolean | undefined {
   const value = claims.get(name) ?? undefined;
   if (value !== undefined && typeof value !== 'boolean') throw wrongType(name, 'true or false');
   return value;
 }
 
-/** @returns an empty list where there is none */
+/** Returns an empty list if the claim is absent. */
 export function textsClaim(claims: Claims, name: string): string[] {
   const value = claims.get(name) ?? [];
   if (!Array.isArray(value) || !value.every((element) => typeof element === 'string')) {
-    throw wrongType(name, 'a list of texts');
+    throw wrongType(name, 'a list of strings');
   }
   return value;
 }
 
-/** @returns undefined where there is none */
+/** Returns undefined if the claim is absent. */
 export function objectClaim(claims: Claims, name: string): ReadonlyMap<string, unknown> | undefined {
   const value = claims.get(name) ?? undefined;
   if (value === undefined) return undefined;
@@ -35,19 +35,19 @@ export function objectClaim(claims: Claims, name: string): ReadonlyMap<string, u
   return new Map(Object.entries(value));
 }
 
-/** What a Date can be, in seconds. */
-const furthest = 8.64e12;
+/** The range of a Date. */
+const maxDateSeconds = 8.64e12;
 
 /**
- * A time in Unix seconds: a number, also with a fraction, or a text that is a number in JSON.
+ * Reads Unix seconds from a possibly fractional number, or from a string that contains a JSON number.
  *
- * @returns undefined where there is none
+ * @returns undefined if the claim is absent
  */
 export function timeClaim(claims: Claims, name: string): number | undefined {
   const value = claims.get(name) ?? undefined;
   if (value === undefined) return undefined;
   const seconds = typeof value === 'string' && jsonNumber.test(value) ? Number(value) : value;
-  if (typeof seconds !== 'number' || !(Math.abs(seconds) <= furthest)) {
+  if (typeof seconds !== 'number' || !(Math.abs(seconds) <= maxDateSeconds)) {
     throw wrongType(name, 'a time in seconds since 1970');
   }
   return seconds;
@@ -55,7 +55,7 @@ export function timeClaim(claims: Claims, name: string): number | undefined {
 
 const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 
-/** One text or a list of them: what RFC 7519 allows for `aud`. */
+/** Reads `aud`, which is a string or a list of strings (RFC 7519). */
 export function audienceClaim(claims: Claims): string | string[] | undefined {
   const value = claims.get('aud') ?? undefined;
   if (value === undefined || typeof value === 'string') return value;
@@ -63,7 +63,7 @@ export function audienceClaim(claims: Claims): string | string[] | undefined {
 }
 
 /**
- * No leeway: a token is good from the second that it names until just before the one in which it ends.
+ * Checks that `notBefore <= now < expiresAt`, with no allowance for clock skew.
  *
  * @param now Unix seconds
  * @throws TrustError EXPIRED, NOT_YET_VALID
@@ -83,7 +83,7 @@ export function checkTimes(
   }
 }
 
-/** @param seconds Unix seconds, within what {@link timeClaim} lets pass */
+/** Formats Unix seconds, in the range that {@link timeClaim} accepts, as ISO 8601. */
 export function formatUnixTime(seconds: number): string {
   return new Date(seconds * 1000).toISOString();
 }

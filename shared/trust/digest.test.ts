@@ -50,7 +50,7 @@ test('the digest is SHA-256 over lengths and fields in the order of their number
   );
 });
 
-test('both sides of the wire compute the same', () => {
+test('the digest is unchanged by protobuf encoding', () => {
   const received = ConfigureRequest.decode(ConfigureRequest.encode(request).finish());
   expect(configurationDigest(received)).toEqual(configurationDigest(request));
 });
@@ -76,7 +76,7 @@ test('keys are sorted by their bytes, not by UTF-16', () => {
   );
 });
 
-test('what moves from one field to the next makes another digest', () => {
+test('moving bytes between adjacent fields changes the digest', () => {
   const one = ConfigureRequest.fromPartial({ keyPem: 'ab', certificatePem: 'c' });
   const other = ConfigureRequest.fromPartial({ keyPem: 'a', certificatePem: 'bc' });
   expect(configurationDigest(one)).not.toEqual(configurationDigest(other));

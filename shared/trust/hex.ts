@@ -1,15 +1,15 @@
-// Hex as it stands in files and tokens. Node's own decoder stops at the first odd digit without a word.
+// Strict hex decoding. The Node.js decoder silently stops at the first invalid digit.
 
 import { TrustError } from './trust-error.js';
 
 /**
- * @param what how the value is called in the message
- * @param length bytes that it must have
+ * @param length the required number of bytes
+ * @param description names the value in the error message
  * @throws TrustError MALFORMED
  */
-export function decodeHex(text: string, length: number, what: string): Buffer {
+export function decodeHex(text: string, length: number, description: string): Buffer {
   if (text.length !== 2 * length || !/^[0-9a-fA-F]*$/.test(text)) {
-    throw new TrustError('MALFORMED', `${what} must be ${2 * length} hex digits`);
+    throw new TrustError('MALFORMED', `${description} must be ${2 * length} hex digits`);
   }
   return Buffer.from(text, 'hex');
 }

@@ -13,21 +13,21 @@ function read({ certificatePem }: IssuedCertificate): X509Certificate {
   return new X509Certificate(certificatePem);
 }
 
-test('a certificate authority is signed by itself and may sign others', () => {
+test('a CA certificate is self-signed and has the CA flag', () => {
   const certificate = read(ca);
   expect(certificate.ca).toBe(true);
   expect(certificate.checkIssued(certificate)).toBe(true);
   expect(certificate.verify(certificate.publicKey)).toBe(true);
 });
 
-test('what it issues names it, is signed by it and is no authority', async () => {
+test('an issued certificate chains to its CA and is not a CA', async () => {
   const issued = read(await issueCertificate({ commonName: 'a', ...lifetime }, ca));
   expect(issued.ca).toBe(false);
   expect(issued.checkIssued(read(ca))).toBe(true);
   expect(issued.verify(read(ca).publicKey)).toBe(true);
 });
 
-test('names and usages are in it as they were asked for', async () => {
+test('a certificate contains the requested names, usages and dates', async () => {
   const issued = read(
     await issueCertificate(
       {
@@ -58,7 +58,7 @@ test('the key is P-256 in PKCS#8 and belongs to the certificate', async () => {
   expect(read(issued).checkPrivateKey(key)).toBe(true);
 });
 
-test('no two have the same serial number', async () => {
+test('serial numbers are unique', async () => {
   const serials = await Promise.all(
     Array.from(
       { length: 10 },

@@ -1,4 +1,4 @@
-// Makes keys and certificates: of a boot, and of a development CA.
+// Generates keys and certificates for boots and for the development CA.
 
 import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
 import {
@@ -38,31 +38,31 @@ export interface IssuedCertificate {
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
 /**
- * Makes a key pair and a certificate for it.
+ * Generates a key pair and a certificate for it.
  *
  * @param issuer undefined for a self-signed certificate
- * @throws where the issuer is not an ECDSA P-256 key with its certificate
+ * @throws Error if the issuer's key is not ECDSA P-256
  */
 export async function issueCertificate(
-  wanted: NewCertificate,
+  request: NewCertificate,
   issuer?: IssuedCertificate,
 ): Promise<IssuedCertificate> {
   const pair = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
-  const subject = [{ CN: [wanted.commonName] }];
+  const subject = [{ CN: [request.commonName] }];
   const issuerCertificate = issuer && new X509Certificate(issuer.certificatePem);
   const certificate = await X509CertificateGenerator.create({
     serialNumber: newSerial(),
     subject,
     issuer: issuerCertificate?.subjectName ?? subject,
-    notBefore: wanted.notBefore,
-    notAfter: wanted.notAfter,
+    notBefore: request.notBefore,
+    notAfter: request.notAfter,
     publicKey: pair.publicKey,
     signingKey: issuer === undefined ? pair.privateKey : await importKey(issuer.keyPem),
     signingAlgorithm: algorithm,
     extensions: [
-      ...extensionsOf(wanted),
+      ...extensionsOf(request),
       await SubjectKeyIdentifierExtension.create(pair.publicKey),
-      ...(issuerCertificate ? [await authorityOf(issuerCertificate)] : []),
+      ...(issuerCertificate ? [await authorityKeyIdOf(issuerCertificate)] : []),
     ],
   });
   const pkcs8 = Buffer.from(await webcrypto.subtle.exportKey('pkcs8', pair.privateKey));
@@ -73,41 +73,44 @@ export async function issueCertificate(
   };
 }
 
-/** 128 bits, the first of them 0 and the second 1: positive and of one length (RFC 5280, section 4.1.2.2). */
+/**
+ * Returns 128 bits starting with 01, so the serial is positive and has a fixed length (RFC 5280, section
+ * 4.1.2.2).
+ */
 function newSerial(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x3f) | 0x40;
   return bytes.toString('hex');
 }
 
-/** Signs what belongs to another certificate. */
+/** Imports the issuer's private key for signing. */
 function importKey(pem: string): Promise<webcrypto.CryptoKey> {
   const pkcs8 = createPrivateKey(pem).export({ format: 'der', type: 'pkcs8' });
   return webcrypto.subtle.importKey('pkcs8', pkcs8, algorithm, false, ['sign']);
 }
 
-function extensionsOf({ ca = false, ...wanted }: NewCertificate): Extension[] {
+function extensionsOf({ ca = false, ...request }: NewCertificate): Extension[] {
   const usage = ca ? KeyUsageFlags.keyCertSign | KeyUsageFlags.cRLSign : KeyUsageFlags.digitalSignature;
   const extensions: Extension[] = [
     new BasicConstraintsExtension(ca, undefined, true),
     new KeyUsagesExtension(usage, true),
   ];
-  const usages = wanted.usages ?? [];
+  const usages = request.usages ?? [];
   if (usages.length > 0) {
     extensions.push(new ExtendedKeyUsageExtension(usages.map((name) => ExtendedKeyUsage[name])));
   }
   const names: JsonGeneralName[] = [
-    ...(wanted.dns ?? []).map((value) => ({ type: 'dns' as const, value })),
-    ...(wanted.ips ?? []).map((value) => ({ type: 'ip' as const, value })),
-    ...(wanted.uris ?? []).map((value) => ({ type: 'url' as const, value })),
+    ...(request.dns ?? []).map((value) => ({ type: 'dns' as const, value })),
+    ...(request.ips ?? []).map((value) => ({ type: 'ip' as const, value })),
+    ...(request.uris ?? []).map((value) => ({ type: 'url' as const, value })),
   ];
   if (names.length > 0) extensions.push(new SubjectAlternativeNameExtension(names));
   return extensions;
 }
 
-/** Names the issuer's key as the issuer's certificate does. */
-async function authorityOf(issuer: X509Certificate): Promise<Extension> {
-  const own = issuer.getExtension(SubjectKeyIdentifierExtension);
-  if (own !== null) return new AuthorityKeyIdentifierExtension(own.keyId);
+/** Reuses the issuer's subject key identifier, if it has one. */
+async function authorityKeyIdOf(issuer: X509Certificate): Promise<Extension> {
+  const subjectKeyId = issuer.getExtension(SubjectKeyIdentifierExtension);
+  if (subjectKeyId !== null) return new AuthorityKeyIdentifierExtension(subjectKeyId.keyId);
   return AuthorityKeyIdentifierExtension.create(issuer.publicKey);
 }

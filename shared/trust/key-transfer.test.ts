@@ -11,17 +11,17 @@ const pkcs8 = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
 const passphrase = Buffer.alloc(32, 0xa5);
 
-function refusal(attempt: () => unknown): TrustError {
+function trustErrorOf(attempt: () => unknown): TrustError {
   try {
     attempt();
   } catch (error) {
     if (error instanceof TrustError) return error;
     throw error;
   }
-  throw new Error('nothing was refused');
+  throw new Error('expected a TrustError');
 }
 
-describe('an exchange', () => {
+describe('key exchange', () => {
   test('gives both sides the same 32 bytes', () => {
     const node = newX25519Pair();
     const provisioner = newX25519Pair();
@@ -30,25 +30,25 @@ describe('an exchange', () => {
     expect(secret).toEqual(sharedSecret(node.privateKey, provisioner.publicKey));
   });
 
-  test('every pair is another one', () => {
+  test('generates a different key pair each time', () => {
     expect(newX25519Pair().publicKey).not.toEqual(newX25519Pair().publicKey);
   });
 
-  test.each([0, 31, 33])('a key of %d bytes is refused', (length) => {
+  test.each([0, 31, 33])('rejects a key of %d bytes', (length) => {
     const { privateKey: ours } = newX25519Pair();
-    expect(refusal(() => sharedSecret(ours, Buffer.alloc(length, 9))).fault).toBe('MALFORMED');
+    expect(trustErrorOf(() => sharedSecret(ours, Buffer.alloc(length, 9))).fault).toBe('MALFORMED');
   });
 
-  test('a point of low order is refused', () => {
+  test('rejects a low-order point', () => {
     const { privateKey: ours } = newX25519Pair();
     for (const key of [Buffer.alloc(32), Buffer.from(`01${'00'.repeat(31)}`, 'hex')]) {
-      expect(refusal(() => sharedSecret(ours, key)).fault).toBe('MALFORMED');
+      expect(trustErrorOf(() => sharedSecret(ours, key)).fault).toBe('MALFORMED');
     }
   });
 });
 
-describe('a key that is encrypted', () => {
-  test('is classic PEM, which OpenSSL reads', () => {
+describe('an encrypted key', () => {
+  test('is legacy PEM that OpenSSL can read', () => {
     const pem = encryptKey(new Secret(plain), passphrase);
     expect(pem).toMatch(
       /^-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,[0-9A-F]{32}\n\n/,
@@ -56,7 +56,7 @@ describe('a key that is encrypted', () => {
     expect(createPrivateKey({ key: pem, passphrase }).export({ type: 'pkcs1', format: 'pem' })).toBe(plain);
   });
 
-  test('comes out as it went in, whatever bytes the passphrase has', () => {
+  test('round-trips with any passphrase bytes', () => {
     const bytes = fc.uint8Array({ minLength: 32, maxLength: 32 });
     const withNul = bytes.map((value) => Buffer.concat([Buffer.alloc(2), value.subarray(2)]));
     fc.assert(
@@ -67,17 +67,17 @@ describe('a key that is encrypted', () => {
     );
   });
 
-  test('opens with no other passphrase', () => {
+  test('cannot be decrypted with another passphrase', () => {
     const pem = encryptKey(new Secret(plain), passphrase);
-    // One in 256 looks as if its padding were right: enough of them to meet some.
+    // About one wrong passphrase in 256 yields valid padding, so try enough to hit some.
     for (let attempt = 0; attempt < 500; attempt += 1) {
       const other = Buffer.from(passphrase);
       other.writeUInt16BE(attempt, 3);
-      expect(refusal(() => decryptKey(pem, other)).fault).toBe('MALFORMED');
+      expect(trustErrorOf(() => decryptKey(pem, other)).fault).toBe('MALFORMED');
     }
   });
 
-  test('does not come out otherwise for a changed character', () => {
+  test('yields an RSA key or a TrustError if corrupted', () => {
     const pem = encryptKey(new Secret(plain), passphrase);
     const [start, end] = [pem.indexOf('\n\n') + 2, pem.lastIndexOf('\n-----END')];
     fc.assert(
@@ -87,7 +87,7 @@ describe('a key that is encrypted', () => {
         (index, other) => {
           const changed = `${pem.slice(0, index)}${other}${pem.slice(index + 1)}`;
           try {
-            // CBC does not notice every change; what it lets pass must still be an RSA key, or nothing.
+            // CBC does not detect every change, but any accepted result must still be an RSA key.
             expect(decryptKey(changed, passphrase).reveal()).toMatch(/^-----BEGIN RSA PRIVATE KEY-----/);
           } catch (error) {
             expect(error).toBeInstanceOf(TrustError);
@@ -98,7 +98,7 @@ describe('a key that is encrypted', () => {
   });
 });
 
-test('white space and text around a key are let pass', () => {
+test('ignores whitespace and text around a key', () => {
   const pem = encryptKey(new Secret(`Key of n1\r\n${plain.replaceAll('\n', '\r\n')}\n\n`), passphrase);
   expect(decryptKey(`\n${pem}\n`, passphrase).reveal()).toBe(plain);
 });
@@ -113,23 +113,20 @@ test.each<[string, string, string, RegExp]>([
     /encrypted already/,
   ],
   ['two keys', plain + plain, 'MALFORMED', /2 PEM blocks/],
-  ['no PEM', 'swordfish', 'MALFORMED', /no PEM/],
-  ['nothing', '', 'MALFORMED', /no PEM/],
-  ['PEM of garbage', plain.replace(/\n[^-]+\n/, '\nswordfish\n'), 'MALFORMED', /cannot be read/],
-])(
-  '%s is not encrypted; the message says what was expected, and does not quote it',
-  (_what, key, fault, message) => {
-    const error = refusal(() => encryptKey(new Secret(key), passphrase));
-    expect(error.fault).toBe(fault);
-    expect(error.message).toMatch(message);
-    expect(`${error.message}${error.cause}`).not.toMatch(/swordfish|MII/);
-  },
-);
+  ['non-PEM text', 'swordfish', 'MALFORMED', /not PEM/],
+  ['empty input', '', 'MALFORMED', /not PEM/],
+  ['corrupt PEM', plain.replace(/\n[^-]+\n/, '\nswordfish\n'), 'MALFORMED', /cannot be read/],
+])('encryptKey rejects %s without quoting the input', (_what, key, fault, message) => {
+  const error = trustErrorOf(() => encryptKey(new Secret(key), passphrase));
+  expect(error.fault).toBe(fault);
+  expect(error.message).toMatch(message);
+  expect(`${error.message}${error.cause}`).not.toMatch(/swordfish|MII/);
+});
 
 test.each<[string, string]>([
-  ['a key in the clear', plain],
-  ['no PEM', 'swordfish'],
+  ['an unencrypted key', plain],
+  ['non-PEM text', 'swordfish'],
   ['a header without a cipher', plain.replace('KEY-----\n', 'KEY-----\nProc-Type: 4,ENCRYPTED\n\n')],
-])('%s is not decrypted', (_what, pem) => {
-  expect(refusal(() => decryptKey(pem, passphrase)).fault).toBe('MALFORMED');
+])('decryptKey rejects %s', (_what, pem) => {
+  expect(trustErrorOf(() => decryptKey(pem, passphrase)).fault).toBe('MALFORMED');
 });

@@ -1,5 +1,5 @@
-// A private key on its way to a node: classic encrypted PEM under the secret of an X25519 exchange (design,
-// section 8).
+// Encrypts a private key for transfer to a node, as legacy encrypted PEM with an X25519 shared secret as the
+// passphrase.
 
 import { createPrivateKey, diffieHellman, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { pemBlocks } from './pem.js';
@@ -19,20 +19,19 @@ export function newX25519Pair(): X25519Pair {
 }
 
 /**
- * The raw shared secret, 32 bytes.
+ * Computes the raw 32-byte shared secret.
  *
- * @param theirs the peer's public key
- * @throws TrustError MALFORMED where it has not 32 bytes or is a point of low order
+ * @throws TrustError MALFORMED if the peer's key is not 32 bytes long or is a low-order point
  */
-export function sharedSecret(ours: KeyObject, theirs: Uint8Array): Buffer {
-  const publicKey = publicKeyFromRaw('x25519', theirs);
+export function sharedSecret(privateKey: KeyObject, peerPublicKey: Uint8Array): Buffer {
+  const publicKey = publicKeyFromRaw('x25519', peerPublicKey);
   let secret: Buffer;
   try {
-    secret = diffieHellman({ privateKey: ours, publicKey });
+    secret = diffieHellman({ privateKey, publicKey });
   } catch (error) {
     throw new TrustError('MALFORMED', 'the x25519 key is a point of low order', { cause: error });
   }
-  // RFC 7748, section 6.1. OpenSSL looks for itself; this does not depend on it.
+  // RFC 7748, section 6.1. OpenSSL checks this too, but the code does not rely on it.
   if (secret.every((byte) => byte === 0)) {
     throw new TrustError('MALFORMED', 'the x25519 key is a point of low order');
   }
@@ -40,18 +39,18 @@ export function sharedSecret(ours: KeyObject, theirs: Uint8Array): Buffer {
 }
 
 /**
- * Encrypts a private key: `Proc-Type: 4,ENCRYPTED`, AES-256-CBC, PKCS#1.
+ * Encrypts a private key as PKCS#1 PEM with `Proc-Type: 4,ENCRYPTED` and AES-256-CBC.
  *
- * @param key PEM of an RSA key, PKCS#1
+ * @param key an RSA key in PKCS#1 PEM
  * @param passphrase the shared secret
- * @throws TrustError KEY_UNSUITABLE, MALFORMED; the message says what was expected and never quotes the key
+ * @throws TrustError KEY_UNSUITABLE or MALFORMED. The message never quotes the key.
  */
 export function encryptKey(key: Secret, passphrase: Uint8Array): string {
-  const pem = onlyBlock(key.reveal());
+  const pem = singleRsaBlock(key.reveal());
   if (isEncrypted(pem)) {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      `the key is encrypted already; it must come in the clear, ${expectation}`,
+      `the key is encrypted already; expected unencrypted ${expectedFormat}`,
     );
   }
   const parsed = parse({ key: pem }, 'the key cannot be read');
@@ -66,13 +65,14 @@ export function encryptKey(key: Secret, passphrase: Uint8Array): string {
 }
 
 /**
- * Decrypts and parses what {@link encryptKey} or another maker of classic encrypted PEM wrote.
+ * Decrypts legacy encrypted PEM, such as the output of {@link encryptKey}.
  *
- * @returns PEM, PKCS#1
- * @throws TrustError MALFORMED: no such PEM, not encrypted, another passphrase; KEY_UNSUITABLE: no PKCS#1
+ * @returns the key in PKCS#1 PEM
+ * @throws TrustError MALFORMED if the text is not encrypted PEM or the passphrase is wrong; KEY_UNSUITABLE if
+ *   it is not PKCS#1
  */
 export function decryptKey(text: string, passphrase: Uint8Array): Secret {
-  const pem = onlyBlock(text);
+  const pem = singleRsaBlock(text);
   if (!isEncrypted(pem)) throw new TrustError('MALFORMED', 'the key is not encrypted');
   const parsed = parse(
     { key: pem, passphrase: Buffer.from(passphrase) },
@@ -82,20 +82,24 @@ export function decryptKey(text: string, passphrase: Uint8Array): Secret {
 }
 
 const label = 'RSA PRIVATE KEY';
-const expectation = `PEM of an RSA key in PKCS#1 ("BEGIN ${label}"; openssl rsa -traditional makes it of other PEM of RSA)`;
+const expectedFormat = `PKCS#1 PEM of an RSA key ("BEGIN ${label}"; convert with openssl rsa -traditional)`;
 
-/** The one PEM block of the text, which must be of the right kind. */
-function onlyBlock(text: string): string {
+/** Returns the text's only PEM block, which must be an RSA private key. */
+function singleRsaBlock(text: string): string {
   const blocks = pemBlocks(text);
   const [block] = blocks;
-  if (block === undefined) throw new TrustError('MALFORMED', `the key is no PEM; expected ${expectation}`);
+  if (block === undefined)
+    throw new TrustError('MALFORMED', `the key is not PEM; expected ${expectedFormat}`);
   if (blocks.length > 1) {
-    throw new TrustError('MALFORMED', `${blocks.length} PEM blocks instead of one; expected ${expectation}`);
+    throw new TrustError(
+      'MALFORMED',
+      `${blocks.length} PEM blocks instead of one; expected ${expectedFormat}`,
+    );
   }
   if (block.label !== label) {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      `the key is a PEM block "${block.label}"; expected ${expectation}`,
+      `the key is a PEM block "${block.label}"; expected ${expectedFormat}`,
     );
   }
   return block.text;
@@ -106,14 +110,14 @@ function isEncrypted(pem: string): boolean {
   return /^Proc-Type:[ \t]*4,[ \t]*ENCRYPTED[ \t]*\r?$/m.test(pem);
 }
 
-/** OpenSSL's own words stay out of the message: they name the decoder, not what is wrong. */
-function parse(input: { key: string; passphrase?: Buffer }, complaint: string): KeyObject {
+/** Discards OpenSSL's error message, which names the decoder but not the problem. */
+function parse(input: { key: string; passphrase?: Buffer }, errorMessage: string): KeyObject {
   let key: KeyObject;
   try {
     key = createPrivateKey({ ...input, format: 'pem' });
   } catch {
-    throw new TrustError('MALFORMED', complaint);
+    throw new TrustError('MALFORMED', errorMessage);
   }
-  if (key.asymmetricKeyType !== 'rsa') throw new TrustError('MALFORMED', complaint);
+  if (key.asymmetricKeyType !== 'rsa') throw new TrustError('MALFORMED', errorMessage);
   return key;
 }

@@ -35,6 +35,4 @@ test.each([
   ...candidates,
   ...candidates.map(withHighBit),
   ...Array.from({ length: 20 }, () => randomBytes(32)),
-])('what is said of %# is what an exchange does', (key) =>
-  expect(isLowOrder(key)).toBe(exchangeRefuses(key)),
-);
+])('agrees with a real key exchange for key %#', (key) => expect(isLowOrder(key)).toBe(exchangeRefuses(key)));

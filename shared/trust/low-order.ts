@@ -1,6 +1,8 @@
-// X25519 public keys with which every exchange gives the same secret, whoever's key the other one is.
+// Detects low-order X25519 public keys, which produce the same shared secret with every private key.
 
-/** Little-endian u-coordinates of all points of low order, canonical or not; the highest bit does not count. */
+/**
+ * Little-endian u-coordinates of all low-order points, including non-canonical ones. The top bit is ignored.
+ */
 const points: ReadonlySet<string> = new Set([
   '0000000000000000000000000000000000000000000000000000000000000000',
   '0100000000000000000000000000000000000000000000000000000000000000',
@@ -12,7 +14,8 @@ const points: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Tells without an exchange what one would refuse (RFC 7748, section 6.1), for keys that may never be used.
+ * Returns whether a key exchange would reject the key (RFC 7748, section 6.1), without the cost of performing
+ * one.
  *
  * @param publicKey 32 bytes
  */

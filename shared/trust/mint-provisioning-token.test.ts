@@ -11,7 +11,7 @@ const now = 1_796_000_000;
 const signer = parseSigningKey(seeds.organization);
 const key = parseVerificationKey(publicOf(seeds.organization));
 
-const whole: NewProvisioningToken = {
+const allClaims: NewProvisioningToken = {
   secret: new Secret('s3<cret>&'),
   expiresAt: now + 100,
   provisioningByDefault: true,
@@ -33,8 +33,8 @@ function payloadOf(token: string): string {
   return Buffer.from(token.split('.')[1] ?? '', 'base64url').toString();
 }
 
-test("has every claim where Choria's own tools have it", async () => {
-  const token = await mintProvisioningToken(whole, signer, now);
+test("writes every claim in Choria's order", async () => {
+  const token = await mintProvisioningToken(allClaims, signer, now);
   expect(Buffer.from(token.split('.')[0] ?? '', 'base64url').toString()).toBe('{"alg":"EdDSA","typ":"JWT"}');
   expect(payloadOf(token)).toMatch(
     new RegExp(
@@ -43,13 +43,13 @@ test("has every claim where Choria's own tools have it", async () => {
   );
 });
 
-test('leaves out what was not said', async () => {
+test('omits unset claims', async () => {
   expect(payloadOf(await mintProvisioningToken({ secret: new Secret('s') }, signer, now))).toMatch(
     /^{"cht":"s","chs":false,"chpd":false,"extensions":null,"ou":"choria","purpose":"choria_provisioning",/,
   );
 });
 
-test('is good under the key that it was signed with, ed25519 or RSA', async () => {
+test('mints verifiable tokens with ed25519 and RSA keys', async () => {
   const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const rsa = parseSigningKey(privateKey.export({ format: 'pem', type: 'pkcs8' }).toString());
   const rsaKey = parseVerificationKey(publicKey.export({ format: 'pem', type: 'spki' }).toString());
@@ -57,7 +57,7 @@ test('is good under the key that it was signed with, ed25519 or RSA', async () =
     [signer, key],
     [rsa, rsaKey],
   ] as const) {
-    const token = await mintProvisioningToken(whole, signingKey, now);
+    const token = await mintProvisioningToken(allClaims, signingKey, now);
     const got = await verifyProvisioningToken(token, verificationKey, now);
     expect(got.secret?.reveal()).toBe('s3<cret>&');
   }

@@ -1,15 +1,15 @@
-// Makes provisioning tokens, with every claim that Choria knows for them and in its order.
+// Mints provisioning tokens. Supports all of Choria's claims and writes them in Choria's order.
 
 import { newKsuid } from './ksuid.js';
 import { provisioningPurpose } from './provisioning-token.js';
 import type { Secret } from './secret.js';
 import { type SigningKey, signToken } from './signing-key.js';
 
-/** What a node that boots with the token is told by it. What is left out is left out of the token. */
+/** The contents of a new token. Optional fields without a default are omitted from the token if unset. */
 export interface NewProvisioningToken {
   /** `cht`. */
   readonly secret: Secret;
-  /** Unix seconds; undefined: does not expire. */
+  /** Unix seconds. If undefined, the token does not expire. */
   readonly expiresAt?: number;
   /** `chpd`. Default false. */
   readonly provisioningByDefault?: boolean;
@@ -24,21 +24,21 @@ export interface NewProvisioningToken {
   readonly urls?: readonly string[];
   /** `chsrv`: the domain whose SRV records name the brokers. */
   readonly srvDomain?: string;
-  /** `chrd` and `chf`: files of the node. */
+  /** `chrd` and `chf`: paths on the node. */
   readonly registrationFile?: string;
   readonly factsFile?: string;
-  /** `chusr` and `chpwd`: for the brokers. */
+  /** `chusr` and `chpwd`: broker credentials. */
   readonly username?: string;
   readonly password?: Secret;
   /** `v2`: Choria's protocol version 2. */
   readonly protocolV2?: boolean;
-  /** `update`: the release may be replaced. */
+  /** `update`: allows release upgrades. */
   readonly allowUpdate?: boolean;
 }
 
 /**
- * @param now Unix seconds, whole ones: nbf, iat and the time of the id
- * @returns the token in its compact form
+ * @param now whole Unix seconds; used for nbf, iat and the ID's timestamp
+ * @returns the token in compact form
  */
 export function mintProvisioningToken(
   token: NewProvisioningToken,
@@ -70,7 +70,7 @@ export function mintProvisioningToken(
   return signToken(claims, key);
 }
 
-/** Null without any, as Choria has it. */
+/** Returns null if there are no extensions, as Choria does. */
 function extensionsOf({ extensions, caSha256 }: NewProvisioningToken): object | null {
   if (extensions === undefined && caSha256 === undefined) return null;
   return { ...extensions, ...(caSha256 !== undefined && { slipway_ca_sha256: caSha256 }) };

@@ -1,21 +1,22 @@
-// PEM blocks in a text, RFC 7468: which there are, without reading what is in them.
+// Splits text into PEM blocks (RFC 7468) without decoding them.
 
 import { TrustError } from './trust-error.js';
 
 export interface PemBlock {
-  /** What stands after BEGIN. */
+  /** The label after BEGIN. */
   readonly label: string;
-  /** The block from its first line to its last, with a line break at the end. */
+  /** The complete block, with a trailing newline. */
   readonly text: string;
 }
 
-/** Far above a key or a certificate with its chain; what is longer is not looked at. */
-const longest = 256 * 1024;
+/** Far larger than any key or certificate chain. */
+const maxTextLength = 256 * 1024;
 
-/** @throws TrustError MALFORMED where the text is far too long to hold a key or a certificate */
+/** @throws TrustError MALFORMED if the text exceeds the size limit */
 export function pemBlocks(text: string): PemBlock[] {
-  if (text.length > longest) throw new TrustError('MALFORMED', `${text.length} characters are too many`);
-  // Within a block there are hyphens (Proc-Type, AES-256-CBC), but never five: so one pass is enough.
+  if (text.length > maxTextLength)
+    throw new TrustError('MALFORMED', `the PEM text is too long (${text.length} characters)`);
+  // A block can contain hyphens (Proc-Type, AES-256-CBC) but never five in a row, so one pass is enough.
   const pattern = /-----BEGIN ([A-Z0-9 ]{1,64})-----[^-]*(?:-(?!----)[^-]*)*-----END \1-----/g;
   return [...text.matchAll(pattern)].map(([block, label = '']) => ({ label, text: `${block}\n` }));
 }

@@ -25,7 +25,7 @@ test('without TLS the last line is empty', () => {
   );
 });
 
-test('a proof fits what it was made for', () => {
+test('accepts a matching proof in either case', () => {
   expect(verifyProof(proof(input), input)).toBe(true);
   expect(verifyProof(proof(input).toUpperCase(), input)).toBe(true);
 });
@@ -37,12 +37,12 @@ test.each<[string, Partial<ProofInput>]>([
   ['challenge', { challenge: Buffer.alloc(32, 0xac) }],
   ['certificate', { certificateSha256: 'ce'.repeat(32) }],
   ['channel without TLS', { certificateSha256: '' }],
-])('a proof for another %s does not fit', (_what, other) => {
+])('rejects a proof for another %s', (_what, other) => {
   expect(verifyProof(proof({ ...input, ...other }), input)).toBe(false);
 });
 
 test.each(['', 'zz'.repeat(32), 'ab'.repeat(31), 'ab'.repeat(33), `${'ab'.repeat(32)}\n`])(
-  '%j is no proof',
+  'rejects the malformed proof %j',
   (given) => {
     expect(verifyProof(given, input)).toBe(false);
   },

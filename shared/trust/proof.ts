@@ -1,5 +1,5 @@
-// The proof that a caller knows a node's provisioning secret, given without giving the secret away and bound
-// to the channel, so that it cannot be relayed (design, section 3).
+// Computes the HMAC with which a caller proves that it knows a node's provisioning secret. It covers the
+// node's TLS certificate, so it cannot be relayed.
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 
@@ -19,7 +19,7 @@ export function proof(input: ProofInput): string {
   return mac(input).toString('hex');
 }
 
-/** Compares in constant time; a proof in upper case is as good, one that is no hex never fits. */
+/** Compares in constant time. Accepts hex in either case, and returns false for malformed input. */
 export function verifyProof(given: string, input: ProofInput): boolean {
   const expected = mac(input);
   if (!/^[0-9a-fA-F]{64}$/.test(given)) return false;

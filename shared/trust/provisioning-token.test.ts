@@ -20,30 +20,30 @@ const key = parseVerificationKey(publicHex);
 
 const claims = { cht: 's3cret', chs: false, chpd: true, extensions: null, purpose: 'choria_provisioning' };
 
-function signed(own: object): Promise<string> {
-  return signToken({ ...claims, ...own }, signer);
+function signed(overrides: object): Promise<string> {
+  return signToken({ ...claims, ...overrides }, signer);
 }
 
-async function verified(own: object, at = now): Promise<ProvisioningClaims> {
-  return verifyProvisioningToken(await signed(own), key, at);
+async function verified(overrides: object, at = now): Promise<ProvisioningClaims> {
+  return verifyProvisioningToken(await signed(overrides), key, at);
 }
 
 async function faultOf(token: string, at = now): Promise<string> {
   return faultOfAttempt(() => verifyProvisioningToken(token, key, at));
 }
 
-/** A token with any header, signed or not, as nobody's tools make it. */
-function raw(header: object, payload: object | string, signature: (data: Buffer) => Buffer): string {
+/** Builds a token with an arbitrary header, payload and signature. */
+function craftToken(header: object, payload: object | string, signature: (data: Buffer) => Buffer): string {
   const encode = (value: object | string) =>
     Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)).toString('base64url');
   const data = `${encode(header)}.${encode(payload)}`;
   return `${data}.${signature(Buffer.from(data)).toString('base64url')}`;
 }
 
-const byKey = (data: Buffer) => sign(null, data, signer.key);
+const signWithKey = (data: Buffer) => sign(null, data, signer.key);
 
-describe('what a good token says', () => {
-  test('the secret, the default, the expiry and the CA', async () => {
+describe('a valid token', () => {
+  test('provides the secret, provisioning default, validity period and CA hash', async () => {
     const hash = 'AB'.repeat(32);
     const got = await verified({ exp: now + 10, nbf: now, extensions: { slipway_ca_sha256: hash } });
     expect(got).toMatchObject({
@@ -55,7 +55,7 @@ describe('what a good token says', () => {
     expect(got.secret?.reveal()).toBe('s3cret');
   });
 
-  test('nothing of what is not in it', async () => {
+  test('leaves absent claims unset', async () => {
     const token = await signToken({ sub: 'choria_provisioning' }, signer);
     expect(await verifyProvisioningToken(token, key, now)).toMatchObject({
       secret: undefined,
@@ -65,7 +65,7 @@ describe('what a good token says', () => {
     });
   });
 
-  test('the helper is told the known claims, without secret and password', async () => {
+  test('passes known claims to the helper, without the secret and password', async () => {
     const { forHelperJson } = await verified({
       chu: 'nats://a:4222,nats://b:4222',
       chusr: 'user',
@@ -89,7 +89,7 @@ describe('what a good token says', () => {
     });
   });
 
-  test('a node reads its own without a key', async () => {
+  test('can be read without a key', async () => {
     const token = await signed({ exp: 5 });
     expect(readProvisioningToken(`${token}\n`).secret?.reveal()).toBe('s3cret');
     expect(() => readProvisioningToken('not.a.token')).toThrow(TrustError);
@@ -104,8 +104,8 @@ describe('the purpose', () => {
     [{ purpose: 'choria_server', sub: 'choria_provisioning' }, 'PURPOSE'],
     [{ purpose: undefined }, 'PURPOSE'],
     [{ purpose: 5 }, 'CLAIM'],
-  ])('%j: %s', async (own, fault) => {
-    expect(await faultOf(await signed(own))).toBe(fault);
+  ])('%j: %s', async (overrides, fault) => {
+    expect(await faultOf(await signed(overrides))).toBe(fault);
   });
 });
 
@@ -128,13 +128,13 @@ describe('times have no leeway', () => {
     ),
     [{ nbf: 'soon' }, 'CLAIM'],
     [{ iat: 'soon' }, 'CLAIM'],
-  ])('%j: %s', async (own, fault) => {
-    expect(await faultOf(await signed(own))).toBe(fault);
+  ])('%j: %s', async (overrides, fault) => {
+    expect(await faultOf(await signed(overrides))).toBe(fault);
   });
 });
 
-describe('a claim of another type is refused, one that is null is none', () => {
-  const texts = [
+describe('claim types', () => {
+  const stringClaims = [
     'cht',
     'chu',
     'chsrv',
@@ -148,108 +148,113 @@ describe('a claim of another type is refused, one that is null is none', () => {
     'sub',
     'jti',
   ];
-  test.each([...texts, 'tcs', 'chs', 'chpd', 'v2', 'update', 'extensions', 'aud'])('%s', async (name) => {
-    expect(await faultOf(await signed({ [name]: 5 }))).toBe('CLAIM');
-    expect(await faultOf(await signed({ [name]: null }))).toBe('none');
-  });
+  test.each([...stringClaims, 'tcs', 'chs', 'chpd', 'v2', 'update', 'extensions', 'aud'])(
+    'rejects a number and accepts null for %s',
+    async (name) => {
+      expect(await faultOf(await signed({ [name]: 5 }))).toBe('CLAIM');
+      expect(await faultOf(await signed({ [name]: null }))).toBe('none');
+    },
+  );
 
-  test('an audience is a text or a list of them', async () => {
+  test('accepts a string or a list of strings as the audience', async () => {
     expect(await faultOf(await signed({ aud: 'a' }))).toBe('none');
     expect(await faultOf(await signed({ aud: ['a', 'b'] }))).toBe('none');
     expect(await faultOf(await signed({ aud: ['a', 5] }))).toBe('CLAIM');
   });
 
-  test.each(['zz', 'ab', 5, { a: 1 }])("a CA's hash is 64 hex digits, not %j", async (value) => {
+  test.each(['zz', 'ab', 5, { a: 1 }])('rejects the CA hash %j', async (value) => {
     expect(await faultOf(await signed({ extensions: { slipway_ca_sha256: value } }))).toBe('CLAIM');
   });
 
-  test('extensions that are nested too deeply are refused, however deeply', async () => {
+  test('rejects deeply nested extensions without overflowing the stack', async () => {
     for (const [depth, fault] of [
       [40, 'none'],
       [60, 'CLAIM'],
       [20_000, 'CLAIM'],
     ] as const) {
       const nested = `{"purpose":"choria_provisioning","extensions":{"a":${'['.repeat(depth)}${']'.repeat(depth)}}}`;
-      expect(await faultOf(raw({ alg: 'EdDSA' }, nested, byKey))).toBe(fault);
+      expect(await faultOf(craftToken({ alg: 'EdDSA' }, nested, signWithKey))).toBe(fault);
     }
   });
 });
 
-test('a token that is part of a chain of issuers is refused', async () => {
+test('rejects a token with an issuer chain', async () => {
   expect(await faultOf(await signed({ tcs: 'aa.bb' }))).toBe('CHAIN');
   expect(await faultOf(await signed({ tcs: '' }))).toBe('none');
 });
 
-describe('who signed it, and how', () => {
-  test('another key', async () => {
+describe('signature verification', () => {
+  test('rejects a token signed with another key', async () => {
     const other = parseSigningKey('02'.repeat(32));
     expect(await faultOf(await signToken(claims, other))).toBe('SIGNATURE');
   });
 
   test.each(['none', 'None', 'Ed25519', 'RS256', 'HS256', 'ES256', '', 5, undefined])(
-    'algorithm %j is not the one that the key allows',
+    'rejects the algorithm %j for an ed25519 key',
     async (alg) => {
-      expect(await faultOf(raw({ alg, typ: 'JWT' }, claims, byKey))).toBe('ALGORITHM');
-      expect(await faultOf(raw({ alg, typ: 'JWT' }, claims, () => Buffer.alloc(0)))).toBe('ALGORITHM');
+      expect(await faultOf(craftToken({ alg, typ: 'JWT' }, claims, signWithKey))).toBe('ALGORITHM');
+      expect(await faultOf(craftToken({ alg, typ: 'JWT' }, claims, () => Buffer.alloc(0)))).toBe('ALGORITHM');
     },
   );
 
-  test('HS256 keyed with the public key, in each of its forms', async () => {
+  test('rejects HS256 keyed with any encoding of the public key', async () => {
     const pem = createPublicKey(signer.key).export({ format: 'pem', type: 'spki' });
     for (const secret of [publicHex, Buffer.from(publicHex, 'hex'), pem]) {
-      const token = raw({ alg: 'HS256', typ: 'JWT' }, claims, (data) =>
+      const token = craftToken({ alg: 'HS256', typ: 'JWT' }, claims, (data) =>
         createHmac('sha256', secret).update(data).digest(),
       );
       expect(await faultOf(token)).toBe('ALGORITHM');
     }
   });
 
-  test('RSA allows three algorithms, and no PSS', async () => {
+  test('accepts RS256, RS384 and RS512 but not PSS', async () => {
     const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const rsaKey = parseVerificationKey(publicKey.export({ format: 'pem', type: 'spki' }).toString());
     for (const size of [256, 384, 512]) {
-      const token = raw({ alg: `RS${size}` }, claims, (data) => sign(`sha${size}`, data, privateKey));
+      const token = craftToken({ alg: `RS${size}` }, claims, (data) => sign(`sha${size}`, data, privateKey));
       await verifyProvisioningToken(token, rsaKey, now);
     }
-    const token = raw({ alg: 'PS256' }, claims, (data) => sign('sha256', data, privateKey));
+    const token = craftToken({ alg: 'PS256' }, claims, (data) => sign('sha256', data, privateKey));
     await expect(verifyProvisioningToken(token, rsaKey, now)).rejects.toMatchObject({ fault: 'ALGORITHM' });
   });
 
   test.each<[string, object]>([
-    ['what nobody knows', { crit: ['x'], x: 1 }],
-    ['claims that are not base64url', { crit: ['b64'], b64: false }],
-    ['claims as they are', { crit: ['b64'], b64: true }],
+    ['an unknown extension', { crit: ['x'], x: 1 }],
+    ['b64 set to false', { crit: ['b64'], b64: false }],
+    ['b64 set to true', { crit: ['b64'], b64: true }],
     ['nothing', { crit: [] }],
-  ])('a header that demands %s', async (_what, header) => {
-    expect(await faultOf(raw({ alg: 'EdDSA', ...header }, claims, byKey))).toBe('MALFORMED');
+  ])('rejects a crit header that lists %s', async (_what, header) => {
+    expect(await faultOf(craftToken({ alg: 'EdDSA', ...header }, claims, signWithKey))).toBe('MALFORMED');
   });
 });
 
-describe('what is no token is malformed', () => {
+describe('malformed tokens', () => {
   test.each<[string, string]>([
-    ['nothing', ''],
+    ['empty input', ''],
     ['two parts', 'e30.e30'],
     ['four parts', 'e30.e30.e30.e30'],
-    ['a Bearer', 'Bearer e30.e30.e30'],
-    ['no JSON', raw({ alg: 'EdDSA' }, 'swordfish', byKey)],
-    ['a list', raw({ alg: 'EdDSA' }, '[]', byKey)],
-    ['null', raw({ alg: 'EdDSA' }, 'null', byKey)],
-    ['two objects', raw({ alg: 'EdDSA' }, '{}{}', byKey)],
-    ['a header that is a list', raw([], claims, byKey)],
-    ['base64 with padding', `${raw({ alg: 'EdDSA' }, claims, byKey)}==`],
+    ['a Bearer prefix', 'Bearer e30.e30.e30'],
+    ['a non-JSON payload', craftToken({ alg: 'EdDSA' }, 'swordfish', signWithKey)],
+    ['a list', craftToken({ alg: 'EdDSA' }, '[]', signWithKey)],
+    ['null', craftToken({ alg: 'EdDSA' }, 'null', signWithKey)],
+    ['two objects', craftToken({ alg: 'EdDSA' }, '{}{}', signWithKey)],
+    ['a header that is a list', craftToken([], claims, signWithKey)],
+    ['base64 with padding', `${craftToken({ alg: 'EdDSA' }, claims, signWithKey)}==`],
     ['a megabyte', 'a'.repeat(2 ** 20)],
-  ])('%s', async (_what, token) => {
+  ])('rejects %s', async (_what, token) => {
     expect(await faultOf(token)).toBe('MALFORMED');
   });
 
-  test('text that is not UTF-8', async () => {
+  test('rejects invalid UTF-8', async () => {
     const payload = Buffer.concat([Buffer.from('{"purpose":"'), Buffer.from([0xff]), Buffer.from('"}')]);
     const data = `${Buffer.from('{"alg":"EdDSA"}').toString('base64url')}.${payload.toString('base64url')}`;
-    expect(await faultOf(`${data}.${byKey(Buffer.from(data)).toString('base64url')}`)).toBe('MALFORMED');
+    expect(await faultOf(`${data}.${signWithKey(Buffer.from(data)).toString('base64url')}`)).toBe(
+      'MALFORMED',
+    );
   });
 });
 
-test('no token with another character is good', async () => {
+test('rejects any single-character change', async () => {
   const token = await signed({ exp: now + 10 });
   expect(await faultOf(token)).toBe('none');
   const characters = fc.constantFrom(...'ABCDabcd0189-_.=+/ \n');
@@ -262,15 +267,15 @@ test('no token with another character is good', async () => {
   );
 });
 
-test('the same signature is not taken in another writing', async () => {
+test('rejects non-canonical encodings of a valid signature', async () => {
   const token = await signed({});
-  // Its last character has four bits that stand for nothing.
+  // The last character has four unused bits.
   const others = [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'];
   const faults = await Promise.all(others.map((last) => faultOf(token.slice(0, -1) + last)));
   expect(faults.filter((fault) => fault === 'none')).toHaveLength(1);
 });
 
-test('garbage is refused, and nothing but a TrustError is ever thrown', async () => {
+test('throws only TrustError for random input', async () => {
   const json = fc.json({ maxDepth: 3 });
   const part = fc.oneof(
     fc.string(),
@@ -282,12 +287,14 @@ test('garbage is refused, and nothing but a TrustError is ever thrown', async ()
       expect(await faultOf(parts.join('.'))).not.toBe('none');
     }),
   );
-  // Signed as it must be, so that the claims are what is garbage.
+  // Use a valid signature, so that the random claims are actually parsed.
   await fc.assert(
     fc.asyncProperty(
       fc.dictionary(fc.constantFrom('cht', 'exp', 'nbf', 'extensions', 'aud', 'x'), fc.jsonValue()),
-      async (own) => {
-        expect(['none', 'CLAIM', 'EXPIRED', 'NOT_YET_VALID']).toContain(await faultOf(await signed(own)));
+      async (overrides) => {
+        expect(['none', 'CLAIM', 'EXPIRED', 'NOT_YET_VALID']).toContain(
+          await faultOf(await signed(overrides)),
+        );
       },
     ),
   );

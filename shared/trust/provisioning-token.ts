@@ -1,4 +1,4 @@
-// Provisioning tokens: what a node boots with (design, section 8).
+// Reads and verifies provisioning tokens, which nodes boot with.
 
 import {
   audienceClaim,
@@ -15,17 +15,17 @@ import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
 
 export interface ProvisioningClaims {
-  /** The provisioning secret, `cht`; undefined where the token has none. */
+  /** The provisioning secret (`cht`), if the token has one. */
   readonly secret: Secret | undefined;
-  /** Whether a node whose settings do not say so is in provisioning mode, `chpd`; undefined where not said. */
+  /** `chpd`: whether the node starts in provisioning mode if its settings do not specify that. */
   readonly provisioningByDefault: boolean | undefined;
-  /** Hex SHA-256 of the CA certificate that the node accepts, `extensions.slipway_ca_sha256`; empty without. */
+  /** Hex SHA-256 of the CA certificate that the node trusts (`extensions.slipway_ca_sha256`), or empty. */
   readonly caSha256: string;
-  /** Unix seconds; undefined where the token does not expire. */
+  /** Unix seconds. Undefined if the token does not expire. */
   readonly expiresAt: number | undefined;
-  /** Unix seconds; undefined where the token is valid from ever. */
+  /** Unix seconds. Undefined if the token has no start time. */
   readonly notBefore: number | undefined;
-  /** What the helper is told: known claims only, without `cht` and passwords; JSON text of an object. */
+  /** A JSON object for the helper. It contains only known claims, and omits `cht` and passwords. */
   readonly forHelperJson: string;
 }
 
@@ -33,8 +33,7 @@ export interface ProvisioningClaims {
 export const provisioningPurpose = 'choria_provisioning';
 
 /**
- * Verifies a token as a node presents it. A token in the form of an HTTP header's `Bearer` is the caller's
- * matter; white space around it is let pass.
+ * Verifies a node's token. Surrounding whitespace is ignored, but the caller must strip any `Bearer` prefix.
  *
  * @param now Unix seconds
  * @throws TrustError
@@ -44,11 +43,11 @@ export async function verifyProvisioningToken(
   key: VerificationKey,
   now: number,
 ): Promise<ProvisioningClaims> {
-  const opened = decodeToken(token);
-  await verifySignature(opened, key);
-  const claims = readClaims(opened.claims);
-  // Its chain would have to be verified against an organisation's key, which is not this one.
-  if (textClaim(opened.claims, 'tcs') !== '') {
+  const decoded = decodeToken(token);
+  await verifySignature(decoded, key);
+  const claims = readClaims(decoded.claims);
+  // A chain would need an organisation key for verification, and `key` is not one.
+  if (textClaim(decoded.claims, 'tcs') !== '') {
     throw new TrustError('CHAIN', 'a provisioning token must not be part of a chain of issuers (tcs)');
   }
   checkTimes(claims, now);
@@ -56,7 +55,8 @@ export async function verifyProvisioningToken(
 }
 
 /**
- * Reads a node's own token, without verifying it: the node has no key to do so.
+ * Reads a token without verifying it. Nodes use this for their own token, because they have no verification
+ * key.
  *
  * @throws TrustError MALFORMED, PURPOSE, CLAIM
  */
@@ -66,7 +66,7 @@ export function readProvisioningToken(token: string): ProvisioningClaims {
 
 /** @throws TrustError PURPOSE, CLAIM */
 function readClaims(claims: Claims): ProvisioningClaims {
-  // Very old tokens have no purpose. With one, the subject means nothing.
+  // Very old tokens have no purpose, so fall back to the subject.
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
   if (purpose !== provisioningPurpose) {
     throw new TrustError(
@@ -82,7 +82,7 @@ function readClaims(claims: Claims): ProvisioningClaims {
     caSha256: caSha256(claims),
     expiresAt: timeClaim(claims, 'exp'),
     notBefore: timeClaim(claims, 'nbf'),
-    forHelperJson: forHelper(claims),
+    forHelperJson: helperClaimsJson(claims),
   };
 }
 
@@ -94,8 +94,8 @@ function caSha256(claims: Claims): string {
   return value.toLowerCase();
 }
 
-/** The claims in the order in which Choria has them, those that are empty left out as it does. */
-function forHelper(claims: Claims): string {
+/** Serialises the claims in Choria's order and omits empty ones, as Choria does. */
+function helperClaimsJson(claims: Claims): string {
   const text = (name: string) => textClaim(claims, name) || undefined;
   const flag = (name: string) => flagClaim(claims, name) || undefined;
   const time = (name: string) => timeClaim(claims, name);
@@ -128,14 +128,14 @@ function forHelper(claims: Claims): string {
   });
 }
 
-/** Readers of JSON stop at some depth, Ruby's at 100. Nobody's extensions come near. */
-const deepest = 50;
+/** JSON parsers limit nesting (Ruby's to 100 levels). Real extensions are far shallower. */
+const maxDepth = 50;
 
-/** Not by calling itself: a token may nest more deeply than there is stack. */
+/** Iterative, because a token can nest deeply enough to overflow the stack. */
 function isTooDeep(value: unknown): boolean {
   let level = [value];
   for (let depth = 0; level.length > 0; depth += 1) {
-    if (depth > deepest) return true;
+    if (depth > maxDepth) return true;
     level = level.flatMap((element) =>
       typeof element === 'object' && element !== null ? Object.values(element) : [],
     );

@@ -27,7 +27,7 @@ async function boot(): Promise<Boot> {
   return { certificate: new X509Certificate(certificatePem).raw, key: createPrivateKey(keyPem) };
 }
 
-/** A certificate for any public key, signed by some other one: who issued it does not matter. */
+/** Builds a certificate for any public key. The issuer is arbitrary, because it is not verified. */
 async function certificateFor(publicKey: KeyObject): Promise<Buffer> {
   const issuer = await crypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, true, [
     'sign',
@@ -72,20 +72,20 @@ test('the hash of a certificate is the SHA-256 of its DER', () => {
   expect(certificateSha256(one.certificate)).toBe(fingerprint256.replaceAll(':', '').toLowerCase());
 });
 
-test('a report is good with the signature of the key of its certificate, and no other', () => {
+test("accepts only a signature from the certificate's key", () => {
   const signature = signReport(report, one.key);
   const { certificate } = one;
   expect(verifyReport({ report, certificate, signature }).certificateSha256).toBe(
     certificateSha256(certificate),
   );
-  const ofOther = { report, certificate, signature: signReport(report, other.key) };
-  expect(faultOf(() => verifyReport(ofOther))).toBe('SIGNATURE');
+  const wrongSigner = { report, certificate, signature: signReport(report, other.key) };
+  expect(faultOf(() => verifyReport(wrongSigner))).toBe('SIGNATURE');
   expect(faultOf(() => verifyReport({ report, certificate: other.certificate, signature }))).toBe(
     'SIGNATURE',
   );
 });
 
-test('a signature made for something else is no signature of a report', () => {
+test('rejects a signature over different data', () => {
   const signature = signReport(Buffer.from('of something else'), one.key);
   expect(faultOf(() => verifyReport({ report, certificate: one.certificate, signature }))).toBe('SIGNATURE');
 });
@@ -114,21 +114,21 @@ test.each([
   );
 });
 
-describe('a certificate that cannot be read is malformed', () => {
+describe('malformed certificates', () => {
   test.each<[string, () => Buffer]>([
-    ['nothing', () => Buffer.alloc(0)],
+    ['empty input', () => Buffer.alloc(0)],
     ['PEM', () => Buffer.from(new X509Certificate(one.certificate).toString())],
-    ['more bytes after it', () => Buffer.concat([one.certificate, Buffer.from([0])])],
-    ['half of it', () => one.certificate.subarray(0, 100)],
+    ['trailing bytes', () => Buffer.concat([one.certificate, Buffer.from([0])])],
+    ['truncated DER', () => one.certificate.subarray(0, 100)],
     ['a megabyte', () => Buffer.alloc(2 ** 20)],
-  ])('%s', (_what, make) => {
+  ])('rejects %s', (_what, make) => {
     expect(faultOf(() => verifyReport({ report, certificate: make(), signature: Buffer.alloc(64) }))).toBe(
       'MALFORMED',
     );
   });
 });
 
-test('no signature with another byte is good, and nothing but a TrustError is ever thrown', () => {
+test('rejects modified signatures and random certificates with a TrustError', () => {
   const signature = signReport(report, one.key);
   fc.assert(
     fc.property(fc.nat({ max: signature.length - 1 }), fc.integer({ min: 1, max: 255 }), (index, change) => {
@@ -150,7 +150,7 @@ test('no signature with another byte is good, and nothing but a TrustError is ev
   );
 });
 
-test('whoever remembers keys answers as without, and believes no signature for having seen the certificate', () => {
+test('still verifies the signature when the key is cached', () => {
   const keys = new BootKeyCache(new FakeClock(), 10);
   for (const { certificate, key } of [one, one, other, one]) {
     const sender = verifyReport({ report, certificate, signature: signReport(report, key) }, keys);

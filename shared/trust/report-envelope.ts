@@ -1,17 +1,16 @@
-// What a node sends as a report: signed by the key of its boot, so that it speaks only for who holds that key
-// (design, section 4).
+// Signs and verifies node reports. Each report is signed with the boot key, which binds it to one boot.
 
 import { createHash, type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
 import type { BootKeyCache } from './boot-keys.js';
 import { TrustError } from './trust-error.js';
 
-const context = Buffer.from('slipway/v1/report\n');
+const signaturePrefix = Buffer.from('slipway/v1/report\n');
 
-/** Far above what any tool makes; what is larger costs no parsing. */
-const longestCertificate = 16 * 1024;
-const longestSignature = 1024;
+/** Far above realistic sizes. Larger input is rejected without parsing. */
+const maxCertificateBytes = 16 * 1024;
+const maxSignatureBytes = 1024;
 
-/** What a node sends. */
+/** A serialised report with the sender's boot certificate and signature. */
 export interface SignedReport {
   readonly report: Uint8Array;
   /** DER. */
@@ -24,12 +23,15 @@ export function certificateSha256(der: Uint8Array): string {
   return createHash('sha256').update(der).digest('hex');
 }
 
-/** @returns signature over "slipway/v1/report\n" and the report; ECDSA ones are DER, with SHA-256 like RSA's */
+/**
+ * Signs "slipway/v1/report\n" followed by the report. ECDSA and RSA use SHA-256, and ECDSA signatures are
+ * DER.
+ */
 export function signReport(report: Uint8Array, bootKey: KeyObject): Buffer {
   return sign(digestFor(bootKey), signedBytes(report), bootKey);
 }
 
-/** Who sent a report. */
+/** The verified sender of a report. */
 export interface Sender {
   /** Lower case hex. */
   readonly certificateSha256: string;
@@ -37,10 +39,9 @@ export interface Sender {
 }
 
 /**
- * Verifies who sent a report.
+ * Verifies a report's signature against its boot certificate. The certificate's dates and issuer are ignored.
  *
- * @param certificate DER of the boot certificate; when it is valid and who issued it does not matter
- * @param keys of certificates that were read before; without them each is read
+ * @param keys a cache of parsed keys. Without it, the certificate is parsed every time.
  * @throws TrustError MALFORMED, KEY_UNSUITABLE, SIGNATURE
  */
 export function verifyReport(
@@ -54,7 +55,7 @@ export function verifyReport(
 }
 
 function signedBytes(report: Uint8Array): Buffer {
-  return Buffer.concat([context, report]);
+  return Buffer.concat([signaturePrefix, report]);
 }
 
 function digestFor(key: KeyObject): 'sha256' | null {
@@ -62,24 +63,25 @@ function digestFor(key: KeyObject): 'sha256' | null {
 }
 
 function checkSignature(report: Uint8Array, key: KeyObject, signature: Uint8Array): void {
-  if (signature.length > longestSignature || !verify(digestFor(key), signedBytes(report), key, signature)) {
+  if (signature.length > maxSignatureBytes || !verify(digestFor(key), signedBytes(report), key, signature)) {
     throw new TrustError('SIGNATURE', "the report is not signed by the certificate's key");
   }
 }
 
 function bootKeyOf(der: Uint8Array): KeyObject {
-  if (der.length > longestCertificate) {
+  if (der.length > maxCertificateBytes) {
     throw new TrustError('MALFORMED', `a certificate of ${der.length} bytes is too large`);
   }
-  const { raw, publicKey: key } = read(der);
-  // What else stood there, PEM or bytes after the DER, would be part of the hash and of no certificate.
-  if (!raw.equals(der)) throw new TrustError('MALFORMED', 'there is more than a certificate in DER');
+  const { raw, publicKey: key } = parseCertificate(der);
+  // Reject PEM and trailing bytes, which would give the same certificate a different hash.
+  if (!raw.equals(der))
+    throw new TrustError('MALFORMED', 'the certificate must be DER without trailing data');
   if (!isSuitable(key))
-    throw new TrustError('KEY_UNSUITABLE', 'the certificate has a key that is not accepted');
+    throw new TrustError('KEY_UNSUITABLE', "the certificate's key type or size is not accepted");
   return key;
 }
 
-function read(der: Uint8Array): { readonly raw: Buffer; readonly publicKey: KeyObject } {
+function parseCertificate(der: Uint8Array): { readonly raw: Buffer; readonly publicKey: KeyObject } {
   try {
     const { raw, publicKey } = new X509Certificate(der);
     return { raw, publicKey };
@@ -88,8 +90,8 @@ function read(der: Uint8Array): { readonly raw: Buffer; readonly publicKey: KeyO
   }
 }
 
-/** Beyond it a signature takes a hundred times as long to verify, and anybody may send one. */
-const largestExponent = 2n ** 32n;
+/** A larger exponent can make verification a hundred times slower, and the sender is unauthenticated. */
+const maxRsaExponent = 2n ** 32n;
 
 const curves: ReadonlySet<string> = new Set(['prime256v1', 'secp384r1', 'secp521r1']);
 
@@ -101,7 +103,7 @@ function isSuitable(key: KeyObject): boolean {
     case 'ec':
       return curves.has(namedCurve);
     case 'rsa':
-      return modulusLength >= 2048 && modulusLength <= 8192 && publicExponent < largestExponent;
+      return modulusLength >= 2048 && modulusLength <= 8192 && publicExponent < maxRsaExponent;
     default:
       return false;
   }

@@ -5,7 +5,7 @@ import { Secret } from './secret.js';
 describe('Secret', () => {
   const secret = new Secret('s3cret');
 
-  it('gives its text only when asked', () => {
+  it('returns its value from reveal()', () => {
     expect(secret.reveal()).toBe('s3cret');
   });
 
@@ -16,7 +16,7 @@ describe('Secret', () => {
     ['format', format('%s %o %j', secret, secret, secret)],
     ['its keys', JSON.stringify(Object.entries(secret))],
     ['a copy', inspect({ ...secret })],
-  ])('does not show in %s', (_, text) => {
+  ])('does not leak through %s', (_, text) => {
     expect(text).not.toContain('s3cret');
   });
 });

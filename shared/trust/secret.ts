@@ -1,11 +1,11 @@
-// A text that must not show up in logs, events, errors or JSON by accident. Whoever needs it asks for it.
+// Wraps a secret string so that it cannot leak into logs, events, errors or JSON by accident.
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { inspect } from 'node:util';
 
 const mask = '[secret]';
 
-/** Holds a secret text. Only {@link Secret.reveal} gives it; every way of printing it gives `[secret]`. */
+/** Only {@link Secret.reveal} returns the value. Printing or serialising it produces `[secret]`. */
 export class Secret {
   readonly #value: string;
 
@@ -13,7 +13,7 @@ export class Secret {
     this.#value = value;
   }
 
-  /** @returns the text itself: for use, not for keeping elsewhere */
+  /** Returns the plaintext. Do not store the result. */
   reveal(): string {
     return this.#value;
   }
@@ -36,7 +36,7 @@ export class Secret {
   }
 }
 
-/** Of one length, whatever the text has. */
+/** Hashing gives timingSafeEqual inputs of equal length. */
 function digest(text: string): Buffer {
   return createHash('sha256').update(text, 'utf8').digest();
 }

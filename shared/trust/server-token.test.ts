@@ -16,17 +16,17 @@ const claims: ServerTokenClaims = {
   expiresAt: issuedAt + 100,
 };
 
-async function mint(own: Partial<ServerTokenClaims> = {}, at = issuedAt): Promise<string> {
+async function mint(overrides: Partial<ServerTokenClaims> = {}, at = issuedAt): Promise<string> {
   const issuer = createServerTokenIssuer(seeds.provisioner, await signingToken(), issuedAt);
-  return issuer.mint({ ...claims, ...own }, at);
+  return issuer.mint({ ...claims, ...overrides }, at);
 }
 
 function payloadOf(token: string): Readonly<Record<string, unknown>> {
   return JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString());
 }
 
-describe('a token that is minted', () => {
-  test("is Choria's own, byte for byte", async () => {
+describe('a minted token', () => {
+  test("matches Choria's output byte for byte", async () => {
     const newId = (seconds: number) => newKsuid(seconds, Buffer.alloc(16, 0x22));
     const issuer = createServerTokenIssuer(seeds.provisioner, await signingToken(), issuedAt, newId);
     const token = await issuer.mint({ ...claims, expiresAt: 5_000_000_000 }, issuedAt);
@@ -40,7 +40,7 @@ describe('a token that is minted', () => {
     );
   });
 
-  test('leaves out what is empty: permissions that are not given, subjects, an organisation', async () => {
+  test('omits empty permissions, subjects and organisation', async () => {
     const token = await mint({ ou: '', pubSubjects: [], permissions: { streams: false } });
     expect(payloadOf(token)).toMatchObject({ permissions: {} });
     expect(payloadOf(token)).not.toHaveProperty('pub_subjects');
@@ -48,7 +48,7 @@ describe('a token that is minted', () => {
     expect(payloadOf(await mint())).not.toHaveProperty('permissions');
   });
 
-  test('has all that it was asked for, in order', async () => {
+  test('contains all requested claims in order', async () => {
     const permissions = { serviceHost: true, governor: true, streams: true, submission: true };
     const token = await mint({ permissions, pubSubjects: ['a.>', 'b'] });
     expect(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()).toMatch(
@@ -61,27 +61,27 @@ describe('a token that is minted', () => {
     });
   });
 
-  test('has an id of the second in which it was issued, which is iat and nbf', async () => {
+  test('uses the same second for its ID, iat and nbf', async () => {
     const payload = payloadOf(await mint({}, issuedAt + 0.9));
     expect(payload).toMatchObject({ iat: issuedAt, nbf: issuedAt, jti: expect.stringMatching(/^2yY8A/) });
   });
 
-  test('expires when it was asked to, and not after the signing token', async () => {
+  test('expires at the requested time, but no later than the signing token', async () => {
     expect(payloadOf(await mint())).toMatchObject({ exp: issuedAt + 100, issexp: 4_000_000_000 });
     expect(payloadOf(await mint({ expiresAt: 4_100_000_000 }))).toMatchObject({ exp: 4_000_000_000 });
   });
 
-  test('is good until just before it expires', async () => {
+  test('is valid from its issue time until just before it expires', async () => {
     const token = await mint();
     expect(await faultOf(() => verifyServerToken(token, key, issuedAt + 99))).toBe('none');
     expect(await faultOf(() => verifyServerToken(token, key, issuedAt + 100))).toBe('EXPIRED');
     expect(await faultOf(() => verifyServerToken(token, key, issuedAt - 1))).toBe('NOT_YET_VALID');
   });
 
-  test('any claims: it is good and says them', async () => {
+  test('round-trips arbitrary claims', async () => {
     const texts = fc.array(fc.string({ unit: 'binary' }), { maxLength: 3 });
     const issuer = createServerTokenIssuer(seeds.provisioner, await signingToken(), issuedAt);
-    const wanted = fc.record({
+    const arbitraryClaims = fc.record({
       identity: fc.string({ unit: 'grapheme' }),
       ou: fc.string(),
       collectives: texts,
@@ -89,11 +89,11 @@ describe('a token that is minted', () => {
       expiresAt: fc.integer({ min: issuedAt + 1, max: 2 ** 40 }),
     });
     await fc.assert(
-      fc.asyncProperty(wanted, async (own) => {
-        const token = await issuer.mint({ publicKey: publicOf(seeds.node), ...own }, issuedAt);
+      fc.asyncProperty(arbitraryClaims, async (overrides) => {
+        const token = await issuer.mint({ publicKey: publicOf(seeds.node), ...overrides }, issuedAt);
         expect(await verifyServerToken(token, key, issuedAt)).toMatchObject({
-          ...own,
-          expiresAt: Math.min(own.expiresAt, 4_000_000_000),
+          ...overrides,
+          expiresAt: Math.min(overrides.expiresAt, 4_000_000_000),
         });
       }),
       { numRuns: 50 },
@@ -129,7 +129,7 @@ describe('without a signing token', () => {
   });
 });
 
-test('an issuer whose signing token expires meanwhile mints nothing', async () => {
+test('minting fails after the signing token expires', async () => {
   const issuer = createServerTokenIssuer(
     seeds.provisioner,
     await signingToken({ exp: issuedAt + 10 }),

@@ -1,4 +1,4 @@
-// Server tokens: what a provisioned node proves itself with (design, section 8).
+// Mints and verifies server tokens, with which provisioned nodes authenticate.
 
 import { chainClaims, chainPrefix, verifyChain } from './chain.js';
 import {
@@ -25,7 +25,7 @@ export interface ServerPermissions {
   readonly serviceHost?: boolean;
 }
 
-/** What a server token says beside who issued it and when. */
+/** A server token's claims, excluding the issuer and the issue time. */
 export interface ServerTokenClaims {
   readonly identity: string;
   /** Hex ed25519 public key of the node. */
@@ -38,15 +38,15 @@ export interface ServerTokenClaims {
   readonly expiresAt: number;
 }
 
-/** Signs server tokens with one key, plain or under the token of a chain. */
+/** Signs server tokens with one key, either directly or as part of an issuer chain. */
 export interface ServerTokenIssuer {
-  /** Unix seconds when the signing token expires; undefined without one. */
+  /** The signing token's expiry in Unix seconds. Undefined if there is no signing token. */
   readonly expiresAt: number | undefined;
   /**
-   * Mints a token; `expiresAt` is clipped to that of the signing token.
+   * Mints a token. Its expiry is capped at the signing token's expiry.
    *
-   * @param now Unix seconds: nbf, iat and the time of the KSUID
-   * @throws TrustError EXPIRED where the signing token has expired meanwhile
+   * @param now Unix seconds; used for nbf, iat and the KSUID's timestamp
+   * @throws TrustError EXPIRED if the signing token has expired
    */
   mint(claims: ServerTokenClaims, now: number): Promise<string>;
 }
@@ -54,14 +54,14 @@ export interface ServerTokenIssuer {
 const purpose = 'choria_server';
 
 /**
- * Makes an issuer of what the files hold.
+ * Creates an issuer from a signing key and an optional signing token.
  *
- * @param signingKey hex ed25519 seed, ed25519 PEM or RSA PEM
- * @param signingToken undefined for plain tokens
+ * @param signingKey a hex ed25519 seed, or an ed25519 or RSA key in PEM
+ * @param signingToken undefined for unchained tokens
  * @param now Unix seconds
- * @param newId makes the id of a token of that second (Unix)
- * @throws TrustError whose message says what to do: the key is not the token's, the token has expired, is of
- *   another purpose, or lacks a claim
+ * @param newId generates a token ID for a time in Unix seconds
+ * @throws TrustError if the key is unusable, or if the token does not match the key, has expired, has the
+ *   wrong purpose or lacks a claim
  */
 export function createServerTokenIssuer(
   signingKey: string,
@@ -82,34 +82,34 @@ export function createServerTokenIssuer(
 }
 
 /**
- * What a token that is minted at that moment says, but for its id and whatever it has of who signs it.
+ * Returns the claims that a token minted at `now` would have, except `jti`, `iss` and `tcs`.
  *
  * @param now Unix seconds
- * @param issuerExpiresAt Unix seconds when the signing token expires; undefined without one
+ * @param issuerExpiresAt the signing token's expiry in Unix seconds, if there is one
  */
 export function unsignedServerClaims(
   claims: ServerTokenClaims,
   now: number,
   issuerExpiresAt: number | undefined,
 ): object {
-  return bodyOf(claims, { seconds: Math.floor(now), issexp: issuerExpiresAt });
+  return buildPayload(claims, { seconds: Math.floor(now), issexp: issuerExpiresAt });
 }
 
-interface Minting {
+interface MintContext {
   readonly key: SigningKey;
   readonly issuer: SigningToken | undefined;
   readonly seconds: number;
   readonly id: string;
 }
 
-function serverClaims(claims: ServerTokenClaims, { key, issuer, seconds, id }: Minting): object {
+function serverClaims(claims: ServerTokenClaims, { key, issuer, seconds, id }: MintContext): object {
   const { iss, tcs } = issuer
     ? chainClaims(issuer, id, key.key)
     : { iss: 'Choria Provisioner', tcs: undefined };
-  return bodyOf(claims, { seconds, issexp: issuer?.expiresAt, iss, tcs, id });
+  return buildPayload(claims, { seconds, issexp: issuer?.expiresAt, iss, tcs, id });
 }
 
-interface Issue {
+interface IssuerClaims {
   readonly seconds: number;
   readonly issexp: number | undefined;
   readonly iss?: string;
@@ -117,8 +117,8 @@ interface Issue {
   readonly id?: string;
 }
 
-/** In the order in which Choria has them, what is empty left out as it does. */
-function bodyOf(claims: ServerTokenClaims, { seconds, issexp, iss, tcs, id }: Issue): object {
+/** Uses Choria's claim order and omits empty claims, as Choria does. */
+function buildPayload(claims: ServerTokenClaims, { seconds, issexp, iss, tcs, id }: IssuerClaims): object {
   return {
     identity: claims.identity,
     collectives: claims.collectives,
@@ -142,9 +142,9 @@ function bodyOf(claims: ServerTokenClaims, { seconds, issexp, iss, tcs, id }: Is
   };
 }
 
-/** A server token's claims as somebody else made them; a plain one need not expire. */
+/** The claims of a verified server token. Unchained tokens from other tools may have no expiry. */
 export interface VerifiedServerToken extends Omit<ServerTokenClaims, 'expiresAt'> {
-  /** Unix seconds; undefined where the token does not expire. */
+  /** Unix seconds. Undefined if the token does not expire. */
   readonly expiresAt: number | undefined;
 }
 
@@ -159,35 +159,35 @@ export async function verifyServerToken(
   key: VerificationKey,
   now: number,
 ): Promise<VerifiedServerToken> {
-  const opened = decodeToken(token);
-  const chained = isChained(opened.claims);
-  await verifySignature(opened, chained ? verifyChain(opened.claims, key) : key);
-  const found = textClaim(opened.claims, 'purpose');
-  if (found !== purpose) {
+  const decoded = decodeToken(token);
+  const chained = isChained(decoded.claims);
+  await verifySignature(decoded, chained ? verifyChain(decoded.claims, key) : key);
+  const actualPurpose = textClaim(decoded.claims, 'purpose');
+  if (actualPurpose !== purpose) {
     throw new TrustError(
       'PURPOSE',
-      `the token's purpose is ${JSON.stringify(found.slice(0, 50))}, not ${purpose}`,
+      `the token's purpose is ${JSON.stringify(actualPurpose.slice(0, 50))}, not ${purpose}`,
     );
   }
-  const claims = readClaims(opened.claims);
-  if (!chained && textClaim(opened.claims, 'tcs') !== '') {
+  const claims = readClaims(decoded.claims);
+  if (!chained && textClaim(decoded.claims, 'tcs') !== '') {
     throw new TrustError('CHAIN', `the token has a tcs, but its iss does not begin with ${chainPrefix}`);
   }
-  const issuerExpiresAt = timeClaim(opened.claims, 'issexp');
+  const issuerExpiresAt = timeClaim(decoded.claims, 'issexp');
   if (chained && issuerExpiresAt !== undefined && now >= issuerExpiresAt) {
     throw new TrustError('EXPIRED', "the token's issuer has expired (issexp)");
   }
-  checkTimes({ expiresAt: claims.expiresAt, notBefore: timeClaim(opened.claims, 'nbf') }, now);
+  checkTimes({ expiresAt: claims.expiresAt, notBefore: timeClaim(decoded.claims, 'nbf') }, now);
   return claims;
 }
 
-/** A claim of the wrong type is told after the signature was verified. */
+/** Tolerates an `iss` of the wrong type, which is reported after the signature is verified. */
 function isChained(claims: Claims): boolean {
   const iss = claims.get('iss');
   return typeof iss === 'string' && iss.startsWith(chainPrefix);
 }
 
-/** @throws TrustError CLAIM for any claim of the wrong type, also one that is not used */
+/** @throws TrustError CLAIM if any known claim has the wrong type, even an unused one */
 function readClaims(claims: Claims): VerifiedServerToken {
   for (const name of ['iss', 'sub', 'jti']) textClaim(claims, name);
   timeClaim(claims, 'iat');

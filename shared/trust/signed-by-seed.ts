@@ -1,12 +1,11 @@
-// Finds out one mistake: in hex an ed25519 seed and a public key look alike, and the seed was given where the public
-// key belongs.
+// Detects an ed25519 seed that was configured in place of the public key. The two look alike in hex.
 
 import { createPublicKey } from 'node:crypto';
 import { decodeToken, verifySignature } from './compact-token.js';
 import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.js';
 import type { VerificationKey } from './verification-key.js';
 
-/** @returns whether the bytes that were taken for a public key are the seed that the token is signed with */
+/** Returns whether the supposed public key is actually the seed that signed the token. */
 export async function isSignedBySeed(token: string, { key }: VerificationKey): Promise<boolean> {
   if (key.asymmetricKeyType !== 'ed25519') return false;
   try {

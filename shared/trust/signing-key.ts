@@ -1,5 +1,4 @@
-// The private key that tokens are signed with, and signing as Choria's own tools do: the same header, the same
-// bytes of JSON.
+// Parses signing keys and signs tokens. The header and JSON encoding match Choria's tools byte for byte.
 
 import { createPrivateKey, type KeyObject, sign } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -15,10 +14,10 @@ export interface SigningKey {
 }
 
 /**
- * Reads a private key: an ed25519 seed as 64 hex digits, or PEM (PKCS#8, or PKCS#1 of RSA) of ed25519 or of RSA
- * from 2048 bits. White space around it is let pass.
+ * Parses a private key: an ed25519 seed as 64 hex digits, an ed25519 key in PKCS#8 PEM, or an RSA key of at
+ * least 2048 bits in PKCS#8 or PKCS#1 PEM. Surrounding whitespace is ignored.
  *
- * @throws TrustError MALFORMED, KEY_UNSUITABLE; the message does not quote the key
+ * @throws TrustError MALFORMED or KEY_UNSUITABLE. The message never quotes the key.
  */
 export function parseSigningKey(text: string): SigningKey {
   const trimmed = text.trim();
@@ -26,7 +25,7 @@ export function parseSigningKey(text: string): SigningKey {
   if (/^[0-9a-fA-F]{128}$/.test(trimmed)) {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      'the signing key is a seed and its public key, 128 hex digits; give the first 64 of them, the seed',
+      'the signing key is a seed and its public key, 128 hex digits; use the first 64, which are the seed',
     );
   }
   if (!/^[0-9a-fA-F]+$/.test(trimmed)) {
@@ -51,7 +50,7 @@ function readPem(pem: string): KeyObject {
     );
   }
   if (block.label.startsWith('ENCRYPTED') || /ENCRYPTED\s*$/m.test(block.text)) {
-    throw new TrustError('KEY_UNSUITABLE', 'the signing key is encrypted; it must be in the clear');
+    throw new TrustError('KEY_UNSUITABLE', 'the signing key is encrypted; provide an unencrypted key');
   }
   try {
     return createPrivateKey(block.text);
@@ -75,14 +74,14 @@ function signingKey(key: KeyObject): SigningKey {
   }
 }
 
-const signAside = promisify(sign);
+const signAsync = promisify(sign);
 
-/** @param claims in the order in which they are to stand; undefined ones are left out */
+/** @param claims serialised in property order; undefined values are omitted */
 export async function signToken(claims: object, { key, algorithm }: SigningKey): Promise<string> {
   const text = `${base64url(JSON.stringify({ alg: algorithm, typ: 'JWT' }))}.${base64url(goJson(claims))}`;
   const data = Buffer.from(text);
-  // With ed25519 it takes less than the way to another thread and back, with RSA a millisecond or more.
-  const signature = algorithm === 'EdDSA' ? sign(null, data, key) : await signAside('sha256', data, key);
+  // Ed25519 signing is faster than a thread pool round trip. RSA takes a millisecond or more.
+  const signature = algorithm === 'EdDSA' ? sign(null, data, key) : await signAsync('sha256', data, key);
   return `${text}.${signature.toString('base64url')}`;
 }
 
@@ -90,7 +89,7 @@ function base64url(text: string): string {
   return Buffer.from(text).toString('base64url');
 }
 
-/** What Go's encoder writes in another way than JavaScript's, so that it can stand in HTML and in scripts. */
+/** Serialises JSON with the HTML-safe escapes that Go's encoder adds. */
 function goJson(value: object): string {
   return JSON.stringify(value).replace(
     /[<>&\u2028\u2029]/g,

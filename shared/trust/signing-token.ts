@@ -1,5 +1,5 @@
-// The token that lets a provisioner's key issue server tokens in an organisation: read and checked before it is
-// used, with messages that say what to do.
+// Reads and validates the signing token, which authorises a provisioner's key to issue server tokens for an
+// organisation.
 
 import { verify } from 'node:crypto';
 import { type ChainIssuer, checkIssuer, organizationPrefix } from './chain.js';
@@ -11,7 +11,7 @@ import type { SigningKey } from './signing-key.js';
 import { TrustError } from './trust-error.js';
 
 export interface SigningToken extends ChainIssuer {
-  /** Unix seconds, whole ones. */
+  /** Whole Unix seconds. */
   readonly expiresAt: number;
 }
 
@@ -19,23 +19,23 @@ const purpose = 'choria_client_id';
 
 /**
  * @param now Unix seconds
- * @throws TrustError where it cannot issue with that key
+ * @throws TrustError if the token cannot be used to issue tokens with this key
  */
 export function readSigningToken(text: string, key: SigningKey, now: number): SigningToken {
-  const token = open(text);
+  const token = decodeSigningToken(text);
   const { claims } = token;
-  const found = textClaim(claims, 'purpose');
-  if (found !== purpose) {
+  const actualPurpose = textClaim(claims, 'purpose');
+  if (actualPurpose !== purpose) {
     throw new TrustError(
       'PURPOSE',
-      `the signing token's purpose is ${JSON.stringify(found.slice(0, 50))}, not ${purpose}; give a client token that may issue others`,
+      `the signing token's purpose is ${JSON.stringify(actualPurpose.slice(0, 50))}, not ${purpose}; use a client token that may issue tokens`,
     );
   }
-  const id = required(claims, 'jti');
-  const publicKey = required(claims, 'public_key');
-  const chainSignature = required(claims, 'tcs');
+  const id = requiredClaim(claims, 'jti');
+  const publicKey = requiredClaim(claims, 'public_key');
+  const chainSignature = requiredClaim(claims, 'tcs');
   const expiresAt = timeClaim(claims, 'exp');
-  if (expiresAt === undefined) throw lacking('exp');
+  if (expiresAt === undefined) throw missingClaim('exp');
   checkKey(publicKey, key);
   checkOrganization(token, { id, publicKey, chainSignature });
   if (now >= expiresAt) {
@@ -48,7 +48,7 @@ export function readSigningToken(text: string, key: SigningKey, now: number): Si
   return { id, publicKey, chainSignature, expiresAt: Math.floor(expiresAt) };
 }
 
-function open(text: string): DecodedToken {
+function decodeSigningToken(text: string): DecodedToken {
   try {
     return decodeToken(text);
   } catch (error) {
@@ -57,16 +57,16 @@ function open(text: string): DecodedToken {
   }
 }
 
-function required(claims: Claims, name: string): string {
+function requiredClaim(claims: Claims, name: string): string {
   const value = textClaim(claims, name);
-  if (value === '') throw lacking(name);
+  if (value === '') throw missingClaim(name);
   return value;
 }
 
-function lacking(name: string): TrustError {
+function missingClaim(name: string): TrustError {
   return new TrustError(
     'CLAIM',
-    `the signing token has no ${name}; give one that the organisation's issuer made for an issuer of a chain`,
+    `the signing token has no ${name}; use a chain issuer token from the organisation's issuer`,
   );
 }
 
@@ -74,24 +74,27 @@ function checkKey(publicKey: string, { key, algorithm }: SigningKey): void {
   if (algorithm !== 'EdDSA') {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      'with a signing token, the signing key must be the ed25519 key that the token was made for, not RSA',
+      'with a signing token, the signing key must be the ed25519 key that the token was issued for, not an RSA key',
     );
   }
   if (publicKey.toLowerCase() !== rawPublicKey(key).toString('hex')) {
     throw new TrustError(
       'CHAIN',
-      "the signing token is for another key than the signing key; give the seed that belongs to the token's public_key",
+      "the signing token does not match the signing key; use the seed that belongs to the token's public_key",
     );
   }
 }
 
-/** Its own word for who made it is enough here: whoever verifies what is issued has the organisation's key. */
+/**
+ * Trusting the key in `iss` is sufficient here, because verifiers of issued tokens use the real organisation
+ * key.
+ */
 function checkOrganization(token: DecodedToken, issuer: ChainIssuer): void {
   const iss = textClaim(token.claims, 'iss');
   if (!iss.startsWith(organizationPrefix)) {
     throw new TrustError(
       'CHAIN',
-      `the signing token was not made by an organisation's issuer (its iss does not begin with ${organizationPrefix}); nobody would trust what it issues`,
+      `the signing token was not issued by an organisation (its iss does not begin with ${organizationPrefix}); tokens issued with it would be rejected`,
     );
   }
   const raw = decodeHex(

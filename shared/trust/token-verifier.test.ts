@@ -26,72 +26,72 @@ beforeEach(() => {
   verifier = new TokenVerifier(async () => key, 2);
 });
 
-test('a token that comes again gets the same answer', async () => {
-  const good = await token({ cht: 's' });
-  const first = await verifier.verify(good, now);
+test('returns the cached result for a repeated token', async () => {
+  const valid = await token({ cht: 's' });
+  const first = await verifier.verify(valid, now);
   expect(first.secret?.reveal()).toBe('s');
-  expect(await verifier.verify(good, now)).toBe(first);
+  expect(await verifier.verify(valid, now)).toBe(first);
 });
 
-test('a token that was good expires all the same', async () => {
-  const good = await token({ exp: now + 1, nbf: now });
-  await verifier.verify(good, now);
-  await expect(verifier.verify(good, now + 1)).rejects.toMatchObject({ fault: 'EXPIRED' });
-  await expect(verifier.verify(good, now - 1)).rejects.toMatchObject({ fault: 'NOT_YET_VALID' });
+test('checks the validity period of a cached token', async () => {
+  const valid = await token({ exp: now + 1, nbf: now });
+  await verifier.verify(valid, now);
+  await expect(verifier.verify(valid, now + 1)).rejects.toMatchObject({ fault: 'EXPIRED' });
+  await expect(verifier.verify(valid, now - 1)).rejects.toMatchObject({ fault: 'NOT_YET_VALID' });
 });
 
-test('with another key, what was good under the last one is not', async () => {
-  const good = await token();
-  await verifier.verify(good, now);
+test('clears the cache when the key changes', async () => {
+  const valid = await token();
+  await verifier.verify(valid, now);
   key = keyOf(2);
-  await expect(verifier.verify(good, now)).rejects.toMatchObject({ fault: 'SIGNATURE' });
+  await expect(verifier.verify(valid, now)).rejects.toMatchObject({ fault: 'SIGNATURE' });
   await verifier.verify(await token({}, 2), now);
   key = keyOf(1);
-  await verifier.verify(good, now);
+  await verifier.verify(valid, now);
 });
 
-test('a key that changes while a token is verified does not make it good for later', async () => {
-  const good = await token();
-  const verifying = verifier.verify(good, now);
+test('does not reuse a result if the key changed during verification', async () => {
+  const valid = await token();
+  const verifying = verifier.verify(valid, now);
   key = keyOf(2);
   await verifying;
-  await expect(verifier.verify(good, now)).rejects.toMatchObject({ fault: 'SIGNATURE' });
+  await expect(verifier.verify(valid, now)).rejects.toMatchObject({ fault: 'SIGNATURE' });
 });
 
-test('a bad token is bad every time', async () => {
+test('rejects an invalid token every time', async () => {
   const bad = await token({}, 2);
   await expect(verifier.verify(bad, now)).rejects.toMatchObject({ fault: 'SIGNATURE' });
   await expect(verifier.verify(bad, now)).rejects.toMatchObject({ fault: 'SIGNATURE' });
 });
 
-test('only so many are remembered, the newest ones', async () => {
+test('evicts the oldest token when the cache is full', async () => {
   const tokens = await Promise.all([1, 2, 3].map((jti) => token({ jti: `${jti}` })));
   const [first = '', , third = ''] = tokens;
-  const answers = [];
-  for (const each of tokens) answers.push(await verifier.verify(each, now));
-  expect(await verifier.verify(third, now)).toBe(answers[2]);
-  expect(await verifier.verify(first, now)).not.toBe(answers[0]);
+  const results = [];
+  for (const each of tokens) results.push(await verifier.verify(each, now));
+  expect(await verifier.verify(third, now)).toBe(results[2]);
+  expect(await verifier.verify(first, now)).not.toBe(results[0]);
 });
 
-test('a seed in the place of the public key is told, as soon as a token of it has come', async () => {
+test('reports that the key is a seed after seeing a token signed with it', async () => {
   key = parseVerificationKey(seed(1));
-  const strange = expect.stringMatching(/verified with$/);
-  await expect(verifier.verify(await token({}, 2), now)).rejects.toMatchObject({ message: strange });
-  const told = { fault: 'SIGNATURE', message: expect.stringMatching(/jwt_verify_cert.*is the seed/) };
-  await expect(verifier.verify(await token(), now)).rejects.toMatchObject(told);
-  await expect(verifier.verify(await token({}, 2), now)).rejects.toMatchObject(told);
+  const withoutHint = expect.stringMatching(/verified with$/);
+  await expect(verifier.verify(await token({}, 2), now)).rejects.toMatchObject({ message: withoutHint });
+  const withHint = { fault: 'SIGNATURE', message: expect.stringMatching(/jwt_verify_cert.*is the seed/) };
+  await expect(verifier.verify(await token(), now)).rejects.toMatchObject(withHint);
+  await expect(verifier.verify(await token({}, 2), now)).rejects.toMatchObject(withHint);
   key = keyOf(3);
-  await expect(verifier.verify(await token(), now)).rejects.toMatchObject({ message: strange });
+  await expect(verifier.verify(await token(), now)).rejects.toMatchObject({ message: withoutHint });
   key = keyOf(1);
   await verifier.verify(await token(), now);
 });
 
-test('whether the key is a seed is looked at for so many tokens, and no more', async () => {
+test('stops checking for a seed after 20 rejected tokens', async () => {
   key = parseVerificationKey(seed(1));
-  const strange = expect.stringMatching(/verified with$/);
+  const withoutHint = expect.stringMatching(/verified with$/);
   const foreign = await token({}, 2);
   for (let times = 0; times < 20; times++) {
-    await expect(verifier.verify(foreign, now)).rejects.toMatchObject({ message: strange });
+    await expect(verifier.verify(foreign, now)).rejects.toMatchObject({ message: withoutHint });
   }
-  await expect(verifier.verify(await token(), now)).rejects.toMatchObject({ message: strange });
+  await expect(verifier.verify(await token(), now)).rejects.toMatchObject({ message: withoutHint });
 });

@@ -1,4 +1,4 @@
-// Verifies provisioning tokens that come again and again: a fleet shares one, and shows it with every report.
+// Verifies provisioning tokens with a cache. A fleet shares one token and sends it with every report.
 
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
@@ -8,64 +8,67 @@ import { isSignedBySeed } from './signed-by-seed.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
 
-/** Of the tokens that a key did not sign, how many are looked at for whether that key is a seed: strangers send some. */
-const looksForSeed = 20;
+/** Limits how many rejected tokens trigger the seed check, because unauthenticated peers can send them. */
+const maxSeedChecks = 20;
 
-/** Remembers which tokens were good under the key as it is; when they are valid is looked at every time. */
+/** Caches verified tokens until the key changes. Validity times are checked on every call. */
 export class TokenVerifier {
   readonly #currentKey: () => Promise<VerificationKey>;
-  readonly #good: LRUCache<string, ProvisioningClaims>;
-  #goodUnder: VerificationKey | undefined;
-  /** Of the key as it is: that it turned out to be the signer's seed, and how many more tokens may show that. */
+  readonly #cache: LRUCache<string, ProvisioningClaims>;
+  #activeKey: VerificationKey | undefined;
+  /** Whether the active key was found to be a signer's seed, and how many seed checks remain. */
   #isSeed = false;
-  #looksLeft = looksForSeed;
+  #seedChecksLeft = maxSeedChecks;
 
-  /** @param capacity how many tokens are remembered */
+  /** @param capacity the maximum number of cached tokens */
   constructor(currentKey: () => Promise<VerificationKey>, capacity: number) {
     this.#currentKey = currentKey;
-    this.#good = new LRUCache({ max: capacity });
+    this.#cache = new LRUCache({ max: capacity });
   }
 
   /**
-   * As {@link verifyProvisioningToken}, with the key as it is now.
+   * Like {@link verifyProvisioningToken}, using the current key.
    *
    * @param now Unix seconds
    * @throws TrustError
    */
   async verify(token: string, now: number): Promise<ProvisioningClaims> {
     const key = await this.#currentKey();
-    if (key !== this.#goodUnder) {
-      this.#good.clear();
-      this.#goodUnder = key;
+    if (key !== this.#activeKey) {
+      this.#cache.clear();
+      this.#activeKey = key;
       this.#isSeed = false;
-      this.#looksLeft = looksForSeed;
+      this.#seedChecksLeft = maxSeedChecks;
     }
     const digest = createHash('sha256').update(token).digest('base64');
-    const known = this.#good.get(digest);
-    if (known !== undefined) {
-      checkTimes(known, now);
-      return known;
+    const cached = this.#cache.get(digest);
+    if (cached !== undefined) {
+      checkTimes(cached, now);
+      return cached;
     }
     const claims = await verifyProvisioningToken(token, key, now).catch(async (error: unknown) => {
-      throw await this.#explained(error, token, key);
+      throw await this.#withSeedHint(error, token, key);
     });
-    // Meanwhile the key may have become another one.
-    if (key === this.#goodUnder) this.#good.set(digest, claims);
+    // The key may have changed during verification.
+    if (key === this.#activeKey) this.#cache.set(digest, claims);
     return claims;
   }
 
-  /** The seed in the place of the public key passes for one, and would have everybody refused without a word of it. */
-  async #explained(error: unknown, token: string, key: VerificationKey): Promise<unknown> {
-    if (!(error instanceof TrustError) || error.fault !== 'SIGNATURE' || key !== this.#goodUnder)
+  /**
+   * Adds a hint if the configured key is a seed. A seed parses as a public key, but then every token is
+   * rejected.
+   */
+  async #withSeedHint(error: unknown, token: string, key: VerificationKey): Promise<unknown> {
+    if (!(error instanceof TrustError) || error.fault !== 'SIGNATURE' || key !== this.#activeKey)
       return error;
-    if (!this.#isSeed && this.#looksLeft > 0) {
-      this.#looksLeft--;
+    if (!this.#isSeed && this.#seedChecksLeft > 0) {
+      this.#seedChecksLeft--;
       const isSeed = await isSignedBySeed(token, key);
-      if (isSeed && key === this.#goodUnder) this.#isSeed = true;
+      if (isSeed && key === this.#activeKey) this.#isSeed = true;
     }
     if (!this.#isSeed) return error;
-    const why =
-      'that key (jwt_verify_cert) is the seed of a signer, a private key; its public key belongs there';
-    return new TrustError('SIGNATURE', `${error.message}: ${why}`, { cause: error });
+    const hint =
+      'that key (jwt_verify_cert) is the seed of a signer, which is a private key; configure its public key instead';
+    return new TrustError('SIGNATURE', `${error.message}: ${hint}`, { cause: error });
   }
 }

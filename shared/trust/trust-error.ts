@@ -1,23 +1,23 @@
-// What is said where something that must be trusted is not as it must be.
+// The error for a token, key or certificate that fails validation.
 
-/** Which rule was broken: stable names, so that a refusal can be told from another one. */
+/** A stable code for the check that failed. */
 export type TrustFault =
-  /** It cannot be read at all: no token, no PEM, no DER, wrong lengths. */
+  /** The input cannot be parsed as a token, PEM or DER, or has the wrong length. */
   | 'MALFORMED'
-  /** The key is of a kind or size that is not accepted. */
+  /** The key's type or size is not accepted. */
   | 'KEY_UNSUITABLE'
-  /** The header names another algorithm than the key allows. */
+  /** The header names an algorithm that the key does not allow. */
   | 'ALGORITHM'
   | 'SIGNATURE'
   | 'PURPOSE'
   | 'EXPIRED'
   | 'NOT_YET_VALID'
-  /** A claim has the wrong type or value, or one that is required is missing. */
+  /** A required claim is missing, or a claim has the wrong type or value. */
   | 'CLAIM'
-  /** The chain of issuers is not as it must be, or there is one where none may be. */
+  /** The issuer chain is invalid, or the token must not have one. */
   | 'CHAIN';
 
-/** A token, key or certificate that is not to be trusted. The message holds no secret. */
+/** The message never contains secrets. */
 export class TrustError extends Error {
   override readonly name = 'TrustError';
   readonly fault: TrustFault;

@@ -40,22 +40,22 @@ async function aSecondLater(source: VerificationKeySource): Promise<string> {
   return current(source);
 }
 
-test('a setting that is no file is the key', async () => {
+test('treats the setting as an inline key if it is not a file', async () => {
   expect(await current(await open(key(1)))).toBe(key(1));
 });
 
-test('a file holds the key, and white space', async () => {
+test('reads a key file and ignores whitespace', async () => {
   await writeFile(file, `${key(1)}\n`);
   expect(await current(await open(file))).toBe(key(1));
 });
 
-test('as long as the file does not change, the key is the same object', async () => {
+test('returns the same object while the file is unchanged', async () => {
   await writeFile(file, key(1));
   const source = await open(file);
   expect(await source.current()).toBe(await source.current());
 });
 
-test('a file that is written or replaced is read again', async () => {
+test('reloads a rewritten or replaced file', async () => {
   await writeFile(file, key(1));
   const source = await open(file);
   await writeFile(file, `${key(2)}\n`);
@@ -65,7 +65,7 @@ test('a file that is written or replaced is read again', async () => {
   expect(await aSecondLater(source)).toBe(key(3));
 });
 
-test('it is looked at once a second at most, however often the key is asked for', async () => {
+test('checks the file at most once per second', async () => {
   await writeFile(file, key(1));
   const source = await open(file);
   expect(await current(source)).toBe(key(1));
@@ -76,13 +76,13 @@ test('it is looked at once a second at most, however often the key is asked for'
   expect(await current(source)).toBe(key(2));
 });
 
-test('a file that cannot be used leaves the last key, and is complained of once', async () => {
+test('keeps the last key and warns once if the file is unusable', async () => {
   await writeFile(file, key(1));
   const source = await open(file);
   await writeFile(file, key(2).slice(1));
   expect([await aSecondLater(source), await aSecondLater(source)]).toEqual([key(1), key(1)]);
   expect(warnings).toEqual([
-    expect.stringMatching(/key is no key to verify with: .*64 hex digits.*stays in use$/),
+    expect.stringMatching(/key is not a usable verification key: .*64 hex digits.*stays in use$/),
   ]);
   await rm(file);
   expect([await aSecondLater(source), await aSecondLater(source)]).toEqual([key(1), key(1)]);
@@ -95,7 +95,7 @@ test('a file that cannot be used leaves the last key, and is complained of once'
   expect(warnings).toHaveLength(3);
 });
 
-test('a new file that could not be read at once is read once it can be', async () => {
+test('retries after a transient read error', async () => {
   await writeFile(file, key(1));
   const source = await open(file);
   await writeFile(file, `${key(2)}\n`);
@@ -113,7 +113,7 @@ test('a new file that could not be read at once is read once it can be', async (
   expect(await aSecondLater(source)).toBe(key(2));
 });
 
-test('many who ask at once all get the new key', async () => {
+test('returns the new key to all concurrent callers', async () => {
   await writeFile(file, key(1));
   const source = await open(file);
   await writeFile(file, `${key(2)}\n`);
@@ -121,16 +121,16 @@ test('many who ask at once all get the new key', async () => {
   expect(new Set(keys)).toEqual(new Set([key(2)]));
 });
 
-test('a file without a usable key is refused by name', async () => {
+test('names the file if it contains no usable key', async () => {
   await writeFile(file, 'swordfish');
   await expect(open(file)).rejects.toMatchObject({
     name: 'TrustError',
-    message: expect.stringMatching(/^\S+key is no key to verify with: .*neither PEM/),
+    message: expect.stringMatching(/^\S+key is not a usable verification key: .*neither PEM/),
   });
   await expect(open(folder)).rejects.toThrow(/EISDIR/);
 });
 
-test('what is neither a file nor a key is refused as both', async () => {
+test('rejects a setting that is neither a file nor a key', async () => {
   await expect(open(join(folder, 'missing.pem'))).rejects.toThrow(
     /there is no file .*missing\.pem, and it is not the 64 hex digits/,
   );
@@ -138,7 +138,7 @@ test('what is neither a file nor a key is refused as both', async () => {
   await expect(open('')).rejects.toThrow(/there is no file/);
 });
 
-test('a private key in the place of a file or a key is not shown', async () => {
+test('does not print an inline private key', async () => {
   const pem = '-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----';
-  await expect(open(pem)).rejects.toThrow(/^the key is no key to verify with: this is a private key/);
+  await expect(open(pem)).rejects.toThrow(/^the key is not a usable verification key: this is a private key/);
 });

@@ -1,5 +1,4 @@
-// The verification key that a setting names, kept as its file has it. What a key looks like is
-// verification-key.ts's matter.
+// Provides the configured token verification key, and reloads it when its file changes.
 
 import { readFile } from 'node:fs/promises';
 import type { Clock } from '../async/clock.js';
@@ -7,48 +6,52 @@ import { fileVersion } from '../files/file-version.js';
 import { TrustError } from './trust-error.js';
 import { parseVerificationKey, type VerificationKey } from './verification-key.js';
 
-/** How often its file is looked at, at most: milliseconds. Reports of nodes ask for the key thousands of times. */
-const lookEveryMs = 1_000;
+/** The minimum time between file checks. Every node report needs the key. */
+const checkIntervalMs = 1_000;
 
 export interface VerificationKeyOptions {
   readonly clock: Clock;
-  /** Told when a changed file cannot be used, once for each problem; the last good key stays. */
+  /** Called once per problem if a changed file is unusable. The last valid key stays in use. */
   readonly warn: (message: string) => void;
 }
 
-/** The key that a setting names; a file that changes is read again within a second. */
+/** A key from a file or an inline setting. File changes take effect within a second. */
 export class VerificationKeySource {
   readonly #file: string | undefined;
   readonly #options: VerificationKeyOptions;
   #key: VerificationKey;
-  #seen: string;
-  #complaint = '';
-  #check: Promise<void> | undefined;
-  /** When the last look began: monotonic. */
-  #lookedAt = Number.NEGATIVE_INFINITY;
+  #loadedVersion: string;
+  #lastProblem = '';
+  #pendingRefresh: Promise<void> | undefined;
+  /** The monotonic start time of the last check. */
+  #lastCheckAt = Number.NEGATIVE_INFINITY;
 
-  private constructor(file: string | undefined, { key, version }: Read, options: VerificationKeyOptions) {
+  private constructor(
+    file: string | undefined,
+    { key, version }: LoadedKey,
+    options: VerificationKeyOptions,
+  ) {
     this.#file = file;
     this.#key = key;
-    this.#seen = version;
+    this.#loadedVersion = version;
     this.#options = options;
   }
 
   /**
-   * @param setting an existing path to a file that holds a key, else the hex key itself
-   * @throws TrustError where neither is a usable key; the message says what to do
+   * @param setting the path of a key file or, if no such file exists, a hex key
+   * @throws TrustError if the setting does not yield a usable key
    */
   static async open(setting: string, options: VerificationKeyOptions): Promise<VerificationKeySource> {
     try {
-      return new VerificationKeySource(setting, await read(setting, await fileVersion(setting)), options);
+      return new VerificationKeySource(setting, await loadKey(setting, await fileVersion(setting)), options);
     } catch (error) {
       if (!isMissing(error)) throw new TrustError(faultOf(error), describe(setting, error), { cause: error });
     }
     try {
-      const given = { key: parseVerificationKey(setting), version: '' };
-      return new VerificationKeySource(undefined, given, options);
+      const inlineKey = { key: parseVerificationKey(setting), version: '' };
+      return new VerificationKeySource(undefined, inlineKey, options);
     } catch (error) {
-      // A key is not shown: it may be the wrong one of a pair.
+      // Do not print an inline key, because it may be the private one.
       const looksLikeKey = /^[0-9a-fA-F]+$|-----BEGIN /.test(setting.trim());
       const message = looksLikeKey
         ? describe('the key', error)
@@ -57,48 +60,48 @@ export class VerificationKeySource {
     }
   }
 
-  /** The key as the file has it, or had less than a second ago. Never fails: the last good key stays. */
+  /** Returns the key, at most one second out of date. If a reload fails, returns the last valid key. */
   async current(): Promise<VerificationKey> {
-    if (this.#file !== undefined && (this.#check !== undefined || this.#isDue)) {
-      // Those who ask while somebody looks wait for the same look.
-      this.#check ??= this.#refresh(this.#file).finally(() => {
-        this.#check = undefined;
+    if (this.#file !== undefined && (this.#pendingRefresh !== undefined || this.#isDue)) {
+      // Concurrent callers share one refresh.
+      this.#pendingRefresh ??= this.#refresh(this.#file).finally(() => {
+        this.#pendingRefresh = undefined;
       });
-      await this.#check;
+      await this.#pendingRefresh;
     }
     return this.#key;
   }
 
   get #isDue(): boolean {
-    return this.#options.clock.monotonic() - this.#lookedAt >= lookEveryMs;
+    return this.#options.clock.monotonic() - this.#lastCheckAt >= checkIntervalMs;
   }
 
   async #refresh(file: string): Promise<void> {
-    this.#lookedAt = this.#options.clock.monotonic();
+    this.#lastCheckAt = this.#options.clock.monotonic();
     try {
-      // Taken before the file is read: what is written meanwhile is seen by the next look.
+      // Read the version first, so that the next check detects a write that happens during the read.
       const version = await fileVersion(file);
-      if (version === this.#seen) return;
-      this.#key = (await read(file, version)).key;
-      this.#seen = version;
-      this.#complaint = '';
+      if (version === this.#loadedVersion) return;
+      this.#key = (await loadKey(file, version)).key;
+      this.#loadedVersion = version;
+      this.#lastProblem = '';
     } catch (error) {
-      // What failed for want of descriptors, for instance, is tried again though the file stays as it is.
-      this.#seen = '';
-      const complaint = describe(file, error);
-      if (complaint === this.#complaint) return;
-      this.#complaint = complaint;
-      this.#options.warn(`${complaint}; the key that it had before stays in use`);
+      // Retry even if the file is unchanged, because the error may be transient, such as EMFILE.
+      this.#loadedVersion = '';
+      const problem = describe(file, error);
+      if (problem === this.#lastProblem) return;
+      this.#lastProblem = problem;
+      this.#options.warn(`${problem}; the previous key stays in use`);
     }
   }
 }
 
-interface Read {
+interface LoadedKey {
   readonly key: VerificationKey;
   readonly version: string;
 }
 
-async function read(file: string, version: string): Promise<Read> {
+async function loadKey(file: string, version: string): Promise<LoadedKey> {
   return { key: parseVerificationKey(await readFile(file, 'utf8')), version };
 }
 
@@ -113,6 +116,6 @@ function faultOf(error: unknown): TrustError['fault'] {
   return error instanceof TrustError ? error.fault : 'MALFORMED';
 }
 
-function describe(what: string, error: unknown): string {
-  return `${what} is no key to verify with: ${error instanceof Error ? error.message : String(error)}`;
+function describe(source: string, error: unknown): string {
+  return `${source} is not a usable verification key: ${error instanceof Error ? error.message : String(error)}`;
 }

@@ -35,7 +35,7 @@ test.each([
   ['hex in upper case', hex.toUpperCase()],
   ['hex with a line break', `${hex}\n`],
   ['PEM', spki(ed25519.publicKey)],
-])('an ed25519 key as %s allows EdDSA alone', (_form, text) => {
+])('an ed25519 key as %s allows only EdDSA', (_form, text) => {
   const { key, algorithms } = parseVerificationKey(text);
   expect(algorithms).toEqual(['EdDSA']);
   expect(key.equals(ed25519.publicKey)).toBe(true);
@@ -45,13 +45,13 @@ test.each([
   ['SPKI', spki(rsa.publicKey)],
   ['PKCS#1', rsa.publicKey.export({ format: 'pem', type: 'pkcs1' }).toString()],
   ['SPKI with text around it', `the key of 2026\n${spki(rsa.publicKey).replaceAll('\n', '\r\n')}\n\n`],
-])('an RSA key as %s allows its three algorithms', (_form, text) => {
+])('an RSA key as %s allows RS256, RS384 and RS512', (_form, text) => {
   const { key, algorithms } = parseVerificationKey(text);
   expect(algorithms).toEqual(['RS256', 'RS384', 'RS512']);
   expect(key.equals(rsa.publicKey)).toBe(true);
 });
 
-test('of a certificate the key counts, whoever issued it and whenever it was valid', async () => {
+test("uses a certificate's key regardless of its issuer and dates", async () => {
   for (const { publicKey } of [rsa, ed25519]) {
     const pem = await certificateFor(publicKey);
     expect(parseVerificationKey(pem).key.equals(publicKey)).toBe(true);
@@ -64,15 +64,15 @@ const small = generateKeyPairSync('rsa', { modulusLength: 1024 });
 const pss = generateKeyPairSync('rsa-pss', { modulusLength: 2048 });
 
 test.each<[string, string, string, RegExp]>([
-  ['nothing', ' \n', 'MALFORMED', /empty/],
+  ['empty input', ' \n', 'MALFORMED', /empty/],
   ['a word', 'swordfish', 'MALFORMED', /neither PEM nor the 64 hex digits/],
   ['hex that is short', hex.slice(2), 'MALFORMED', /64 hex digits/],
   ['hex that is long', `${hex}00`, 'MALFORMED', /64 hex digits/],
-  ['hex with a letter too far', `${hex.slice(1)}g`, 'MALFORMED', /neither/],
-  ['a point that is none', '00'.repeat(32), 'MALFORMED', /low order/],
-  ['PEM without an end', spki(rsa.publicKey).slice(0, 200), 'MALFORMED', /no end/],
+  ['an invalid hex digit', `${hex.slice(1)}g`, 'MALFORMED', /neither/],
+  ['a low-order point', '00'.repeat(32), 'MALFORMED', /low order/],
+  ['PEM without an end', spki(rsa.publicKey).slice(0, 200), 'MALFORMED', /no matching END line/],
   [
-    'PEM of garbage',
+    'corrupt PEM',
     '-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n',
     'MALFORMED',
     /cannot be read/,
@@ -88,12 +88,12 @@ test.each<[string, string, string, RegExp]>([
     /last 64/,
   ],
   ['another PEM', '-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----', 'KEY_UNSUITABLE', /"X509 CRL"/],
-])('%s is refused', (_what, text, fault, message) => {
+])('rejects %s', (_what, text, fault, message) => {
   expect(() => parseVerificationKey(text)).toThrow(expect.objectContaining({ name: 'TrustError', fault }));
   expect(() => parseVerificationKey(text)).toThrow(message);
 });
 
-test('a private key is refused by name, and not quoted', async () => {
+test('rejects a private key without quoting it', async () => {
   const { keyPem } = await issueCertificate({
     commonName: 'a',
     notBefore: new Date('2026-01-01'),

@@ -1,4 +1,4 @@
-// The public key that tokens are verified with, in each of its forms (design, section 8).
+// Parses the public key that verifies tokens.
 
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { decodeHex } from './hex.js';
@@ -16,33 +16,33 @@ export interface VerificationKey {
 }
 
 /**
- * Reads a public key: PEM (SPKI, PKCS#1 or a certificate) of RSA from 2048 bits or of ed25519, or an ed25519
- * key as 64 hex digits. White space around it is let pass.
+ * Parses a public key: an ed25519 key as 64 hex digits, or PEM (SPKI, PKCS#1 or a certificate) with an
+ * ed25519 key or an RSA key of at least 2048 bits. Surrounding whitespace is ignored.
  *
  * @throws TrustError MALFORMED, KEY_UNSUITABLE
  */
 export function parseVerificationKey(text: string): VerificationKey {
   const trimmed = text.trim();
-  if (!trimmed.includes('-----BEGIN ')) return ed25519(decodePlain(trimmed));
+  if (!trimmed.includes('-----BEGIN ')) return ed25519(parseHexKey(trimmed));
   const blocks = pemBlocks(trimmed);
   if (blocks.some(({ label }) => label.endsWith('PRIVATE KEY'))) {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      'this is a private key; give the public key that belongs to it, and keep the private one from here',
+      'this is a private key; give the public key instead, and keep the private key secret',
     );
   }
   const [block] = blocks;
-  if (block === undefined) throw new TrustError('MALFORMED', 'the PEM block has no end that fits it');
+  if (block === undefined) throw new TrustError('MALFORMED', 'the PEM block has no matching END line');
   if (blocks.length > 1) throw new TrustError('MALFORMED', `${blocks.length} PEM blocks instead of one`);
   return verificationKey(readBlock(block.label, block.text));
 }
 
-function decodePlain(text: string): KeyObject {
+function parseHexKey(text: string): KeyObject {
   if (text === '') throw new TrustError('MALFORMED', 'it is empty');
   if (/^[0-9a-fA-F]{128}$/.test(text)) {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      '128 hex digits are a private key and its public key; give the last 64 of them, the public key',
+      '128 hex digits are a private key and its public key; use the last 64, which are the public key',
     );
   }
   if (!/^[0-9a-fA-F]+$/.test(text)) {
@@ -69,7 +69,7 @@ function readBlock(label: string, pem: string): KeyObject {
   }
   throw new TrustError(
     'KEY_UNSUITABLE',
-    `a PEM block "${label}" is no public key; expected PUBLIC KEY, RSA PUBLIC KEY or CERTIFICATE`,
+    `a PEM block "${label}" is not a public key; expected PUBLIC KEY, RSA PUBLIC KEY or CERTIFICATE`,
   );
 }
 
@@ -89,13 +89,13 @@ function verificationKey(key: KeyObject): VerificationKey {
   }
 }
 
-/** @throws TrustError KEY_UNSUITABLE where an RSA key has not from 2048 to 16384 bits, which is all OpenSSL uses */
+/** @throws TrustError KEY_UNSUITABLE unless the key has 2048 to 16384 bits (OpenSSL's maximum) */
 export function checkRsaSize(key: KeyObject): void {
   const bits = key.asymmetricKeyDetails?.modulusLength ?? 0;
   if (bits < 2048 || bits > 16_384) {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      `an RSA key of ${bits} bits is not accepted; it needs 2048 or more`,
+      `an RSA key of ${bits} bits is not accepted; it must have 2048 to 16384 bits`,
     );
   }
 }

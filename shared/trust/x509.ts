@@ -1,4 +1,4 @@
-// The one door to the X.509 library, which needs reflect-metadata to be there before it.
+// Re-exports the X.509 library. Import it only through this file, which loads reflect-metadata first.
 
 import 'reflect-metadata';
 

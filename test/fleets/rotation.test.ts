@@ -74,7 +74,9 @@ class Rotations {
   /** The key that provisioning tokens are verified with stays the same, and is written in another form. */
   async rewriteVerificationKey(): Promise<void> {
     const { verificationKey: path, verificationKeyPem: pem } = this.#trust;
-    await this.#discovery.untilSaid('is no key to verify with', () => writeFileSync(path, halfOf(pem)));
+    await this.#discovery.untilSaid('is not a usable verification key', () =>
+      writeFileSync(path, halfOf(pem)),
+    );
     writeFileSync(path, pem);
   }
 

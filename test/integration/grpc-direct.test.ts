@@ -257,7 +257,7 @@ test('a call that gets no connection in time tells what became of the one before
   const connection = connect(peer.address);
   await expect(connection.call()).rejects.toMatchObject({ code: status.UNAVAILABLE });
   await expect(connection.call({ timeoutMs: 100 })).rejects.toMatchObject({
-    message: expect.stringMatching(/^no connection within 0.1 s; before that: the other side hung up/),
+    message: expect.stringMatching(/^no connection within 0.1 s; previous error: the other side hung up/),
     neverConnected: true,
   });
 });

@@ -182,12 +182,12 @@ test('an RPC that is not served says so, unary or stream', async () => {
   const { agent, discovery } = await startRig();
   await expect(identify(agent)).rejects.toMatchObject({
     code: status.UNIMPLEMENTED,
-    message: 'Identify is not served by this version',
+    message: 'Identify is not implemented in this version',
   });
   const { error } = await readAll(discovery.watchNodes(request));
   expect(error).toMatchObject({
     code: status.UNIMPLEMENTED,
-    message: 'WatchNodes is not served by this version',
+    message: 'WatchNodes is not implemented in this version',
   });
 });
 

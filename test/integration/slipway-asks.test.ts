@@ -329,7 +329,7 @@ describe('a refusal', () => {
     const { code, err } = await ask({}, ['status']);
     expect({ code, err }).toEqual({
       code: 1,
-      err: expect.stringContaining('GetStatus is not served by this version'),
+      err: expect.stringContaining('GetStatus is not implemented in this version'),
     });
   });
 });

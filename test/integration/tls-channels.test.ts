@@ -238,7 +238,7 @@ describe('a node that knows the CA by its hash', () => {
     const { port, asked } = await serve(anchoredServerCredentials(files));
     const anchor = { kind: 'HASH', caSha256: certificate.sha256 } as const;
     const reply = call(`127.0.0.1:${port}`, registryCredentials(anchor));
-    await expect(reply).rejects.toMatchObject(refusedFor(/is no CA certificate/));
+    await expect(reply).rejects.toMatchObject(refusedFor(/is not a CA certificate/));
     expect(asked()).toBe(0);
   });
 

@@ -6,7 +6,7 @@ import { callUnary, type RetryOptions, retrying, type UnaryMethod } from './call
 
 function options(clock: FakeClock, overrides: Partial<RetryOptions> = {}): RetryOptions {
   return {
-    tries: 3,
+    maxAttempts: 3,
     backoff: { initialMs: 100, maxMs: 1000, jitter: [1, 1] },
     clock,
     random: () => 0.5,
@@ -17,7 +17,7 @@ function options(clock: FakeClock, overrides: Partial<RetryOptions> = {}): Retry
 
 const unavailable = new RpcError(status.UNAVAILABLE, 'away');
 
-test('a call that throws at once, as on a closed client, is an RpcError that was never sent', async () => {
+test('converts a synchronous throw to an RpcError marked as never sent', async () => {
   const invoke: UnaryMethod<object, object> = () => {
     throw new Error('Channel has been shut down');
   };
@@ -28,7 +28,7 @@ test('a call that throws at once, as on a closed client, is an RpcError that was
   });
 });
 
-test('an aborted signal cancels the call and is the reason at once', async () => {
+test('cancels the call and rejects with the reason when the signal is aborted', async () => {
   const controller = new AbortController();
   const cancel = vi.fn();
   const invoke: UnaryMethod<object, object> = () => ({ cancel }) as unknown as ClientUnaryCall;
@@ -38,14 +38,14 @@ test('an aborted signal cancels the call and is the reason at once', async () =>
   expect(cancel).toHaveBeenCalledOnce();
 });
 
-test('a signal that was aborted before makes no call', async () => {
+test('makes no call if the signal is already aborted', async () => {
   const invoke = vi.fn<UnaryMethod<object, object>>();
   const signal = AbortSignal.abort(new Error('paused'));
   await expect(callUnary(invoke, {}, { timeoutMs: 1000, signal })).rejects.toThrow('paused');
   expect(invoke).not.toHaveBeenCalled();
 });
 
-test('every call has a deadline and takes the metadata that it is given', async () => {
+test('sets a deadline and passes the metadata', async () => {
   const metadata = new Metadata();
   const invoke: UnaryMethod<string, string> = (request, given, { deadline }, callback) => {
     expect(given).toBe(metadata);
@@ -56,7 +56,7 @@ test('every call has a deadline and takes the metadata that it is given', async 
   expect(await callUnary(invoke, 'echo', { timeoutMs: 5000, metadata })).toBe('echo');
 });
 
-test('a try that failed is repeated after growing pauses', async () => {
+test('retries with exponential backoff', async () => {
   const clock = new FakeClock();
   const at: number[] = [];
   const result = retrying(async (attempt) => {
@@ -69,7 +69,7 @@ test('a try that failed is repeated after growing pauses', async () => {
   expect(at).toEqual([0, 100, 300]);
 });
 
-test('the last error is the one that is told', async () => {
+test('throws the error of the last attempt', async () => {
   const clock = new FakeClock();
   const result = retrying(async (attempt) => {
     throw new RpcError(status.UNAVAILABLE, `try ${attempt}`);
@@ -79,7 +79,7 @@ test('the last error is the one that is told', async () => {
   await failed;
 });
 
-test('the peer is given the time that it asked for', async () => {
+test('waits for the retry delay that the peer requested', async () => {
   const clock = new FakeClock();
   const at: number[] = [];
   const result = retrying(async (attempt) => {
@@ -92,16 +92,16 @@ test('the peer is given the time that it asked for', async () => {
 });
 
 test.each([
-  ['a final code', new RpcError(status.INVALID_ARGUMENT, 'no')],
-  ['exhaustion without a time', new RpcError(status.RESOURCE_EXHAUSTED, 'no')],
-  ['an error that is no RpcError', new TypeError('no')],
-])('%s is not tried again', async (_what, error) => {
+  ['a non-retryable code', new RpcError(status.INVALID_ARGUMENT, 'no')],
+  ['RESOURCE_EXHAUSTED without a retry delay', new RpcError(status.RESOURCE_EXHAUSTED, 'no')],
+  ['an error other than RpcError', new TypeError('no')],
+])('does not retry %s', async (_what, error) => {
   const attempt = vi.fn(() => Promise.reject(error));
   await expect(retrying(attempt, options(new FakeClock()))).rejects.toBe(error);
   expect(attempt).toHaveBeenCalledOnce();
 });
 
-test('an abort ends the pause between tries', async () => {
+test('stops the backoff when the signal is aborted', async () => {
   const clock = new FakeClock();
   const controller = new AbortController();
   const result = retrying(() => Promise.reject(unavailable), options(clock, { signal: controller.signal }));

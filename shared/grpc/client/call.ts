@@ -1,4 +1,4 @@
-// Unary calls as promises: always with a deadline, cancelled by a signal, failing with an RpcError.
+// Promise-based unary calls with a mandatory deadline, cancellation by signal, and optional retries.
 
 import { type CallOptions, type ClientUnaryCall, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { type BackoffOptions, backoffMs } from '../../async/backoff.js';
@@ -6,7 +6,7 @@ import { type Clock, sleep } from '../../async/clock.js';
 import type { Random } from '../../async/random.js';
 import { fromServiceError, RpcError } from '../errors.js';
 
-/** A method of a generated client, bound to it: `client.identify.bind(client)`. */
+/** A bound method of a generated client, such as `client.identify.bind(client)`. */
 export type UnaryMethod<Req, Res> = (
   request: Req,
   metadata: Metadata,
@@ -22,9 +22,9 @@ export interface CallUnaryOptions {
 }
 
 /**
- * Makes one call, once.
+ * Makes a unary call without retries.
  *
- * @throws RpcError with what the peer, or grpc-js, said; the signal's reason as soon as it is aborted
+ * @throws RpcError if the call fails; the signal's reason as soon as the signal is aborted
  */
 export function callUnary<Req, Res>(
   invoke: UnaryMethod<Req, Res>,
@@ -57,18 +57,18 @@ export function callUnary<Req, Res>(
   });
 }
 
-/** grpc-js notes the stack of every call in case that it fails, which is a fortieth of a provisioner's time. */
-function withoutStacks<T>(begin: () => T): T {
+/** grpc-js captures a stack trace for every call, which costs about 2.5% of a provisioner's CPU time. */
+function withoutStacks<T>(start: () => T): T {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
-    return begin();
+    return start();
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
 }
 
-/** A client that was closed throws at once, so do arguments that it cannot take: nothing was sent. */
+/** grpc-js throws synchronously for a closed client or invalid arguments. Nothing was sent in either case. */
 function notStarted(error: unknown): RpcError {
   const message = error instanceof Error ? error.message : String(error);
   return new RpcError(status.CANCELLED, `the call was not started: ${message}`, {
@@ -78,42 +78,42 @@ function notStarted(error: unknown): RpcError {
 }
 
 export interface RetryOptions {
-  /** At least 1; Infinity where only the signal ends it. */
-  readonly tries: number;
+  /** At least 1. Use Infinity to retry until the signal is aborted. */
+  readonly maxAttempts: number;
   readonly backoff: BackoffOptions;
   readonly clock: Clock;
   readonly random: Random;
   readonly signal: AbortSignal;
-  /** Which errors are worth another try; {@link isTransient} where absent. */
+  /** Selects the errors to retry. Defaults to {@link isTransient}. */
   readonly retryable?: (error: RpcError) => boolean;
 }
 
 /**
- * Tries until it works, with backoff between tries, and at least as long as the peer asked for. What is
- * repeated must be safe to repeat.
+ * Retries an idempotent operation with backoff. Waits at least as long as the peer's RetryInfo requests.
  *
- * @param attempt is given its number, from 1
- * @throws the last error; anything that is no RpcError at once; the signal's reason once it is aborted
+ * @param attempt receives the 1-based attempt number
+ * @throws the last RpcError; any other error immediately; the signal's reason once it is aborted
  */
 export async function retrying<T>(
   attempt: (attempt: number) => Promise<T>,
   options: RetryOptions,
 ): Promise<T> {
   const { signal, retryable = isTransient } = options;
-  for (let number = 1; ; number++) {
+  for (let attemptNumber = 1; ; attemptNumber++) {
     signal.throwIfAborted();
     try {
-      return await attempt(number);
+      return await attempt(attemptNumber);
     } catch (error) {
       signal.throwIfAborted();
-      if (!(error instanceof RpcError) || number >= options.tries || !retryable(error)) throw error;
-      const pause = backoffMs(number, options.backoff, options.random);
-      await sleep(options.clock, Math.max(pause, error.retryAfterMs ?? 0), signal);
+      if (!(error instanceof RpcError) || attemptNumber >= options.maxAttempts || !retryable(error))
+        throw error;
+      const delayMs = backoffMs(attemptNumber, options.backoff, options.random);
+      await sleep(options.clock, Math.max(delayMs, error.retryAfterMs ?? 0), signal);
     }
   }
 }
 
-/** True for errors that pass by themselves: the peer is away, or asked to be tried again later. */
+/** Returns whether the peer was unavailable, timed out or requested a retry. */
 function isTransient(error: RpcError): boolean {
   switch (error.code) {
     case status.UNAVAILABLE:

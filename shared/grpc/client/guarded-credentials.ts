@@ -1,7 +1,7 @@
-// Channel credentials that let no peer keep a socket. grpc-js keeps the one of a peer that accepts a connection and
-// then says nothing, even after the channel was closed; these free it. They rest on _createSecureConnector, which
-// grpc-js does not promise to keep: its version is pinned exactly, only direct/ uses it as well, and
-// test/integration/grpc-credentials.test.ts shows that it still does what is said here.
+// Channel credentials that prevent socket leaks. If a peer accepts a connection and stays silent, grpc-js
+// keeps the socket open even after the channel is closed. The fix uses the private _createSecureConnector
+// API, so grpc-js is pinned to an exact version and test/integration/grpc-credentials.test.ts checks the
+// behaviour.
 
 import type { Socket } from 'node:net';
 import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
@@ -11,22 +11,22 @@ import { AddressError, parseHostPort } from '../../net/addresses.js';
 type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 type Target = Parameters<ChannelCredentials['_createSecureConnector']>[0];
 
-/** How long a closed channel has to close its sockets itself: milliseconds. */
+/** How long a closed channel may take to close its own sockets. */
 const graceMs = 250;
 
-/** Sockets of one channel that are destroyed when it is closed, whatever their peers are waiting for. */
+/** Tracks a channel's sockets and destroys any that remain after the channel is closed. */
 export class SocketGuard {
   readonly #clock: Clock;
   readonly #sockets = new Set<Socket>();
   #released = false;
-  #end = () => {};
+  #cancelGraceTimer = () => {};
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** @throws where the channel is closed already */
-  hold(socket: Socket): void {
+  /** @throws Error if the channel is already closed */
+  track(socket: Socket): void {
     if (this.#released) {
       socket.destroy();
       throw new Error('the channel was closed');
@@ -34,7 +34,7 @@ export class SocketGuard {
     this.#sockets.add(socket);
     socket.once('close', () => {
       this.#sockets.delete(socket);
-      if (this.#sockets.size === 0) this.#end();
+      if (this.#sockets.size === 0) this.#cancelGraceTimer();
     });
   }
 
@@ -44,33 +44,31 @@ export class SocketGuard {
     const timer = this.#clock.setTimer(graceMs, () => {
       for (const socket of this.#sockets) socket.destroy();
     });
-    this.#end = () => timer.cancel();
+    this.#cancelGraceTimer = () => timer.cancel();
   }
 }
 
-/** A connection that is being made: TCP is up. */
-export interface Connecting {
+/** An established TCP connection that is not yet secured. */
+export interface PendingConnection {
   readonly socket: Socket;
-  /** The host of the channel's target as it was dialled, IPv6 without brackets; empty where it has none. */
+  /** The host of the channel's target, with IPv6 unbracketed. Empty if the target has no host. */
   readonly host: string;
-  /** For sockets beyond the one that is there. */
+  /** Register any additional sockets with this guard. */
   readonly guard: SocketGuard;
 }
 
 /**
- * Makes a connection ready for calls.
- *
- * @returns a promise of the socket that calls go over. Where it rejects, the call fails with UNAVAILABLE, and its
- *   details contain the error's message; `connecting.socket` is then destroyed
+ * Secures a connection and returns the socket to use for calls. If it rejects, the socket is destroyed and
+ * the call fails with UNAVAILABLE and the error's message.
  */
-export type Secure = (connecting: Connecting) => Promise<Socket>;
+export type SecureConnection = (connection: PendingConnection) => Promise<Socket>;
 
 export class GuardedCredentials extends ChannelCredentials {
   readonly #clock: Clock;
-  readonly #secure: Secure | undefined;
+  readonly #secure: SecureConnection | undefined;
 
-  /** @param secure undefined for plain text */
-  constructor(clock: Clock, secure?: Secure) {
+  /** @param secure undefined for plaintext */
+  constructor(clock: Clock, secure?: SecureConnection) {
     super();
     this.#clock = clock;
     this.#secure = secure;
@@ -93,7 +91,7 @@ export class GuardedCredentials extends ChannelCredentials {
     const host = hostOf(target);
     return {
       connect: async (socket) => {
-        guard.hold(socket);
+        guard.track(socket);
         if (this.#secure === undefined) return { socket, secure: false };
         return { socket: await this.#secure({ socket, host, guard }), secure: true };
       },

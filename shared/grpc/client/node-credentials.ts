@@ -1,16 +1,16 @@
-// Channel credentials for nodes, which have no certificate of the site: a node is known by the hash of the
-// certificate that it made at its boot (design, section 8, "First contact").
+// Channel credentials for calls to nodes. Nodes have no site certificate, so they are authenticated by the
+// hash of their self-signed boot certificate.
 
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { type Clock, systemClock } from '../../async/clock.js';
-import { minVersion, shakeHands, takePeerCertificate } from '../../tls/handshake.js';
+import { clientHandshake, minVersion, takePeerCertificate } from '../../tls/handshake.js';
 import { certificateSha256 } from '../../trust/report-envelope.js';
 import { GuardedCredentials } from './guarded-credentials.js';
 
 /**
- * Credentials without TLS for channels to nodes. One object serves any number of channels. Closing such a
- * channel ends calls that are still in flight a quarter of a second later.
+ * Returns plaintext credentials that any number of channels can share. Closing a channel ends its in-flight
+ * calls after 250 ms.
  */
 export function insecureNodeCredentials(clock: Clock = systemClock): ChannelCredentials {
   return new GuardedCredentials(clock);
@@ -18,7 +18,7 @@ export function insecureNodeCredentials(clock: Clock = systemClock): ChannelCred
 
 export interface PinnedOptions {
   readonly clock?: Clock;
-  /** How long a handshake may take: milliseconds. Default 5000. */
+  /** The handshake timeout. Default 5000. */
   readonly handshakeMs?: number;
   /** The certificate to present if the node asks for one. Read for each connection, so reloads apply. */
   readonly clientCertificate?: ClientCertificateSource | undefined;
@@ -35,55 +35,59 @@ interface ClientCertificate {
   readonly keyPem: string;
 }
 
-/** Words of a failed connection to a peer that showed another certificate than the pinned one. */
+/** Appears in the error message if the peer's certificate does not match the pin. */
 export const pinMismatch = 'another certificate than the pinned one';
 
 /**
- * Credentials with TLS for channels to one node: its boot certificate, known by hash, is accepted and no other
- * one, whatever name, issuer and dates it has. A call to a peer with another one fails with UNAVAILABLE, never
- * connected, and its details contain {@link pinMismatch}.
+ * Returns TLS credentials that accept only the pinned certificate, regardless of its name, issuer and dates.
+ * On a mismatch, calls fail with UNAVAILABLE before they are sent, and the message contains
+ * {@link pinMismatch}.
  *
- * @param pinned SHA-256 of its DER, lower case hex
+ * @param pinned SHA-256 of the certificate's DER, in lower-case hex
  */
 export function pinnedNodeCredentials(pinned: string, options: PinnedOptions = {}): ChannelCredentials {
-  return judgingByHash((hash) => checkPin(hash, pinned), options);
+  return hashVerifyingCredentials((hash) => checkPin(hash, pinned), options);
 }
 
 /**
- * Credentials with TLS for the first contact with a node of which only the address is known: the first certificate
- * is accepted, whichever it is, and then no other. They are for one channel.
+ * Returns trust-on-first-use TLS credentials for one channel to a node whose certificate is unknown. The
+ * first certificate is accepted and then pinned.
  *
- * @param learn is given the SHA-256 of the certificate's DER, lower case hex, before the first call is sent
+ * @param onFirstCertificate receives the certificate's SHA-256 in lower-case hex, before the first call is
+ *   sent
  */
 export function learningNodeCredentials(
-  learn: (hash: string) => void,
+  onFirstCertificate: (hash: string) => void,
   options: PinnedOptions = {},
 ): ChannelCredentials {
   let learned: string | undefined;
-  return judgingByHash((hash) => {
+  return hashVerifyingCredentials((hash) => {
     if (learned !== undefined) checkPin(hash, learned);
-    else learn(hash);
+    else onFirstCertificate(hash);
     learned = hash;
   }, options);
 }
 
 function checkPin(hash: string, pinned: string): void {
-  if (hash !== pinned) throw new Error(`${pinMismatch}: it has ${hash}, and ${pinned} is pinned`);
+  if (hash !== pinned) throw new Error(`${pinMismatch}: expected ${pinned}, got ${hash}`);
 }
 
 const defaultHandshakeMs = 5000;
 
-function judgingByHash(judge: (hash: string) => void, options: PinnedOptions): ChannelCredentials {
+function hashVerifyingCredentials(
+  verify: (hash: string) => void,
+  options: PinnedOptions,
+): ChannelCredentials {
   const { clock = systemClock, handshakeMs = defaultHandshakeMs, clientCertificate } = options;
   return new GuardedCredentials(clock, ({ socket }) =>
-    shakeHands(socket, {
+    clientHandshake(socket, {
       clock,
-      limitMs: handshakeMs,
-      // That an unknown issuer is no reason to refuse is the point here: the hash is compared instead. No server
-      // name is sent: nodes are dialled by IP.
+      timeoutMs: handshakeMs,
+      // The hash check replaces issuer verification. No SNI is sent, because nodes are dialled by IP address.
       tls: { secureContext: secureContextFor(clientCertificate?.current), rejectUnauthorized: false },
-      // grpc-js asks for it only where it was verified by an issuer, which here it never is.
-      judge: (secured) => judge(certificateSha256(takePeerCertificate(secured))),
+      // Taking the certificate is safe: grpc-js reads it only if an issuer verified it, which never happens
+      // here.
+      verify: (secured) => verify(certificateSha256(takePeerCertificate(secured))),
     }),
   );
 }

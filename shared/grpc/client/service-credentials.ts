@@ -1,5 +1,4 @@
-// Credentials of clients of services: TLS 1.3, with the service verified before anything is sent (design,
-// section 8, "Transport" and "First contact").
+// Channel credentials for calls to services. They use TLS 1.3 and verify the service before sending anything.
 
 import { X509Certificate } from 'node:crypto';
 import { connect, isIP, type Socket } from 'node:net';
@@ -7,45 +6,46 @@ import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tl
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { type Clock, systemClock } from '../../async/clock.js';
 import { readCertificate } from '../../tls/certificate-facts.js';
-import { minVersion, peerCertificate, presentedChain, shakeHands } from '../../tls/handshake.js';
+import { clientHandshake, minVersion, peerCertificate, presentedChain } from '../../tls/handshake.js';
 import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.js';
 import { certificateSha256 } from '../../trust/report-envelope.js';
-import { type Connecting, GuardedCredentials, type SocketGuard } from './guarded-credentials.js';
+import { GuardedCredentials, type PendingConnection, type SocketGuard } from './guarded-credentials.js';
 
-/** How long a handshake may take: milliseconds. */
-const handshakeMs = 10_000;
+const handshakeTimeoutMs = 10_000;
 
 /**
- * For clients with a certificate of the site: the service's must be of its CA, and have the URI SAN
- * `slipway:role:ROLE` or the name that is dialled. Each new connection is made with the files as they are then.
+ * Returns mutual TLS credentials. The service's certificate must chain to the site's CA and contain either
+ * the URI SAN `slipway:role:ROLE` or the dialled name. Each new connection uses the current TLS files.
  *
- * @param service the role of the service that is dialled
+ * @param service the role of the service being dialled
  */
 export function serviceCredentials(
   files: TlsFiles,
   service: 'discovery' | 'provisioner',
   clock: Clock = systemClock,
 ): ChannelCredentials {
-  const contextOf = newest(({ certificatePem, keyPem, caPem }: TlsMaterial) =>
-    createSecureContext({ minVersion, cert: certificatePem, key: keyPem, ...trusting(caPem) }),
+  const contextOf = memoizeLast(({ certificatePem, keyPem, caPem }: TlsMaterial) =>
+    createSecureContext({ minVersion, cert: certificatePem, key: keyPem, ...trustOptions(caPem) }),
   );
   const hasRole = roleCheck(service);
-  return new GuardedCredentials(clock, (connecting) =>
-    verified(connecting, connecting.socket, contextOf(files.current), clock, (der) => {
-      if (!hasRole(der) && !hasName(der, connecting.host)) {
+  return new GuardedCredentials(clock, (connection) =>
+    verifiedHandshake(connection, connection.socket, contextOf(files.current), clock, (der) => {
+      if (!hasRole(der) && !hasName(der, connection.host)) {
         throw new Error(
-          `the peer's certificate has neither the URI ${roleUri(service)} nor the name ${connecting.host}`,
+          `the peer's certificate has neither the URI ${roleUri(service)} nor the name ${connection.host}`,
         );
       }
     }),
   );
 }
 
-/** How a node knows the CA of the discovery that it reports to. */
+/** The trust anchor with which a node verifies discovery. */
 export type RegistryAnchor =
   /** PEM, from a file on the node. */
   | { readonly kind: 'CA'; readonly caPem: string }
-  /** Hex SHA-256 of a certificate (DER), from its token: discovery presents that certificate. */
+  /**
+   * The hex SHA-256 of a CA certificate (DER), from the node's token. Discovery presents that certificate.
+   */
   | {
       readonly kind: 'HASH';
       readonly caSha256: string;
@@ -54,31 +54,33 @@ export type RegistryAnchor =
     };
 
 /**
- * For nodes that report: no client certificate; discovery's must lead to the anchor, and to no other, and have the
- * URI SAN `slipway:role:discovery`. Nothing is sent before that.
+ * Returns credentials for node reports, without a client certificate. Discovery's certificate must chain to
+ * the anchor and contain the URI SAN `slipway:role:discovery`.
  *
- * @throws Error where the anchor's PEM holds no certificate
+ * @throws Error if the anchor's PEM contains no certificate
  */
 export function registryCredentials(anchor: RegistryAnchor, clock: Clock = systemClock): ChannelCredentials {
-  const contextOf = newest((caPem: string) => createSecureContext({ minVersion, ...trusting(caPem) }));
+  const contextOf = memoizeLast((caPem: string) =>
+    createSecureContext({ minVersion, ...trustOptions(caPem) }),
+  );
   let caPem: string | undefined;
   if (anchor.kind === 'CA') {
     caPem = anchor.caPem;
-    // OpenSSL takes a text without a certificate for an empty list.
+    // Parse it here, because OpenSSL accepts text without a certificate as an empty CA list.
     new X509Certificate(caPem);
     contextOf(caPem);
   }
   const hasRole = roleCheck('discovery');
-  return new GuardedCredentials(clock, async (connecting) => {
-    let { socket } = connecting;
+  return new GuardedCredentials(clock, async (connection) => {
+    let { socket } = connection;
     if (caPem === undefined && anchor.kind === 'HASH') {
       const { remoteAddress: host, remotePort: port } = socket;
-      caPem = await learnAuthority(socket, anchor.caSha256.toLowerCase(), clock);
+      caPem = await fetchPinnedCa(socket, anchor.caSha256.toLowerCase(), clock);
       anchor.onLearned?.(caPem);
-      // That connection was for looking: another one is verified from its first byte.
-      socket = await dial(host, port, connecting.guard);
+      // The first connection was unverified and only fetched the CA, so open a new one.
+      socket = await dial(host, port, connection.guard);
     }
-    return verified(connecting, socket, contextOf(caPem ?? ''), clock, (der) => {
+    return verifiedHandshake(connection, socket, contextOf(caPem ?? ''), clock, (der) => {
       if (!hasRole(der)) {
         throw new Error(`the peer's certificate lacks the URI ${roleUri('discovery')}`);
       }
@@ -86,61 +88,61 @@ export function registryCredentials(anchor: RegistryAnchor, clock: Clock = syste
   });
 }
 
-/** A CA that is trusted need not be a root. The system's own count for nothing: they are not the site's. */
-function trusting(caPem: string) {
+/** Trusts only the given CAs, which may be intermediates. The system's CAs are not used. */
+function trustOptions(caPem: string) {
   return { ca: caPem, allowPartialTrustChain: true };
 }
 
-/** Makes of a value what is made of the same value once. */
-function newest<T, Made>(make: (from: T) => Made): (from: T) => Made {
-  let last: { readonly from: T; readonly made: Made } | undefined;
-  return (from) => {
-    if (last?.from !== from) last = { from, made: make(from) };
-    return last.made;
+/** Caches the result for the most recent input. */
+function memoizeLast<T, Result>(compute: (input: T) => Result): (input: T) => Result {
+  let last: { readonly input: T; readonly result: Result } | undefined;
+  return (input) => {
+    if (last?.input !== input) last = { input, result: compute(input) };
+    return last.result;
   };
 }
 
-function verified(
-  { host }: Connecting,
+function verifiedHandshake(
+  { host }: PendingConnection,
   socket: Socket,
   secureContext: SecureContext,
   clock: Clock,
-  judge: (der: Buffer) => void,
+  verify: (der: Buffer) => void,
 ): Promise<TLSSocket> {
-  return shakeHands(socket, {
+  return clientHandshake(socket, {
     clock,
-    limitMs: handshakeMs,
+    timeoutMs: handshakeTimeoutMs,
     tls: {
       secureContext,
       ...(host !== '' && isIP(host) === 0 && { servername: host }),
-      // Written, for an environment variable (NODE_TLS_REJECT_UNAUTHORIZED) may have changed the default.
+      // Set explicitly, because NODE_TLS_REJECT_UNAUTHORIZED can change the default.
       rejectUnauthorized: true,
-      // Node would ask for a name of the host alone; whose certificate it is, is judged below.
+      // Node.js would accept only the host name. `verify` checks the identity instead.
       checkServerIdentity: () => undefined,
     },
-    judge: (secured) => {
+    verify: (secured) => {
       if (!secured.authorized) throw new Error('the peer is not verified');
-      judge(peerCertificate(secured));
+      verify(peerCertificate(secured));
     },
   });
 }
 
-/** @returns PEM of the presented CA certificate that has the hash */
-async function learnAuthority(socket: Socket, caSha256: string, clock: Clock): Promise<string> {
+/** Returns the PEM of the CA certificate in the peer's chain that matches the hash. */
+async function fetchPinnedCa(socket: Socket, caSha256: string, clock: Clock): Promise<string> {
   let found: X509Certificate | undefined;
-  const secured = await shakeHands(socket, {
+  const secured = await clientHandshake(socket, {
     clock,
-    limitMs: handshakeMs,
+    timeoutMs: handshakeTimeoutMs,
     tls: { secureContext: createSecureContext({ minVersion, ca: [] }), rejectUnauthorized: false },
-    judge: (peer) => {
+    verify: (peer) => {
       const der = presentedChain(peer).find((each) => certificateSha256(each) === caSha256);
       if (der === undefined) throw new Error(`the peer presents no certificate with the hash ${caSha256}`);
       found = new X509Certificate(der);
-      if (!found.ca) throw new Error(`the certificate with the hash ${caSha256} is no CA certificate`);
+      if (!found.ca) throw new Error(`the certificate with the hash ${caSha256} is not a CA certificate`);
     },
   });
   secured.destroy();
-  if (found === undefined) throw new Error('the peer was not looked at');
+  if (found === undefined) throw new Error('the handshake completed without a certificate check');
   return found.toString();
 }
 
@@ -148,7 +150,7 @@ function dial(host: string | undefined, port: number | undefined, guard: SocketG
   return new Promise((resolve, reject) => {
     if (host === undefined || port === undefined) throw new Error('the connection was closed');
     const socket = connect({ host, port, noDelay: true });
-    guard.hold(socket);
+    guard.track(socket);
     socket.once('error', reject);
     socket.once('close', () => reject(new Error('the connection was closed')));
     socket.once('connect', () => {
@@ -162,9 +164,12 @@ function roleUri(service: string): string {
   return `slipway:role:${service}`;
 }
 
-/** Reading a certificate costs more than all else of a connection, and the same one comes again and again. */
+/**
+ * Caches the last result, because parsing dominates the cost of a connection and the certificate rarely
+ * changes.
+ */
 function roleCheck(service: string): (der: Buffer) => boolean {
-  const read = newest((hex: string) =>
+  const read = memoizeLast((hex: string) =>
     readCertificate(Buffer.from(hex, 'hex')).names.some(
       ({ kind, value }) => kind === 'URI' && value === roleUri(service),
     ),

@@ -19,147 +19,147 @@ class FakeConnection extends EventEmitter {
   }
 }
 
-function setUp(atOnce = 2, most = atOnce) {
+function setUp(min = 2, max = min) {
   const clock = new FakeClock();
-  const inside: FakeConnection[] = [];
-  const counts = { turnedAway: 0 };
-  const gate = new AcceptQueue<FakeConnection>(
+  const admitted: FakeConnection[] = [];
+  const counts = { shed: 0 };
+  const queue = new AcceptQueue<FakeConnection>(
     {
       clock,
-      concurrency: { min: atOnce, max: most },
+      concurrency: { min, max },
       sourceOf: ({ source }) => source,
       onShed: () => {
-        counts.turnedAway++;
+        counts.shed++;
       },
     },
-    (connection) => inside.push(connection),
+    (connection) => admitted.push(connection),
   );
   const enter = (source = 'a') => {
     const connection = new FakeConnection(source);
-    gate.enter(connection);
+    queue.enter(connection);
     return connection;
   };
-  return { clock, gate, inside, counts, enter };
+  return { clock, queue, admitted, counts, enter };
 }
 
-test('connections are let in at once while few are there, and in their order as others are done', () => {
-  const { inside, enter } = setUp(2);
+test('admits connections up to the limit, then in order as others close', () => {
+  const { admitted, enter } = setUp(2);
   const [first, second, third, fourth] = [enter(), enter(), enter(), enter()];
-  expect(inside).toEqual([first, second]);
+  expect(admitted).toEqual([first, second]);
   second.destroy();
-  expect(inside).toEqual([first, second, third]);
+  expect(admitted).toEqual([first, second, third]);
   first.destroy();
-  expect(inside).toEqual([first, second, third, fourth]);
+  expect(admitted).toEqual([first, second, third, fourth]);
 });
 
-test('a connection that stays open keeps the others waiting for a second', async () => {
-  const { clock, inside, enter } = setUp(1);
-  const [stays, next] = [enter(), enter()];
+test('frees the slot of a long-lived connection after one second', async () => {
+  const { clock, admitted, enter } = setUp(1);
+  const [longLived, next] = [enter(), enter()];
   await clock.advance(900);
-  expect(inside).toEqual([stays]);
+  expect(admitted).toEqual([longLived]);
   await clock.advance(100);
-  expect(inside).toEqual([stays, next]);
-  expect(stays.closed).toBe(false);
+  expect(admitted).toEqual([longLived, next]);
+  expect(longLived.closed).toBe(false);
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('a connection that this process has not come to serve is not taken for one that stays', () => {
+test('does not count event-loop lag towards the slot timeout', () => {
   let now = 0;
-  const looks: (() => void)[] = [];
+  const sweeps: (() => void)[] = [];
   const clock: Clock = {
     now: () => now,
     monotonic: () => now,
-    setTimer: (_ms, look) => {
-      looks.push(look);
+    setTimer: (_ms, sweep) => {
+      sweeps.push(sweep);
       return { cancel: () => {} };
     },
   };
-  const inside: FakeConnection[] = [];
+  const admitted: FakeConnection[] = [];
   const options = { clock, concurrency: { min: 1, max: 1 }, sourceOf: () => '', onShed: () => {} };
-  const gate = new AcceptQueue<FakeConnection>(options, (connection) => inside.push(connection));
+  const queue = new AcceptQueue<FakeConnection>(options, (connection) => admitted.push(connection));
   const [slow, next] = [new FakeConnection('a'), new FakeConnection('a')];
-  for (const connection of [slow, next]) gate.enter(connection);
-  for (let look = 0; look < 3; look++) {
+  for (const connection of [slow, next]) queue.enter(connection);
+  for (let sweep = 0; sweep < 3; sweep++) {
     now += 600;
-    looks.shift()?.();
+    sweeps.shift()?.();
   }
-  expect(inside).toEqual([slow]);
+  expect(admitted).toEqual([slow]);
   slow.destroy();
-  expect(inside).toEqual([slow, next]);
+  expect(admitted).toEqual([slow, next]);
 });
 
-test('what has waited for two seconds is closed, and counted', async () => {
-  const { clock, inside, counts, enter } = setUp(1);
+test('sheds and counts connections that have waited two seconds', async () => {
+  const { clock, admitted, counts, enter } = setUp(1);
   const all = Array.from({ length: 10 }, () => enter());
   await clock.advance(2200);
-  expect(inside).toEqual(all.slice(0, 3));
+  expect(admitted).toEqual(all.slice(0, 3));
   expect(all.slice(3).every(({ closed }) => closed)).toBe(true);
-  expect(counts.turnedAway).toBe(7);
+  expect(counts.shed).toBe(7);
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('sources take turns, so that one with many connections does not keep the others out', () => {
-  const { inside, enter } = setUp(1);
+test('serves sources round-robin', () => {
+  const { admitted, enter } = setUp(1);
   for (let index = 0; index < 100; index++) enter('many');
   enter('b');
   enter('c');
-  for (let turn = 0; turn < 5; turn++) inside.at(-1)?.destroy();
-  expect(inside.map(({ source }) => source)).toEqual(['many', 'many', 'b', 'c', 'many', 'many']);
+  for (let turn = 0; turn < 5; turn++) admitted.at(-1)?.destroy();
+  expect(admitted.map(({ source }) => source)).toEqual(['many', 'many', 'b', 'c', 'many', 'many']);
 });
 
-test('where too many wait, the source with the most loses its oldest', () => {
-  const { inside, counts, enter } = setUp(1);
+test('sheds the oldest connection of the busiest source when the queue is full', () => {
+  const { admitted, counts, enter } = setUp(1);
   const [, oldest] = Array.from({ length: 4096 }, () => enter('many'));
   const other = enter('b');
-  expect(counts.turnedAway).toBe(0);
+  expect(counts.shed).toBe(0);
   enter('c');
-  expect(counts.turnedAway).toBe(1);
+  expect(counts.shed).toBe(1);
   expect(oldest?.closed).toBe(true);
   expect(other.closed).toBe(false);
-  for (let turn = 0; turn < 2; turn++) inside.at(-1)?.destroy();
-  expect(inside.at(-1)).toBe(other);
+  for (let turn = 0; turn < 2; turn++) admitted.at(-1)?.destroy();
+  expect(admitted.at(-1)).toBe(other);
 });
 
-test('closing the gate closes what waits, and leaves what is inside', async () => {
-  const { clock, gate, inside, enter } = setUp(1);
+test('close() destroys waiting connections and keeps admitted ones', async () => {
+  const { clock, queue, admitted, enter } = setUp(1);
   const [first, second] = [enter(), enter()];
-  gate.close();
+  queue.close();
   expect([first.closed, second.closed]).toEqual([false, true]);
   expect(clock.pendingTimers).toBe(0);
   first.destroy();
-  expect(inside).toEqual([first]);
+  expect(admitted).toEqual([first]);
 });
 
-test('more are let in at once while some wait, and fewer once this process is behind', () => {
+test('raises the limit while connections wait, and lowers it when the event loop lags', () => {
   let now = 0;
-  const looks: (() => void)[] = [];
+  const sweeps: (() => void)[] = [];
   const clock: Clock = {
     now: () => now,
     monotonic: () => now,
-    setTimer: (_ms, look) => {
-      looks.push(look);
+    setTimer: (_ms, sweep) => {
+      sweeps.push(sweep);
       return { cancel: () => {} };
     },
   };
-  const inside = new Set<FakeConnection>();
+  const admitted = new Set<FakeConnection>();
   const options = { clock, concurrency: { min: 4, max: 16 }, sourceOf: () => '', onShed: () => {} };
-  const gate = new AcceptQueue<FakeConnection>(options, (connection) => {
-    inside.add(connection);
-    connection.once('close', () => inside.delete(connection));
+  const queue = new AcceptQueue<FakeConnection>(options, (connection) => {
+    admitted.add(connection);
+    connection.once('close', () => admitted.delete(connection));
   });
-  const lookAfter = (ms: number) => {
+  const sweepAfter = (ms: number) => {
     now += ms;
-    looks.shift()?.();
-    return inside.size;
+    sweeps.shift()?.();
+    return admitted.size;
   };
-  for (let index = 0; index < 100; index++) gate.enter(new FakeConnection('a'));
-  expect(inside.size).toBe(4);
-  expect([100, 100, 100, 100, 100, 100, 100].map(lookAfter)).toEqual([5, 7, 9, 12, 15, 16, 16]);
-  // Those that are inside stay there, and none comes after them before there are as few.
-  expect(lookAfter(300)).toBe(16);
-  for (const connection of [...inside].slice(0, 8)) connection.destroy();
-  expect(inside.size).toBe(11);
-  expect([300, 300].map(lookAfter)).toEqual([11, 11]);
-  for (const connection of [...inside]) connection.destroy();
-  expect(inside.size).toBe(4);
+  for (let index = 0; index < 100; index++) queue.enter(new FakeConnection('a'));
+  expect(admitted.size).toBe(4);
+  expect([100, 100, 100, 100, 100, 100, 100].map(sweepAfter)).toEqual([5, 7, 9, 12, 15, 16, 16]);
+  // A lower limit closes no admitted connections. It only delays new admissions.
+  expect(sweepAfter(300)).toBe(16);
+  for (const connection of [...admitted].slice(0, 8)) connection.destroy();
+  expect(admitted.size).toBe(11);
+  expect([300, 300].map(sweepAfter)).toEqual([11, 11]);
+  for (const connection of [...admitted]) connection.destroy();
+  expect(admitted.size).toBe(4);
 });

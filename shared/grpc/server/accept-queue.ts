@@ -1,11 +1,10 @@
-// Lets connections in only as fast as they are served. A session costs far more than a socket: when thousands
-// of nodes come at once, each waits here until some of those before it are done, and one that has waited so long
-// that its caller is about to give up is closed, which costs next to nothing. Without that a busy server serves
-// callers that are gone, and nobody else. Sources take turns, so that none keeps the others out.
+// Admission control for new connections. Limits how many are served concurrently, serves sources round-robin,
+// and sheds connections that have waited too long. A queued socket costs far less than a session. Without
+// shedding, an overloaded server would spend all its time on callers that have already timed out.
 
 import type { Clock, Timer } from '../../async/clock.js';
 
-/** What waits at a gate: a socket. */
+/** The part of a socket that the queue uses. */
 export interface Connection {
   once(event: 'close', listener: () => void): unknown;
   destroy(): unknown;
@@ -14,166 +13,168 @@ export interface Connection {
 export interface AcceptQueueOptions<T> {
   readonly clock: Clock;
   /**
-   * Connections that are let in and not done: closed, or open for a second. As few as this process is behind with, and as
-   * many as it takes for nobody to wait.
+   * Bounds for the adaptive concurrency limit. An admitted connection holds a slot until it closes or has
+   * been open for a second. The limit falls when the event loop lags, and otherwise rises while connections
+   * wait.
    */
   readonly concurrency: { readonly min: number; readonly max: number };
-  /** Whom a connection is counted to. */
+  /** Returns the key by which connections are grouped for round-robin. */
   readonly sourceOf: (connection: T) => string;
-  /** Told of each connection that was closed at the gate. */
+  /** Called for each connection that is shed. */
   readonly onShed: () => void;
 }
 
 /**
- * After so long a connection is one that stays, and keeps nobody waiting: milliseconds in which this process came to
- * serve it. One that is not done because this process is behind is no reason to take on more.
+ * A connection gives up its slot after this much service time. Event-loop lag does not count, because an
+ * overloaded process must not admit more connections.
  */
-const doneAfterMs = 1000;
+const slotTimeoutMs = 1000;
 
-/** The longest wait: callers give up after a few seconds. Milliseconds. */
-const longestWaitMs = 2000;
+/** Callers time out after a few seconds, so there is no point in queueing for longer. */
+const maxWaitMs = 2000;
 
-/** Connections that wait at once. */
-const mostWaiting = 4096;
+const maxWaiting = 4096;
 
-/** How often those that wait are looked through: milliseconds. */
-const everyMs = 100;
+const sweepIntervalMs = 100;
 
-/** A look that comes later than this shows that this process is behind: milliseconds. */
-const behindMs = 50;
+/** A sweep that is delayed by more than this indicates overload. */
+const maxSweepLagMs = 50;
 
-/** What the number of those inside is multiplied by where this process is behind, and where it is not. */
-const fewer = 0.7;
-const more = 1.25;
+/** Multipliers for the concurrency limit, applied at each sweep. */
+const decreaseFactor = 0.7;
+const increaseFactor = 1.25;
 
-interface Place<T> {
+interface Waiter<T> {
   readonly connection: T;
-  /** Monotonic. */
+  /** Monotonic milliseconds. */
   readonly since: number;
 }
 
 export class AcceptQueue<T extends Connection> {
   readonly #options: AcceptQueueOptions<T>;
-  readonly #letIn: (connection: T) => void;
-  /** When each of those that are not done was let in, by `#time`, oldest first. */
-  readonly #inside = new Map<T, number>();
-  /** Those of one source each, oldest first; the source whose turn it is comes first. */
-  readonly #lines = new Map<string, Place<T>[]>();
+  readonly #admit: (connection: T) => void;
+  /** Connections that hold a slot, with their admission time on `#serviceTime`, oldest first. */
+  readonly #active = new Map<T, number>();
+  /** One FIFO queue per source. The map's order is the round-robin order. */
+  readonly #queues = new Map<string, Waiter<T>[]>();
   #waiting = 0;
-  #atOnce: number;
+  #limit: number;
   #timer: Timer | undefined;
-  /** Goes on with each look at those that wait, by no more than there is between looks. */
-  #time = 0;
-  #lookedAt: number;
+  /** Elapsed milliseconds, excluding event-loop lag: it advances by at most one interval per sweep. */
+  #serviceTime = 0;
+  #lastTickAt: number;
 
-  constructor(options: AcceptQueueOptions<T>, letIn: (connection: T) => void) {
+  constructor(options: AcceptQueueOptions<T>, admit: (connection: T) => void) {
     this.#options = options;
-    this.#letIn = letIn;
-    this.#atOnce = options.concurrency.min;
-    this.#lookedAt = options.clock.monotonic();
+    this.#admit = admit;
+    this.#limit = options.concurrency.min;
+    this.#lastTickAt = options.clock.monotonic();
   }
 
-  /** Lets the connection in when its turn comes, or closes it. */
+  /** Queues a connection, which is later either admitted or shed. */
   enter(connection: T): void {
     const { clock, sourceOf } = this.#options;
     const source = sourceOf(connection);
-    const place = { connection, since: clock.monotonic() };
-    const line = this.#lines.get(source);
-    if (line === undefined) this.#lines.set(source, [place]);
-    else line.push(place);
+    const waiter = { connection, since: clock.monotonic() };
+    const queue = this.#queues.get(source);
+    if (queue === undefined) this.#queues.set(source, [waiter]);
+    else queue.push(waiter);
     this.#waiting++;
-    if (this.#waiting > mostWaiting) this.#turnAwayFirstOf(this.#longestLine());
-    this.#proceed();
+    if (this.#waiting > maxWaiting) this.#shedOldest(this.#busiestSource());
+    this.#admitWaiting();
   }
 
-  /** Closes what waits. */
+  /** Closes all waiting connections. */
   close(): void {
-    for (const { connection } of [...this.#lines.values()].flat()) connection.destroy();
-    this.#lines.clear();
+    for (const { connection } of [...this.#queues.values()].flat()) connection.destroy();
+    this.#queues.clear();
     this.#waiting = 0;
     this.#timer?.cancel();
     this.#timer = undefined;
   }
 
-  #proceed(): void {
+  #admitWaiting(): void {
     const { clock } = this.#options;
-    // While nobody waits, nothing is behind.
-    if (this.#timer === undefined) this.#passTime(Number.POSITIVE_INFINITY);
-    for (const [connection, since] of this.#inside) {
-      if (this.#time - since < doneAfterMs) break;
-      this.#inside.delete(connection);
+    // An empty queue means no overload, so all elapsed time counts.
+    if (this.#timer === undefined) this.#advanceServiceTime(Number.POSITIVE_INFINITY);
+    for (const [connection, since] of this.#active) {
+      if (this.#serviceTime - since < slotTimeoutMs) break;
+      this.#active.delete(connection);
     }
-    while (this.#waiting > 0 && this.#inside.size < this.#atOnce) this.#takeNext();
-    if (this.#waiting > 0) this.#timer ??= clock.setTimer(everyMs, () => this.#lookThrough());
+    while (this.#waiting > 0 && this.#active.size < this.#limit) this.#admitNext();
+    if (this.#waiting > 0) this.#timer ??= clock.setTimer(sweepIntervalMs, () => this.#sweep());
   }
 
-  #passTime(longestMs: number): void {
+  #advanceServiceTime(maxMs: number): void {
     const now = this.#options.clock.monotonic();
-    this.#time += Math.min(now - this.#lookedAt, longestMs);
-    this.#lookedAt = now;
+    this.#serviceTime += Math.min(now - this.#lastTickAt, maxMs);
+    this.#lastTickAt = now;
   }
 
-  #takeNext(): void {
-    const [source] = this.#lines.keys();
-    const connection = source === undefined ? undefined : this.#firstOf(source);
+  #admitNext(): void {
+    const [source] = this.#queues.keys();
+    const connection = source === undefined ? undefined : this.#dequeue(source);
     if (source === undefined || connection === undefined) return;
-    this.#toTheEnd(source);
-    this.#inside.set(connection, this.#time);
+    this.#moveToBack(source);
+    this.#active.set(connection, this.#serviceTime);
     connection.once('close', () => {
-      if (this.#inside.delete(connection)) this.#proceed();
+      if (this.#active.delete(connection)) this.#admitWaiting();
     });
-    this.#letIn(connection);
+    this.#admit(connection);
   }
 
-  /** Closes those that have waited too long. */
-  #lookThrough(): void {
-    this.#adapt(this.#options.clock.monotonic() - this.#lookedAt - everyMs);
-    this.#passTime(everyMs);
+  /** Adjusts the limit and sheds connections that have waited too long. */
+  #sweep(): void {
+    this.#adjustLimit(this.#options.clock.monotonic() - this.#lastTickAt - sweepIntervalMs);
+    this.#advanceServiceTime(sweepIntervalMs);
     this.#timer = undefined;
-    const tooOld = this.#options.clock.monotonic() - longestWaitMs;
-    for (const [source, line] of this.#lines) {
-      while (line[0] !== undefined && line[0].since < tooOld) this.#turnAwayFirstOf(source);
+    const cutoff = this.#options.clock.monotonic() - maxWaitMs;
+    for (const [source, queue] of this.#queues) {
+      while (queue[0] !== undefined && queue[0].since < cutoff) this.#shedOldest(source);
     }
-    this.#proceed();
+    this.#admitWaiting();
   }
 
-  /** While some wait: lets in fewer at once where looks come late, else more. */
-  #adapt(lateMs: number): void {
-    const { min: fewest, max: most } = this.#options.concurrency;
-    const wanted = lateMs > behindMs ? Math.floor(this.#atOnce * fewer) : Math.ceil(this.#atOnce * more);
-    this.#atOnce = Math.min(Math.max(wanted, fewest), most);
+  /** Lowers the limit if the sweep was late, and raises it otherwise. */
+  #adjustLimit(lagMs: number): void {
+    const { min, max } = this.#options.concurrency;
+    const target =
+      lagMs > maxSweepLagMs
+        ? Math.floor(this.#limit * decreaseFactor)
+        : Math.ceil(this.#limit * increaseFactor);
+    this.#limit = Math.min(Math.max(target, min), max);
   }
 
-  #longestLine(): string {
-    // Where each has one, the first has waited longest; they are not looked through for each that comes then.
-    const [first = ''] = this.#lines.keys();
-    if (this.#waiting === this.#lines.size) return first;
-    let longest = '';
-    let most = 0;
-    for (const [source, { length }] of this.#lines) {
-      if (length > most) [longest, most] = [source, length];
+  #busiestSource(): string {
+    // If every source has one waiter, the first is the oldest. This avoids a scan for each new connection.
+    const [first = ''] = this.#queues.keys();
+    if (this.#waiting === this.#queues.size) return first;
+    let busiest = '';
+    let maxLength = 0;
+    for (const [source, { length }] of this.#queues) {
+      if (length > maxLength) [busiest, maxLength] = [source, length];
     }
-    return longest;
+    return busiest;
   }
 
-  #turnAwayFirstOf(source: string): void {
-    this.#firstOf(source)?.destroy();
+  #shedOldest(source: string): void {
+    this.#dequeue(source)?.destroy();
     this.#options.onShed();
   }
 
-  /** Takes the oldest of a source out of its line. */
-  #firstOf(source: string): T | undefined {
-    const line = this.#lines.get(source);
-    const first = line?.shift();
-    if (line?.length === 0) this.#lines.delete(source);
+  /** Removes and returns a source's oldest connection. */
+  #dequeue(source: string): T | undefined {
+    const queue = this.#queues.get(source);
+    const first = queue?.shift();
+    if (queue?.length === 0) this.#queues.delete(source);
     if (first !== undefined) this.#waiting--;
     return first?.connection;
   }
 
-  #toTheEnd(source: string): void {
-    const line = this.#lines.get(source);
-    if (line === undefined) return;
-    this.#lines.delete(source);
-    this.#lines.set(source, line);
+  #moveToBack(source: string): void {
+    const queue = this.#queues.get(source);
+    if (queue === undefined) return;
+    this.#queues.delete(source);
+    this.#queues.set(source, queue);
   }
 }

@@ -1,5 +1,4 @@
-// Who may call what: the access that each RPC needs, and what a peer without it is told (design, section 8). It is
-// decided when a call begins, before anything of its request is read.
+// Role-based access control for RPCs. Access is checked when a call starts, before its request is read.
 
 import {
   ServerInterceptingCall,
@@ -12,54 +11,59 @@ import type { Role } from '../../tls/roles.js';
 import { RpcError, toStatus } from '../errors.js';
 import { type AuthContext, certificateName } from './peer-name.js';
 
-/** OPEN: anybody. Else one of these roles. */
+/** `OPEN` allows any caller. Otherwise the caller needs one of the listed roles. */
 export type Access = 'OPEN' | readonly Role[];
 
-/** The access of every RPC of a service, by its name: `WatchNodes`. */
+/** Access rules for a service, keyed by RPC name, such as `WatchNodes`. */
 export type AccessTable = Readonly<Record<string, Access>>;
 
-/** Says which roles the peer of a call has. */
+/** Determines a caller's roles. */
 export interface Authenticator {
-  /** @throws RpcError UNAUTHENTICATED where it shows no certificate that counts; the message says why */
+  /** @throws RpcError UNAUTHENTICATED if the caller presented no valid certificate */
   rolesOf(context: AuthContext): ReadonlySet<Role>;
 }
 
-/** The access of every RPC of a server, by its path: `/slipway.discovery.v1.NodeDiscoveryService/WatchNodes`. */
+/**
+ * Access rules for a server, keyed by path, such as `/slipway.discovery.v1.NodeDiscoveryService/WatchNodes`.
+ */
 export class AccessByPath {
   readonly #access = new Map<string, Access>();
 
-  /** @throws Error where the table lacks an RPC of the service, or has one that the service has not */
+  /** @throws Error if the table's keys do not match the service's RPCs */
   add(definition: ServiceDefinition, table: AccessTable): void {
     const unused = new Set(Object.keys(table));
     for (const { path } of Object.values(definition)) {
       const name = path.slice(path.lastIndexOf('/') + 1);
       const access = Object.hasOwn(table, name) ? table[name] : undefined;
-      if (access === undefined) throw new Error(`nobody has said who may call ${path}`);
+      if (access === undefined) throw new Error(`no access rule is defined for ${path}`);
       unused.delete(name);
       this.#access.set(path, access);
     }
-    for (const name of unused) throw new Error(`access is given to ${name}, which no RPC is called`);
+    for (const name of unused) throw new Error(`an access rule is defined for the unknown RPC ${name}`);
   }
 
   addAll(definition: ServiceDefinition, access: Access): void {
     for (const { path } of Object.values(definition)) this.#access.set(path, access);
   }
 
-  /** @returns what refuses the calls of peers that lack what the RPC needs, and of RPCs that were not added */
-  enforcedWith(authenticator: Authenticator, log: Logger): ServerInterceptor {
+  /** Returns an interceptor that rejects calls without the required role and calls to RPCs without a rule. */
+  interceptor(authenticator: Authenticator, log: Logger): ServerInterceptor {
     return ({ path }, call) => {
       const access = this.#access.get(path);
-      const refusal = refusalOf(path, access, () => call.getAuthContext(), authenticator);
-      if (refusal === undefined) return new ServerInterceptingCall(call);
-      const told = toStatus(refusal);
-      log.debug({ rpc: path, peer: call.getPeer(), why: told.details }, 'a call was refused');
-      return new ServerInterceptingCall(call, { start: () => call.sendStatus(told) });
+      const error = checkAccess(path, access, () => call.getAuthContext(), authenticator);
+      if (error === undefined) return new ServerInterceptingCall(call);
+      const errorStatus = toStatus(error);
+      log.debug(
+        { event: 'call_refused', rpc: path, peer: call.getPeer(), why: errorStatus.details },
+        'a call was refused',
+      );
+      return new ServerInterceptingCall(call, { start: () => call.sendStatus(errorStatus) });
     };
   }
 }
 
-/** @returns undefined where the call may go on */
-function refusalOf(
+/** Returns the error to send, or undefined if the call is allowed. */
+function checkAccess(
   path: string,
   access: Access | undefined,
   contextOf: () => AuthContext,
@@ -68,17 +72,22 @@ function refusalOf(
   if (access === 'OPEN') return undefined;
   try {
     const context = contextOf();
-    const has = authenticator.rolesOf(context);
-    if (access?.some((role) => has.has(role))) return undefined;
-    return roleMissing(path, access ?? [], has, certificateName(context));
+    const grantedRoles = authenticator.rolesOf(context);
+    if (access?.some((role) => grantedRoles.has(role))) return undefined;
+    return roleMissing(path, access ?? [], grantedRoles, certificateName(context));
   } catch (error) {
     return error;
   }
 }
 
-function roleMissing(path: string, needed: readonly Role[], has: ReadonlySet<Role>, name: string): RpcError {
-  const held = has.size === 0 ? 'no role' : `the role ${[...has].join(', ')}`;
+function roleMissing(
+  path: string,
+  requiredRoles: readonly Role[],
+  grantedRoles: ReadonlySet<Role>,
+  name: string,
+): RpcError {
+  const held = grantedRoles.size === 0 ? 'no role' : `the role ${[...grantedRoles].join(', ')}`;
   const holder = name === '' ? 'this certificate' : `the certificate of "${name}"`;
-  const message = `${path.slice(1)} needs the role ${needed.join(' or ')}; ${holder} has ${held}`;
+  const message = `${path.slice(1)} needs the role ${requiredRoles.join(' or ')}; ${holder} has ${held}`;
   return new RpcError(status.PERMISSION_DENIED, message, { reason: 'ROLE_MISSING' });
 }

@@ -20,44 +20,44 @@ class FakeSocket extends EventEmitter {
   }
 }
 
-function setUp(atMost: number) {
-  const strangers = new AnonymousConnectionLimiter(atMost);
+function setUp(maxConnections: number) {
+  const limiter = new AnonymousConnectionLimiter(maxConnections);
   let port = 1000;
-  const enter = (address = '10.0.0.2') => {
+  const add = (address = '10.0.0.2') => {
     const socket = new FakeSocket(address, ++port);
-    strangers.enter(socket);
+    limiter.add(socket);
     return socket;
   };
-  return { strangers, enter };
+  return { limiter, add };
 }
 
-test('of too many connections the oldest one is closed, and no other', () => {
-  const { enter } = setUp(2);
-  const sockets = [enter(), enter(), enter(), enter()];
+test('closes the oldest connection when the limit is exceeded', () => {
+  const { add } = setUp(2);
+  const sockets = [add(), add(), add(), add()];
   expect(sockets.map(({ closed }) => closed)).toEqual([true, true, false, false]);
 });
 
-test('an address that has one keeps it, however many another has', () => {
-  const { enter } = setUp(3);
-  const alone = enter('10.0.0.9');
-  const flood = [enter(), enter(), enter(), enter()];
+test('evicts from the address with the most connections', () => {
+  const { add } = setUp(3);
+  const alone = add('10.0.0.9');
+  const flood = [add(), add(), add(), add()];
   expect(alone.closed).toBe(false);
   expect(flood.map(({ closed }) => closed)).toEqual([true, true, false, false]);
 });
 
-test('whoever is known does not count, and is not closed', () => {
-  const { strangers, enter } = setUp(1);
-  const operator = enter();
-  // The encrypted connection is another object with the same ends.
-  strangers.known(new FakeSocket(operator.remoteAddress, operator.remotePort));
-  const [first, second] = [enter(), enter()];
+test('neither counts nor closes authenticated connections', () => {
+  const { limiter, add } = setUp(1);
+  const operator = add();
+  // The TLS socket is a different object with the same endpoints.
+  limiter.markAuthenticated(new FakeSocket(operator.remoteAddress, operator.remotePort));
+  const [first, second] = [add(), add()];
   expect([operator, first, second].map(({ closed }) => closed)).toEqual([false, true, false]);
 });
 
-test('what was closed makes room', () => {
-  const { enter } = setUp(2);
-  const [first, second] = [enter(), enter()];
+test('stops counting closed connections', () => {
+  const { add } = setUp(2);
+  const [first, second] = [add(), add()];
   first.destroy();
-  expect(enter().closed).toBe(false);
+  expect(add().closed).toBe(false);
   expect(second.closed).toBe(false);
 });

@@ -1,59 +1,58 @@
-// Bounds the connections of peers that have not shown who they are. Health is open to everybody and a handshake has to
-// be waited for, so that anybody could hold as many connections as there is memory and files for.
+// Limits unauthenticated connections. Health checks and TLS handshakes are open to any peer, which could
+// otherwise exhaust memory and file descriptors.
 
 import type { Socket } from 'node:net';
 import type { Connection } from './accept-queue.js';
 
-interface Stranger {
+interface AnonymousConnection {
   readonly socket: Connection;
   readonly source: string;
 }
 
-/** Both ends of a connection, which tell it from every other one of a listener. */
-type Ends = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress'>;
+/** The addresses that uniquely identify a connection on a listener. */
+type Endpoints = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress'>;
 
 export class AnonymousConnectionLimiter {
-  readonly #atMost: number;
-  /** By their ends, oldest first. */
-  readonly #strangers = new Map<string, Stranger>();
+  readonly #maxConnections: number;
+  /** Keyed by endpoints, oldest first. */
+  readonly #connections = new Map<string, AnonymousConnection>();
 
-  /** @param atMost connections */
-  constructor(atMost: number) {
-    this.#atMost = atMost;
+  constructor(maxConnections: number) {
+    this.#maxConnections = maxConnections;
   }
 
   /**
-   * Where there are too many with this one, closes the oldest of the address that has most: those who ask for health
-   * are soon gone, and those who stay make room for them.
+   * Tracks a connection. If the limit is exceeded, closes the oldest connection of the address that has the
+   * most. Health checks are short-lived, so this evicts idle connections first.
    */
-  enter(socket: Ends & Connection): void {
+  add(socket: Endpoints & Connection): void {
     const key = keyOf(socket);
-    const stranger = { socket, source: socket.remoteAddress ?? '' };
-    this.#strangers.set(key, stranger);
+    const connection = { socket, source: socket.remoteAddress ?? '' };
+    this.#connections.set(key, connection);
     socket.once('close', () => {
-      if (this.#strangers.get(key) === stranger) this.#strangers.delete(key);
+      if (this.#connections.get(key) === connection) this.#connections.delete(key);
     });
-    if (this.#strangers.size > this.#atMost) this.#closeOne();
+    if (this.#connections.size > this.#maxConnections) this.#evictOne();
   }
 
-  /** The peer has shown a certificate that is good. */
-  known(socket: Ends): void {
-    this.#strangers.delete(keyOf(socket));
+  /** Stops counting a connection whose peer has presented a valid certificate. */
+  markAuthenticated(socket: Endpoints): void {
+    this.#connections.delete(keyOf(socket));
   }
 
-  #closeOne(): void {
+  #evictOne(): void {
     const counts = new Map<string, number>();
-    for (const { source } of this.#strangers.values()) counts.set(source, (counts.get(source) ?? 0) + 1);
-    const most = Math.max(...counts.values());
-    for (const [key, { socket, source }] of this.#strangers) {
-      if (counts.get(source) !== most) continue;
-      this.#strangers.delete(key);
+    for (const { source } of this.#connections.values()) counts.set(source, (counts.get(source) ?? 0) + 1);
+    const maxCount = Math.max(...counts.values());
+    for (const [key, { socket, source }] of this.#connections) {
+      if (counts.get(source) !== maxCount) continue;
+      this.#connections.delete(key);
       socket.destroy();
       return;
     }
   }
 }
 
-function keyOf({ remoteAddress, remotePort, localAddress }: Ends): string {
+function keyOf({ remoteAddress, remotePort, localAddress }: Endpoints): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }

@@ -9,10 +9,10 @@ import type { AuthContext } from './peer-name.js';
 
 const viewer = 'slipway:role:viewer';
 
-async function contextWith(wish: CertificateWish): Promise<AuthContext> {
-  const { certificatePem } = await makeCertificate(wish);
+async function contextWith(options: CertificateWish): Promise<AuthContext> {
+  const { certificatePem } = await makeCertificate(options);
   const { raw, fingerprint256 } = new X509Certificate(certificatePem);
-  // Only these two are read of what Node tells of a peer's certificate.
+  // The authenticator reads only these two fields.
   return { sslPeerCertificate: { raw, fingerprint256 } } as unknown as AuthContext;
 }
 
@@ -20,11 +20,11 @@ function authenticator(clock = new FakeClock(Date.now())) {
   return certificateAuthenticator(defaultRolePatterns, clock);
 }
 
-const refused = (message: RegExp) =>
+const unauthenticated = (message: RegExp) =>
   expect.objectContaining({ code: status.UNAUTHENTICATED, message: expect.stringMatching(message) });
 
 describe('a client certificate', () => {
-  it('gives the roles that its names match, among others that do not', async () => {
+  it('grants the roles that its names match', async () => {
     const context = await contextWith({
       usages: ['clientAuth'],
       uris: ['urn:x', viewer],
@@ -33,7 +33,7 @@ describe('a client certificate', () => {
     expect(authenticator().rolesOf(context)).toEqual(new Set(['viewer']));
   });
 
-  it('without a name that matches gives none', async () => {
+  it('grants no roles if no name matches', async () => {
     const context = await contextWith({ usages: ['serverAuth', 'clientAuth'], dns: [viewer] });
     expect(authenticator().rolesOf(context)).toEqual(new Set());
   });
@@ -41,32 +41,34 @@ describe('a client certificate', () => {
   it.each([undefined, [], ['serverAuth']] as const)('needs clientAuth: %j', async (usages) => {
     const context = await contextWith({ uris: [viewer], ...(usages?.length && { usages }) });
     const act = () => authenticator().rolesOf(context);
-    expect(act).toThrow(refused(/lacks the extended key usage clientAuth/));
+    expect(act).toThrow(unauthenticated(/lacks the extended key usage clientAuth/));
   });
 
-  it('is judged at the moment of each call', async () => {
+  it('is checked for validity on every call', async () => {
     const clock = new FakeClock(Date.now());
     const { rolesOf } = authenticator(clock);
     const context = await contextWith({ usages: ['clientAuth'], uris: [viewer] });
     expect(rolesOf(context).size).toBe(1);
     clock.jumpWall(31 * dayMs);
-    expect(() => rolesOf(context)).toThrow(refused(/expired at /));
+    expect(() => rolesOf(context)).toThrow(unauthenticated(/expired at /));
     clock.jumpWall(-60 * dayMs);
-    expect(() => rolesOf(context)).toThrow(refused(/not valid before /));
+    expect(() => rolesOf(context)).toThrow(unauthenticated(/not valid before /));
   });
 
-  it('is needed', () => {
-    expect(() => authenticator().rolesOf({})).toThrow(refused(/a client certificate .* is needed/));
+  it('is required', () => {
+    expect(() => authenticator().rolesOf({})).toThrow(
+      unauthenticated(/a valid client certificate is required/),
+    );
   });
 
-  it('that cannot be read counts for nothing', () => {
+  it('is rejected if it is malformed', () => {
     const context = {
       sslPeerCertificate: { raw: Buffer.of(1, 2), fingerprint256: 'x' },
     } as unknown as AuthContext;
-    expect(() => authenticator().rolesOf(context)).toThrow(refused(/cannot be read/));
+    expect(() => authenticator().rolesOf(context)).toThrow(unauthenticated(/cannot be read/));
   });
 
-  it('may be one of more than are remembered', async () => {
+  it('still works after eviction from the cache', async () => {
     const { rolesOf } = authenticator();
     const context = await contextWith({ usages: ['clientAuth'], uris: [viewer] });
     const raw = context?.sslPeerCertificate?.raw;

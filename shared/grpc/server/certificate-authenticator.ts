@@ -1,5 +1,5 @@
-// Reads roles from client certificates (design, section 8, "Transport"). That a certificate leads to a CA of the site
-// was verified in the handshake; here it is judged for each call, for connections outlive certificates.
+// Derives roles from client certificates. The TLS handshake verifies the chain. Validity is checked again on
+// every call, because a connection can outlive its certificate.
 
 import { status } from '@grpc/grpc-js';
 import { LRUCache } from 'lru-cache';
@@ -10,35 +10,36 @@ import { RpcError } from '../errors.js';
 import type { Authenticator } from './access.js';
 import type { AuthContext } from './peer-name.js';
 
-interface Known extends CertificateFacts {
+interface CachedCertificate extends CertificateFacts {
   readonly roles: ReadonlySet<Role>;
 }
 
-/** Certificates that are remembered; there are a few services and operators. */
-const mostKnown = 100;
+/** Only a few services and operators have certificates. */
+const maxCachedCertificates = 100;
 
 /**
- * Reads roles from client certificates, which need EKU clientAuth and must be valid at the moment of the call.
+ * Creates an authenticator that requires a currently valid certificate with the clientAuth extended key
+ * usage.
  *
- * @throws Error where a pattern cannot be used, naming it and its role
+ * @throws Error if a role pattern is invalid
  */
 export function certificateAuthenticator(patterns: RolePatterns, clock: Clock): Authenticator {
   const rolesOf = compileRoles(patterns);
-  const known = new LRUCache<string, Known>({ max: mostKnown });
+  const cache = new LRUCache<string, CachedCertificate>({ max: maxCachedCertificates });
 
-  const recall = (der: Buffer, fingerprint: string): Known => {
-    const found = known.get(fingerprint);
-    if (found !== undefined) return found;
-    const facts = read(der);
-    const made = { ...facts, roles: rolesOf(facts.names) };
-    known.set(fingerprint, made);
-    return made;
+  const lookUp = (der: Buffer, fingerprint: string): CachedCertificate => {
+    const cached = cache.get(fingerprint);
+    if (cached !== undefined) return cached;
+    const facts = parseCertificate(der);
+    const entry = { ...facts, roles: rolesOf(facts.names) };
+    cache.set(fingerprint, entry);
+    return entry;
   };
 
   return {
     rolesOf: (context) => {
       const certificate = peerCertificate(context);
-      const facts = recall(certificate.raw, certificate.fingerprint256);
+      const facts = lookUp(certificate.raw, certificate.fingerprint256);
       const now = clock.now();
       if (!facts.usages.has('clientAuth')) {
         throw unauthenticated('the certificate lacks the extended key usage clientAuth');
@@ -56,7 +57,7 @@ export function certificateAuthenticator(patterns: RolePatterns, clock: Clock): 
   };
 }
 
-function read(der: Buffer): CertificateFacts {
+function parseCertificate(der: Buffer): CertificateFacts {
   try {
     return readCertificate(der);
   } catch {
@@ -64,13 +65,13 @@ function read(der: Buffer): CertificateFacts {
   }
 }
 
-/** grpc-js shows a certificate only where the handshake has verified it. */
+/** grpc-js exposes the certificate only if the handshake verified it. */
 function peerCertificate(context: AuthContext) {
   const certificate = context?.sslPeerCertificate;
   if (certificate !== undefined) return certificate;
   throw unauthenticated(
-    'a client certificate of a CA of this service is needed: none was shown, or it is of another CA, not valid now, ' +
-      'or not good for clients (extended key usage clientAuth)',
+    'a valid client certificate is required: it must be issued by a CA that this service trusts, be within its ' +
+      'validity period and have the extended key usage clientAuth',
   );
 }
 

@@ -1,4 +1,4 @@
-// What a handler is told of the call beside its request, and when it must stop.
+// The per-call context passed to handlers: peer details, a logger and a cancellation signal.
 
 import { type Metadata, status } from '@grpc/grpc-js';
 import { formatHostPort, unmapIp } from '../../net/addresses.js';
@@ -8,24 +8,26 @@ import { type AuthContext, certificateName } from './peer-name.js';
 
 export interface CallContext {
   readonly metadata: Metadata;
-  /** The peer's IP address and port, IPv6 in brackets; `unknown` where the connection is gone already. */
+  /**
+   * The peer's IP address and port, with IPv6 in brackets. `unknown` if the connection has already closed.
+   */
   readonly peer: string;
-  /** The peer's IP address; an IPv4 address mapped into IPv6 is given as IPv4. Empty where unknown. */
+  /** The peer's IP address; an IPv4 address mapped into IPv6 is given as IPv4. Empty if unknown. */
   readonly peerHost: string;
-  /** The name in the peer's verified certificate, for people to read; empty where it has shown none. */
+  /** The common name in the peer's verified certificate, for display only. Empty if there is none. */
   readonly peerName: string;
-  /** The host and port that the caller dialled, as it says. */
+  /** The host and port that the caller claims to have dialled. */
   readonly authority: string;
   /** Aborted when the caller cancelled, the deadline passed or, for streams, the server stops. */
   readonly signal: AbortSignal;
-  /** Says which RPC it is about, and who called. */
+  /** A logger with the `rpc` and `peer` fields. */
   readonly log: Logger;
 }
 
-/** Emitted by the server on an open call when it stops (server.ts). */
+/** Emitted on each open stream when the server stops. */
 export const serverStopping = Symbol('serverStopping');
 
-/** What the two kinds of calls that are served here have in common. */
+/** The members that unary and server-streaming calls have in common. */
 export interface ServedCall {
   readonly metadata: Metadata;
   getPeer(): string;
@@ -36,10 +38,10 @@ export interface ServedCall {
 }
 
 /**
- * The life of one call. grpc-js emits `cancelled` also after a call that went well; only before
- * {@link finish} does it mean that nobody waits any more.
+ * Tracks one call. grpc-js also emits `cancelled` after a successful call, so the event aborts the signal
+ * only before {@link finish}.
  */
-export class CallLife implements CallContext {
+export class ServerCallContext implements CallContext {
   readonly #call: ServedCall;
   readonly #baseLog: Logger;
   readonly #abort = new AbortController();
@@ -51,7 +53,7 @@ export class CallLife implements CallContext {
   constructor(call: ServedCall, log: Logger) {
     this.#call = call;
     this.#baseLog = log;
-    [this.peer, this.peerHost] = readPeer(call.getPeer());
+    [this.peer, this.peerHost] = parsePeer(call.getPeer());
     call.once('cancelled', () =>
       this.#stop(status.CANCELLED, 'the call was cancelled or is past its deadline'),
     );
@@ -78,12 +80,12 @@ export class CallLife implements CallContext {
     return this.#log;
   }
 
-  /** Makes the call end when the server stops. Unary calls are let finish instead. */
+  /** Aborts the call when the server stops. Used for streams; unary calls are allowed to finish. */
   stopWithServer(): void {
     this.#call.once(serverStopping, () => this.#stop(status.UNAVAILABLE, 'the server is stopping'));
   }
 
-  /** The call's status is settled: what comes after is no reason to stop anything. */
+  /** Marks the call as complete, so that later events do not abort the signal. */
   finish(): void {
     this.#finished = true;
   }
@@ -93,8 +95,8 @@ export class CallLife implements CallContext {
   }
 }
 
-/** grpc-js writes an IPv6 peer without brackets: the port is what follows the last colon. */
-function readPeer(text: string): [peer: string, host: string] {
+/** grpc-js omits the brackets around an IPv6 peer, so the port follows the last colon. */
+function parsePeer(text: string): [peer: string, host: string] {
   const colon = text.lastIndexOf(':');
   const port = Number(text.slice(colon + 1));
   if (colon === -1 || !Number.isInteger(port)) return ['unknown', ''];

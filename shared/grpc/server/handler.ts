@@ -1,5 +1,5 @@
-// The one way in which RPCs are served: an async function that returns or throws. It is answered exactly
-// once, is told when to stop, and what it throws becomes a status.
+// Adapts async functions to grpc-js handlers. Each call gets a cancellation signal and exactly one response,
+// and thrown errors become statuses.
 
 import type { EventEmitter } from 'node:events';
 import {
@@ -11,31 +11,31 @@ import {
 } from '@grpc/grpc-js';
 import type { Logger } from '../../telemetry/logger.js';
 import { RpcError, toStatus } from '../errors.js';
-import { type CallContext, CallLife } from './context.js';
+import { type CallContext, ServerCallContext } from './context.js';
 
 export type { CallContext } from './context.js';
 
 /**
- * Serves a unary RPC.
+ * Creates a unary handler.
  *
- * @param handle throws RpcError for what the caller is to know; anything else is logged and shown to the
- * caller as INTERNAL "internal error"
+ * @param handle throws an RpcError to send a specific status. Any other error is logged and sent as INTERNAL
+ *   "internal error".
  */
 export function unary<Req, Res>(
   log: Logger,
   handle: (request: Req, context: CallContext) => Res | Promise<Res>,
 ): handleUnaryCall<Req, Res> {
   return (call, callback) => {
-    const life = new CallLife(call, log);
-    const run = async () => handle(call.request, life);
+    const context = new ServerCallContext(call, log);
+    const run = async () => handle(call.request, context);
     run().then(
       (response) => {
-        life.finish();
+        context.finish();
         callback(null, response);
       },
       (error: unknown) => {
-        life.finish();
-        report(error, life);
+        context.finish();
+        logFailure(error, context);
         callback(toStatus(error));
       },
     );
@@ -44,17 +44,17 @@ export function unary<Req, Res>(
 
 export interface StreamOptions {
   /**
-   * Whether messages may wait for a slow reader. Default true: 16 of them, so that many small ones go out together.
-   * False where each is large: then the next may be written once one has left for the reader.
+   * If true (the default), up to 16 messages are buffered so that small ones are sent together. Use false for
+   * large messages: each write then waits until the message is flushed.
    */
   readonly buffered?: boolean;
 }
 
 /**
- * Serves a server stream, which ends well when `handle` returns.
+ * Creates a server-streaming handler. The stream ends with OK when `handle` returns.
  *
- * @param handle is given `write`, which resolves when the next message may be written and rejects with the
- * signal's reason once the client is gone or the server stops: a slow reader makes it wait
+ * @param handle receives `write`, which applies backpressure: it resolves when the next message may be
+ *   written, and rejects with the signal's reason if the client disconnects or the server stops
  */
 export function serverStream<Req, Res>(
   log: Logger,
@@ -62,18 +62,18 @@ export function serverStream<Req, Res>(
   { buffered = true }: StreamOptions = {},
 ): handleServerStreamingCall<Req, Res> {
   return (call) => {
-    const life = new CallLife(call, log);
-    life.stopWithServer();
-    const write = writerOf(call, life.signal, buffered);
-    const run = async () => handle(call.request, life, write);
+    const context = new ServerCallContext(call, log);
+    context.stopWithServer();
+    const write = createWriter(call, context.signal, buffered);
+    const run = async () => handle(call.request, context, write);
     run().then(
       () => {
-        life.finish();
+        context.finish();
         call.end();
       },
       (error: unknown) => {
-        life.finish();
-        report(error, life);
+        context.finish();
+        logFailure(error, context);
         call.emit('error', toStatus(error));
       },
     );
@@ -81,12 +81,10 @@ export function serverStream<Req, Res>(
 }
 
 /**
- * Writes to a stream, a message after the other. A stream says that it is full when 16 messages wait; more would cost
- * memory and gain no speed.
- *
- * @returns what resolves when the next message may be written, as serverStream says
+ * Creates the `write` function for {@link serverStream}. The stream buffers 16 messages; a larger buffer
+ * would use more memory without improving throughput.
  */
-function writerOf<Res>(
+function createWriter<Res>(
   call: ServerWritableStream<unknown, Res>,
   signal: AbortSignal,
   buffered: boolean,
@@ -106,25 +104,26 @@ function writerOf<Res>(
     });
 }
 
-/** What a client did, or was told, is its matter; what nobody planned is ours. */
-function report(error: unknown, life: CallLife): void {
+/** Logs an expected RpcError at debug level and any other error at error level. */
+function logFailure(error: unknown, context: ServerCallContext): void {
   if (error instanceof RpcError) {
-    life.log.debug({ code: status[error.code], reason: error.reason }, error.message);
+    context.log.debug(
+      { event: 'call_failed', code: status[error.code], reason: error.reason },
+      error.message,
+    );
   } else {
-    life.log.error({ err: error }, 'handler failed');
+    context.log.error({ event: 'handler_failed', err: error }, 'handler failed');
   }
 }
 
-/**
- * Answers an RPC, of either kind, that this version does not serve.
- *
- * @param what the RPC, as a caller knows it
- */
+/** Creates a unary or streaming handler that returns UNIMPLEMENTED. */
 export function unimplemented(
-  what: string,
+  rpcName: string,
 ): (call: EventEmitter, callback?: (refusal: StatusObject) => void) => void {
   return (call, callback) => {
-    const refusal = toStatus(new RpcError(status.UNIMPLEMENTED, `${what} is not served by this version`));
+    const refusal = toStatus(
+      new RpcError(status.UNIMPLEMENTED, `${rpcName} is not implemented in this version`),
+    );
     if (callback === undefined) call.emit('error', refusal);
     else callback(refusal);
   };

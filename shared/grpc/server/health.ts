@@ -1,4 +1,4 @@
-// grpc.health.v1 for one server: the server as a whole and each of its services say the same.
+// Serves grpc.health.v1. The server and all of its services report the same status.
 
 import type { Server, ServiceDefinition } from '@grpc/grpc-js';
 import { HealthImplementation, service } from 'grpc-health-check';
@@ -20,7 +20,7 @@ export class Health {
     }
   }
 
-  /** @returns what was added */
+  /** Registers the health service and returns its definition. */
   addTo(server: Server, calls: OpenCalls): ServiceDefinition {
     const definition = service as ServiceDefinition;
     this.#implementation.addToServer({

@@ -1,19 +1,19 @@
-// Takes connections into a server, each with the credentials that it is to have, and lets go of credentials that
-// are of no more use together with what is connected with them.
+// Injects accepted sockets into a grpc-js server. Keeps one injector per set of credentials, so that
+// credentials can be released together with their connections.
 
 import type { Socket } from 'node:net';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../async/clock.js';
 import type { Logger } from '../../telemetry/logger.js';
 import type { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
-import { terminating } from './tls-termination.js';
+import { createTlsTerminator } from './tls-termination.js';
 
 type Injector = ReturnType<Server['createConnectionInjector']>;
 
 interface Entry {
   readonly injector: Injector;
-  /** Takes a connection from which nothing was read yet. */
-  readonly take: (socket: Socket) => void;
+  /** Accepts a socket that has not been read from. */
+  readonly accept: (socket: Socket) => void;
   readonly sockets: Set<Socket>;
 }
 
@@ -21,88 +21,94 @@ export class Injectors {
   readonly #server: Server;
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #strangers: AnonymousConnectionLimiter | undefined;
+  readonly #limiter: AnonymousConnectionLimiter | undefined;
   readonly #entries = new Map<ServerCredentials, Entry>();
   readonly #sockets = new Set<Socket>();
-  readonly #ending = new Set<Timer>();
+  readonly #graceTimers = new Set<Timer>();
 
-  /** @param strangers where peers are to show certificates: bounds those that have not */
-  constructor(server: Server, clock: Clock, log: Logger, strangers?: AnonymousConnectionLimiter) {
+  /** @param limiter limits connections that have not presented a valid client certificate */
+  constructor(server: Server, clock: Clock, log: Logger, limiter?: AnonymousConnectionLimiter) {
     this.#server = server;
     this.#clock = clock;
     this.#log = log;
-    this.#strangers = strangers;
+    this.#limiter = limiter;
   }
 
-  /** @throws Error where the credentials cannot be used */
+  /**
+   * Validates credentials before the first connection.
+   *
+   * @throws Error if the credentials are unusable
+   */
   prepare(credentials: ServerCredentials): void {
     this.#entryOf(credentials);
   }
 
-  /** @param socket paused, and nothing was read from it yet */
+  /** @param socket must be paused and not yet read from */
   inject(socket: Socket, credentials: ServerCredentials): void {
-    const { take, sockets } = this.#entryOf(credentials);
+    const { accept, sockets } = this.#entryOf(credentials);
     sockets.add(socket);
     this.#sockets.add(socket);
     socket.once('close', () => {
       sockets.delete(socket);
       this.#sockets.delete(socket);
     });
-    this.#strangers?.enter(socket);
-    take(socket);
+    this.#limiter?.add(socket);
+    accept(socket);
     socket.resume();
   }
 
-  /** Lets calls that are under way finish for `graceMs`, then cuts the connections. */
+  /** Releases credentials. Their connections are closed after `graceMs`, so that calls can finish. */
   release(credentials: ServerCredentials, graceMs: number): void {
     const entry = this.#entries.get(credentials);
     if (entry === undefined) return;
     this.#entries.delete(credentials);
     entry.injector.destroy();
-    if (entry.sockets.size > 0) this.#later(graceMs, () => destroyAll(entry.sockets));
+    if (entry.sockets.size > 0) this.#schedule(graceMs, () => destroyAll(entry.sockets));
   }
 
-  /** Resets those of the connections that are meant: their peers are told that something went wrong. */
-  reset(isMeant: (socket: Socket) => boolean): void {
-    for (const socket of [...this.#sockets].filter(isMeant)) socket.resetAndDestroy();
+  /** Sends a TCP reset on the matching connections. */
+  reset(matches: (socket: Socket) => boolean): void {
+    for (const socket of [...this.#sockets].filter(matches)) socket.resetAndDestroy();
   }
 
-  /** Closes those of the connections that are meant and open now, after `graceMs`. */
-  cut(isMeant: (socket: Socket) => boolean, graceMs: number): void {
-    const meant = [...this.#sockets].filter(isMeant);
-    if (graceMs === 0) destroyAll(meant);
-    else if (meant.length > 0) this.#later(graceMs, () => destroyAll(meant));
+  /** Closes the connections that match now, after `graceMs`. */
+  cut(matches: (socket: Socket) => boolean, graceMs: number): void {
+    const selected = [...this.#sockets].filter(matches);
+    if (graceMs === 0) destroyAll(selected);
+    else if (selected.length > 0) this.#schedule(graceMs, () => destroyAll(selected));
   }
 
-  /** Cuts what is still connected: also those in a handshake, which grpc-js does not know of yet. */
+  /** Closes all connections, including those still in a TLS handshake, which grpc-js does not track. */
   close(): void {
-    for (const timer of this.#ending) timer.cancel();
-    this.#ending.clear();
+    for (const timer of this.#graceTimers) timer.cancel();
+    this.#graceTimers.clear();
     destroyAll(this.#sockets);
   }
 
-  #later(ms: number, act: () => void): void {
+  #schedule(ms: number, action: () => void): void {
     const timer = this.#clock.setTimer(ms, () => {
-      this.#ending.delete(timer);
-      act();
+      this.#graceTimers.delete(timer);
+      action();
     });
-    this.#ending.add(timer);
+    this.#graceTimers.add(timer);
   }
 
   #entryOf(credentials: ServerCredentials): Entry {
     let entry = this.#entries.get(credentials);
     if (entry === undefined) {
       const injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
-      entry = { injector, take: this.#takingInto(injector, credentials), sockets: new Set() };
+      entry = { injector, accept: this.#createAcceptor(injector, credentials), sockets: new Set() };
       this.#entries.set(credentials, entry);
     }
     return entry;
   }
 
-  #takingInto(injector: Injector, credentials: ServerCredentials): (socket: Socket) => void {
+  #createAcceptor(injector: Injector, credentials: ServerCredentials): (socket: Socket) => void {
     const inject = (socket: Socket) => injector.injectConnection(socket);
-    const known = (socket: Socket) => this.#strangers?.known(socket);
-    return credentials._isSecure() ? terminating(credentials, inject, this.#log, known) : inject;
+    const onAuthenticated = (socket: Socket) => this.#limiter?.markAuthenticated(socket);
+    return credentials._isSecure()
+      ? createTlsTerminator(credentials, inject, this.#log, onAuthenticated)
+      : inject;
   }
 }
 

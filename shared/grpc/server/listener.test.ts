@@ -7,7 +7,7 @@ import { openListener } from './listener.js';
 
 const log = silentLogger();
 
-/** Listens on a name that has these addresses; what connects is closed. */
+/** Listens on a name that resolves to `ips`, and closes every incoming connection. */
 async function listenOn(ips: readonly string[], port = 0) {
   const listener = await openListener(
     { host: 'some.example', port },
@@ -19,7 +19,7 @@ async function listenOn(ips: readonly string[], port = 0) {
   return listener;
 }
 
-test('a name is listened on at each of its addresses that this machine has, on one port', async () => {
+test('listens on one port at every local address of a name', async () => {
   const { port } = await listenOn(['127.0.0.2', '192.0.2.1', '127.0.0.3']);
   for (const host of ['127.0.0.2', '127.0.0.3']) {
     const socket = connect({ host, port }).resume();
@@ -27,7 +27,7 @@ test('a name is listened on at each of its addresses that this machine has, on o
   }
 });
 
-test('a name of other machines is refused, and so is one of whose addresses one is taken', async () => {
+test('fails if no address is local or one is in use', async () => {
   await expect(listenOn(['192.0.2.1'])).rejects.toThrow(
     'cannot listen on some.example:0: the address does not belong to this machine',
   );
@@ -38,13 +38,13 @@ test('a name of other machines is refused, and so is one of whose addresses one 
   await listenOn(['127.0.0.2'], port);
 });
 
-test('a name that does not resolve is refused', async () => {
+test('fails if the name does not resolve', async () => {
   const lookup = () => Promise.reject(new Error('getaddrinfo ENOTFOUND some.example'));
   const opened = openListener({ host: 'some.example', port: 0 }, () => {}, log, lookup);
   await expect(opened).rejects.toThrow('cannot listen on some.example:0: the host name does not resolve');
 });
 
-test('closing waits for the connections that are there', async () => {
+test('close() waits for existing connections', async () => {
   let accept: (socket: Socket) => void = () => {};
   const accepted = new Promise<Socket>((resolve) => {
     accept = resolve;

@@ -1,5 +1,5 @@
-// The sockets that a server listens on. grpc-js could do that itself, but would let only 511 connections wait in
-// the kernel, beyond which a peer waits in vain for seconds, and would let in at once whatever comes.
+// Opens a server's listening sockets. The grpc-js listener is not used because it has no admission control,
+// and its backlog of 511 makes peers wait for seconds during a burst.
 
 import { createServer, isIP, type Server, type Socket } from 'node:net';
 import { formatHostPort, type HostPort } from '../../net/addresses.js';
@@ -8,24 +8,24 @@ import { listenError } from '../../net/listen-error.js';
 import { systemLookup } from '../../net/lookup.js';
 import type { Logger } from '../../telemetry/logger.js';
 
-/** Connections that wait in the kernel; it may allow fewer (net.core.somaxconn). */
+/** The kernel may lower this to net.core.somaxconn. */
 const backlog = 4096;
 
 export interface Listener {
   readonly port: number;
-  /** Takes no more connections. @returns a promise that resolves when those that are there are closed */
+  /** Stops accepting connections. Resolves when the existing ones have closed. */
   close(): Promise<void>;
 }
 
 /**
- * Listens on every address of this machine that the host has, on one port.
+ * Listens on one port at every local address that the host resolves to.
  *
- * @param connected is given each connection, before anything was read from it
- * @throws ListenError where an address is taken, or none is this machine's
+ * @param onConnection receives each connection before anything is read from it
+ * @throws ListenError if an address is in use, or if none of them is local
  */
 export async function openListener(
   { host, port }: HostPort,
-  connected: (socket: Socket) => void,
+  onConnection: (socket: Socket) => void,
   log: Logger,
   lookup: Lookup = systemLookup,
 ): Promise<Listener> {
@@ -33,31 +33,33 @@ export async function openListener(
   const close = async () => {
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   };
-  let bound = port;
-  let missing: unknown;
+  let boundPort = port;
+  let unavailableError: unknown;
   try {
     for (const ip of isIP(host) === 0 ? await lookup(host) : [host]) {
-      const server = createServer({ pauseOnConnect: true }, connected);
+      const server = createServer({ pauseOnConnect: true }, onConnection);
       try {
-        bound = await listen(server, ip, bound);
+        boundPort = await listen(server, ip, boundPort);
       } catch (error) {
-        if (!isElsewhere(error)) throw error;
-        missing = error;
+        if (!isAddressUnavailable(error)) throw error;
+        unavailableError = error;
         continue;
       }
       servers.push(server);
-      server.on('error', (error) => log.error({ err: error }, 'a connection could not be taken'));
+      server.on('error', (error) =>
+        log.error({ event: 'accept_failed', err: error }, 'cannot accept a connection'),
+      );
     }
-    if (servers.length === 0) throw missing;
+    if (servers.length === 0) throw unavailableError;
   } catch (error) {
     void close();
     throw listenError(formatHostPort(host, port), error instanceof Error ? error : new Error(String(error)));
   }
-  return { port: bound, close };
+  return { port: boundPort, close };
 }
 
-/** A name may have addresses that this machine has not: ::1 for localhost where there is no IPv6. */
-function isElsewhere(error: unknown): boolean {
+/** A name can resolve to unavailable addresses, such as ::1 for localhost on a machine without IPv6. */
+function isAddressUnavailable(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';
 }

@@ -1,4 +1,4 @@
-// What a service needs to serve and to call others under its tls settings, in one go.
+// Loads a service's TLS files and builds its server credentials and authenticator.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { Clock } from '../../async/clock.js';
@@ -12,19 +12,19 @@ import { certificateAuthenticator } from './certificate-authenticator.js';
 import { mutualServerCredentials } from './server-credentials.js';
 
 export interface Tls {
-  /** For credentials of other listeners and of channels. Closed by whoever loaded it. */
+  /** Used to build credentials for other listeners and for channels. The caller must close it. */
   readonly files: TlsFiles;
-  /** Of listeners whose callers have certificates of the site. */
+  /** For listeners that use mutual TLS. */
   readonly serverCredentials: ServerCredentials;
   /** Reads roles from those certificates. */
   readonly authenticator: Authenticator;
 }
 
 /**
- * Loads what tls settings name.
+ * Loads the files named in the `tls` settings.
  *
- * @returns undefined where tls.mode is insecure
- * @throws ConfigError naming each setting whose file cannot be used
+ * @returns undefined if tls.mode is insecure
+ * @throws ConfigError naming each setting whose file is unusable
  */
 export async function loadTls(
   config: TlsConfig,
@@ -41,15 +41,17 @@ export async function loadTls(
   const uri = `slipway:role:${service}`;
   const { names } = readCertificate(files.current.certificatePem);
   if (!names.some(({ kind, value }) => kind === 'URI' && value === uri)) {
-    log.warn(`tls.cert: ${cert} has not the URI ${uri} among its names: ${whatItCosts[service]}`);
+    log.warn(
+      { event: 'tls_role_uri_missing' },
+      `tls.cert: ${cert} lacks the URI ${uri}, so ${missingUriEffects[service]}`,
+    );
   }
   return { files, serverCredentials: mutualServerCredentials(files), authenticator };
 }
 
-const whatItCosts = {
-  discovery:
-    'nodes that verify discovery refuse it, and so do provisioners that dial it by another name than its own',
+const missingUriEffects = {
+  discovery: 'nodes will reject it, as will provisioners that dial a name that is not in the certificate',
   provisioner:
-    'clients that dial it by another name than its own refuse it, and discovery lets it watch nothing, unless its ' +
-    'tls.roles.provisioner name another',
+    'clients that dial a name that is not in the certificate will reject it, and discovery will deny it access ' +
+    'unless tls.roles.provisioner matches another of its names',
 } as const;

@@ -1,83 +1,82 @@
-// The calls that a server has in hand, so that it can stop: it lets no more in, ends the streams, and knows
-// when the last call is over.
+// Tracks a server's in-flight calls for graceful shutdown.
 
 import type { EventEmitter } from 'node:events';
 import { type StatusObject, status, type UntypedServiceImplementation } from '@grpc/grpc-js';
 import { RpcError, toStatus } from '../errors.js';
 import { serverStopping } from './context.js';
 
-type Answer = (status: StatusObject) => void;
+type Respond = (status: StatusObject) => void;
 
-type Handler = (call: EventEmitter, answer?: Answer) => void;
+type Handler = (call: EventEmitter, respond?: Respond) => void;
 
 export class OpenCalls {
-  readonly #unary = new Map<EventEmitter, Answer>();
+  readonly #unary = new Map<EventEmitter, Respond>();
   readonly #streams = new Set<EventEmitter>();
   #stopping = false;
   #onChange: () => void = () => {};
 
   /**
-   * Makes an implementation whose calls are counted here.
+   * Wraps a service implementation so that its calls are tracked.
    *
-   * @param untilTheEnd true where calls are let in even while the server stops, as health checks are
+   * @param allowWhileStopping accept unary calls during shutdown, as the health service does
    */
-  track(implementation: object, untilTheEnd = false): UntypedServiceImplementation {
+  track(implementation: object, allowWhileStopping = false): UntypedServiceImplementation {
     const tracked: Record<string, Handler> = {};
     for (const [name, handler] of Object.entries(implementation)) {
-      tracked[name] = (call, answer) => {
-        if (this.#stopping && (answer === undefined || !untilTheEnd)) refuse(call, answer);
-        else Reflect.apply(handler, implementation, [call, this.#enter(call, answer)]);
+      tracked[name] = (call, respond) => {
+        if (this.#stopping && (respond === undefined || !allowWhileStopping)) sendUnavailable(call, respond);
+        else Reflect.apply(handler, implementation, [call, this.#register(call, respond)]);
       };
     }
     return tracked as unknown as UntypedServiceImplementation;
   }
 
-  /** Lets nothing in any more and ends the streams with UNAVAILABLE. Unary calls go on to their end. */
+  /** Rejects new calls and ends streams with UNAVAILABLE. Unary calls continue. */
   stop(): void {
     this.#stopping = true;
     for (const call of this.#streams) {
-      if (!call.emit(serverStopping)) refuse(call, undefined);
+      if (!call.emit(serverStopping)) sendUnavailable(call, undefined);
     }
   }
 
-  /** Ends the unary calls, too, with UNAVAILABLE; what their handlers answer later goes nowhere. */
-  cut(): void {
-    for (const [call, answer] of this.#unary) refuse(call, answer);
+  /** Ends open unary calls with UNAVAILABLE. Later responses from their handlers are discarded. */
+  abortUnary(): void {
+    for (const [call, respond] of this.#unary) sendUnavailable(call, respond);
   }
 
   /** Resolves when no unary call is open. */
   unaryDone(): Promise<void> {
-    return this.#when(() => this.#unary.size === 0);
+    return this.#waitUntil(() => this.#unary.size === 0);
   }
 
   /** Resolves when no stream is open. */
   streamsDone(): Promise<void> {
-    return this.#when(() => this.#streams.size === 0);
+    return this.#waitUntil(() => this.#streams.size === 0);
   }
 
-  /** @returns the means to answer the call, which works once; undefined for a stream */
-  #enter(call: EventEmitter, answer: Answer | undefined): Answer | undefined {
-    // grpc-js emits it at the end of every call, however it ended.
+  /** Returns a callback that responds at most once, or undefined for a stream. */
+  #register(call: EventEmitter, respond: Respond | undefined): Respond | undefined {
+    // grpc-js emits `cancelled` at the end of every call, including successful ones.
     call.once('cancelled', () => {
       this.#streams.delete(call);
       this.#unary.delete(call);
       this.#onChange();
     });
-    if (answer === undefined) {
+    if (respond === undefined) {
       this.#streams.add(call);
       return undefined;
     }
-    let answered = false;
-    const answerOnce: Answer = (...args) => {
-      if (answered) return;
-      answered = true;
-      answer(...args);
+    let responded = false;
+    const respondOnce: Respond = (...args) => {
+      if (responded) return;
+      responded = true;
+      respond(...args);
     };
-    this.#unary.set(call, answerOnce);
-    return answerOnce;
+    this.#unary.set(call, respondOnce);
+    return respondOnce;
   }
 
-  #when(condition: () => boolean): Promise<void> {
+  #waitUntil(condition: () => boolean): Promise<void> {
     return new Promise((resolve) => {
       this.#onChange = () => {
         if (condition()) resolve();
@@ -87,8 +86,8 @@ export class OpenCalls {
   }
 }
 
-function refuse(call: EventEmitter, answer: Answer | undefined): void {
+function sendUnavailable(call: EventEmitter, respond: Respond | undefined): void {
   const refusal = toStatus(new RpcError(status.UNAVAILABLE, 'the server is stopping'));
-  if (answer === undefined) call.emit('error', refusal);
-  else answer(refusal);
+  if (respond === undefined) call.emit('error', refusal);
+  else respond(refusal);
 }

@@ -1,26 +1,26 @@
-// The name of a caller's certificate, for people: it decides nothing.
+// Extracts a display name from a caller's certificate. It is never used for authorisation.
 
 import type { ServerUnaryCall } from '@grpc/grpc-js';
 import { printable } from '../../telemetry/printable.js';
 
-/** What a connection shows of its peer. */
+/** The peer's authentication details from grpc-js. */
 export type AuthContext = ReturnType<ServerUnaryCall<unknown, unknown>['getAuthContext']>;
 
-/** As long as a common name may be (RFC 5280): characters. */
-const longestName = 64;
+/** The maximum length of a common name, in characters (RFC 5280). */
+const maxNameLength = 64;
 
 /**
- * The common name of the certificate that the handshake verified, shortened, and with what cannot be printed as
+ * Returns the verified certificate's common name, truncated and with unprintable characters escaped as
  * `\u{…}`.
  *
- * @returns empty where there is no such certificate, or no such name in it
+ * @returns an empty string if there is no certificate or no common name
  */
 export function certificateName(context: AuthContext): string {
-  // Where there are several, Node gives all of them; of a certificate that it cannot take apart, none.
-  const given: unknown = context.sslPeerCertificate?.subject?.CN;
-  const [name]: unknown[] = Array.isArray(given) ? given : [given];
+  // Node.js returns an array for several common names, and no subject if it cannot parse the certificate.
+  const commonNames: unknown = context.sslPeerCertificate?.subject?.CN;
+  const [name]: unknown[] = Array.isArray(commonNames) ? commonNames : [commonNames];
   if (typeof name !== 'string') return '';
   const characters = [...name.trim()];
-  const kept = characters.slice(0, longestName).join('');
-  return characters.length > longestName ? `${printable(kept)}…` : printable(kept);
+  const truncated = characters.slice(0, maxNameLength).join('');
+  return characters.length > maxNameLength ? `${printable(truncated)}…` : printable(truncated);
 }

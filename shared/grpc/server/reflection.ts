@@ -1,5 +1,5 @@
-// Server reflection: what the server serves, told to grpcurl and its like. The descriptors are those that buf
-// built from proto/; proto-loader's own leave out imports and rename types, and clients refuse them.
+// Serves gRPC reflection for tools such as grpcurl. It uses the descriptors built by buf, because clients
+// reject those from proto-loader, which omit imports and rename types.
 
 import { toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
@@ -8,23 +8,23 @@ import { ReflectionService } from '@grpc/reflection';
 import { descriptorSet } from '../descriptors.js';
 import type { OpenCalls } from './open-calls.js';
 
-/** A service of reflection: v1 or v1alpha. */
-interface Part {
+/** The v1 or v1alpha reflection service. */
+interface ReflectionVersion {
   readonly definition: ServiceDefinition;
   readonly implementation: object;
 }
 
 /**
- * By the services that are told of. What the installation holds does not change, and reading it costs
- * milliseconds and half a megabyte: a swarm has thousands of servers.
+ * Keyed by the list of service names. Building reflection takes milliseconds and about 0.5 MB, and a swarm
+ * runs thousands of servers.
  */
-const made = new Map<string, readonly Part[]>();
+const cache = new Map<string, readonly ReflectionVersion[]>();
 
 /**
- * Adds reflection (v1 and v1alpha) of the given services.
+ * Registers v1 and v1alpha reflection for the given services.
  *
- * @returns what was added
- * @throws Error where the installation lacks proto/descriptors.binpb
+ * @returns the definitions of the reflection services
+ * @throws Error if proto/descriptors.binpb is missing
  */
 export function addReflection(
   server: Server,
@@ -33,28 +33,28 @@ export function addReflection(
 ): ServiceDefinition[] {
   const services = definitions.map(serviceName);
   const key = services.join();
-  const parts = made.get(key) ?? reflectionOf(services);
-  made.set(key, parts);
-  for (const { definition, implementation } of parts) {
+  const versions = cache.get(key) ?? buildReflection(services);
+  cache.set(key, versions);
+  for (const { definition, implementation } of versions) {
     server.addService(definition, calls.track(implementation));
   }
-  return parts.map(({ definition }) => definition);
+  return versions.map(({ definition }) => definition);
 }
 
-function reflectionOf(services: string[]): readonly Part[] {
+function buildReflection(services: string[]): readonly ReflectionVersion[] {
   const { file } = descriptorSet();
   const fileDescriptorProtos = file.map((each) => Buffer.from(toBinary(FileDescriptorProtoSchema, each)));
-  // The library takes what proto-loader gives, and reads nothing of it but the descriptors.
+  // The library expects proto-loader output, but reads only the descriptors from it.
   const format = 'Protocol Buffer 3 EnumDescriptorProto' as const;
   const descriptors = { format, type: {}, fileDescriptorProtos };
-  const parts: Part[] = [];
+  const versions: ReflectionVersion[] = [];
   new ReflectionService({ descriptors }, { services }).addToServer({
-    addService: (definition, implementation) => parts.push({ definition, implementation }),
+    addService: (definition, implementation) => versions.push({ definition, implementation }),
   });
-  return parts;
+  return versions;
 }
 
-/** @returns the full name of a service, as in `slipway.node.v1.NodeAgentService` */
+/** Returns a service's full name, such as `slipway.node.v1.NodeAgentService`. */
 export function serviceName(definition: ServiceDefinition): string {
   return Object.values(definition)[0]?.path.split('/')[1] ?? '';
 }

@@ -1,4 +1,4 @@
-// Credentials of servers: TLS 1.3, reloaded when the files change (design, section 8, "Transport").
+// TLS 1.3 server credentials. File-based credentials are reloaded when the files change.
 
 import { constants } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
@@ -6,12 +6,12 @@ import { ServerCredentials } from '@grpc/grpc-js';
 import { minVersion } from '../../tls/handshake.js';
 import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.js';
 
-/** How long a peer may take for its handshake, after which its socket is closed: milliseconds. */
+/** A socket is closed if its handshake takes longer than this. */
 const defaultHandshakeMs = 10_000;
 
 /**
- * For listeners of services: a client certificate is asked for; one that is missing or not good does not fail
- * the handshake, but leaves the call without roles.
+ * Credentials for service listeners, which request a client certificate. A missing or invalid certificate
+ * does not fail the handshake, but the caller gets no roles.
  */
 export function mutualServerCredentials(files: TlsFiles): ServerCredentials {
   return new FileCredentials(files, true, ({ certificatePem, keyPem, caPem }) => ({
@@ -22,7 +22,10 @@ export function mutualServerCredentials(files: TlsFiles): ServerCredentials {
   }));
 }
 
-/** For discovery's listener for nodes: no client certificate, and the chain is presented with its root. */
+/**
+ * Credentials for discovery's node listener. They present the chain including its root, and request no client
+ * certificate.
+ */
 export function anchoredServerCredentials(files: TlsFiles): ServerCredentials {
   return new FileCredentials(files, false, ({ chainToRootPem, keyPem }) => ({
     cert: chainToRootPem,
@@ -31,7 +34,7 @@ export function anchoredServerCredentials(files: TlsFiles): ServerCredentials {
   }));
 }
 
-/** For agents: a certificate and key in hand, PEM. */
+/** Credentials for an agent, from an in-memory PEM certificate and key. */
 export function fixedServerCredentials(
   certificatePem: string,
   keyPem: string,
@@ -61,7 +64,7 @@ export function verifyingServerCredentials(
 
 class TlsCredentials extends ServerCredentials {
   constructor(requestCert: boolean, context: SecureContextOptions, handshakeTimeout = defaultHandshakeMs) {
-    super({ requestCert, rejectUnauthorized: false, handshakeTimeout }, complete(context));
+    super({ requestCert, rejectUnauthorized: false, handshakeTimeout }, withSecureDefaults(context));
   }
 
   override _equals(other: ServerCredentials): boolean {
@@ -69,7 +72,7 @@ class TlsCredentials extends ServerCredentials {
   }
 
   protected update(context: SecureContextOptions): void {
-    this.updateSecureContextOptions(complete(context));
+    this.updateSecureContextOptions(withSecureDefaults(context));
   }
 }
 
@@ -80,13 +83,13 @@ class FileCredentials extends TlsCredentials {
   }
 }
 
-/** Nobody is verified; without a list, the system's would be read. */
+/** An empty CA list for servers that verify no clients. Without it, Node.js would load the system's CAs. */
 const noAuthorities: string[] = [];
 
 /**
- * No tickets: a peer that resumes a session is not verified again, so that its certificate would outlive its CA
- * and its dates.
+ * Disables session tickets. A resumed session is not verified again, so a client could keep access after its
+ * certificate expired or its CA was removed.
  */
-function complete(context: SecureContextOptions): SecureContextOptions {
+function withSecureDefaults(context: SecureContextOptions): SecureContextOptions {
   return { ...context, minVersion, secureOptions: constants.SSL_OP_NO_TICKET };
 }

@@ -1,5 +1,4 @@
-// A gRPC server as every service of Slipway runs it: health and reflection on each listener, limits, and an
-// orderly stop.
+// Starts a gRPC server with health, reflection, access control, connection limits and graceful shutdown.
 
 import type { Socket } from 'node:net';
 import {
@@ -25,61 +24,64 @@ import { addReflection, serviceName } from './reflection.js';
 export interface ServedService {
   readonly definition: ServiceDefinition;
   readonly implementation: UntypedServiceImplementation;
-  /** Who may call each of its RPCs; it counts where there is an authenticator. */
+  /** The access rule for each RPC. Enforced only if the server has an authenticator. */
   readonly access: AccessTable;
 }
 
 export interface StartServerOptions {
-  /** `host:port`, IPv6 in brackets; port 0 takes any free port. */
+  /** `host:port`, with IPv6 in brackets. Port 0 selects a free port. */
   readonly listen: string;
   readonly services: readonly ServedService[];
-  /** No TLS where absent. */
+  /** Defaults to plaintext. */
   readonly credentials?: ServerCredentials;
-  /** Reads the roles of peers. Without it everybody may call everything; with it health alone is open. */
+  /** Determines callers' roles. Without it, all RPCs are open. With it, health checks remain open. */
   readonly authenticator?: Authenticator;
-  /** Instead of these, chooses for each connection; one that gets none is closed. */
+  /**
+   * Selects credentials per connection, overriding `credentials`. Returning undefined closes the connection.
+   */
   readonly credentialsFor?: (socket: Socket) => ServerCredentials | undefined;
   /**
-   * Given each connection before anything was read from it.
+   * Receives each connection before anything is read from it.
    *
-   * @returns whether it was taken away, to do with as the taker likes
+   * @returns true to take ownership of the socket, which the server then ignores
    */
   readonly intercept?: (socket: Socket) => boolean;
   readonly log: Logger;
-  /** Whether the server tells what it serves. Default true. */
+  /** Enables server reflection. Default true. */
   readonly reflection?: boolean;
-  /** What health says from the start. Default true. */
+  /** The initial health status. Default true. */
   readonly serving?: boolean;
-  /** Over the defaults of {@link defaultServerOptions}. */
+  /** Overrides for {@link defaultServerOptions}. */
   readonly options?: ServerOptions;
   readonly clock?: Clock;
   /**
-   * Connections in a handshake, or of peers that have shown no good certificate: when there are more, the oldest ones
-   * of whoever has most are closed. Default 256 with an authenticator, else no limit.
+   * Limits connections that are in a handshake or have no valid client certificate. Above the limit, the
+   * address with the most connections loses its oldest. Defaults to 256 with an authenticator, and to no
+   * limit without one.
    */
   readonly maxAnonymousConnections?: number;
-  /** For a listener that thousands may come to at once; without it each connection is let in as it comes. */
+  /** Admission control for bursts of connections. Without it, every connection is admitted immediately. */
   readonly acceptQueue?: Omit<AcceptQueueOptions<Socket>, 'clock'>;
 }
 
 export interface RunningServer {
-  /** Host as configured and port as bound. */
+  /** The configured host and the bound port. */
   readonly address: string;
   readonly port: number;
-  /** What health says of the server and of each of its services. */
+  /** Sets the health status of the server and all of its services. */
   setServing(serving: boolean): void;
   /**
-   * Credentials that `credentialsFor` gave are of no more use: connections that were made with them have `graceMs`
-   * to finish their calls.
+   * Releases credentials returned by `credentialsFor`. Their connections have `graceMs` to finish their
+   * calls.
    */
   release(credentials: ServerCredentials, graceMs: number): void;
-  /** Resets the connections that are meant: their peers get an error, and calls that are open on them no answer. */
-  reset(isMeant: (socket: Socket) => boolean): void;
-  /** Closes the connections that are meant and open now after `graceMs`, whatever is open on them then. */
-  cut(isMeant: (socket: Socket) => boolean, graceMs: number): void;
+  /** Sends a TCP reset on the matching connections. Their open calls get no response. */
+  reset(matches: (socket: Socket) => boolean): void;
+  /** Closes the connections that match now after `graceMs`, even if they have open calls. */
+  cut(matches: (socket: Socket) => boolean, graceMs: number): void;
   /**
-   * Stops: health says NOT_SERVING, no call is let in any more, streams end with UNAVAILABLE, unary calls
-   * have `graceMs` to finish, and what is still open then is cut. Never rejects; safe to call twice.
+   * Stops gracefully. Health becomes NOT_SERVING, new calls are rejected and streams end with UNAVAILABLE.
+   * Unary calls are aborted after `graceMs`. Idempotent, and never rejects.
    */
   stop(graceMs: number): Promise<void>;
 }
@@ -87,20 +89,20 @@ export interface RunningServer {
 const defaultServerOptions: Readonly<ServerOptions> = Object.freeze({
   'grpc.keepalive_time_ms': 20_000,
   'grpc.keepalive_timeout_ms': 10_000,
-  // Each costs some 10 kB, and health is to be had by anybody.
+  // Each stream costs about 10 kB, and unauthenticated peers can open health streams.
   'grpc.max_concurrent_streams': 100,
   'grpc.max_receive_message_length': 4 << 20,
-  // Not to be switched off: without it grpc-js forgets its sessions, and forceShutdown leaves them open.
+  // Must stay enabled. Otherwise grpc-js does not track its sessions, and forceShutdown leaves them open.
   'grpc.enable_channelz': 1,
 });
 
-const defaultStrangers = 256;
+const defaultMaxAnonymousConnections = 256;
 
 /**
  * Starts a server.
  *
- * @throws ListenError where the address is taken, or is none of this machine; AddressError where it is none; Error
- *   where nobody has said who may call an RPC
+ * @throws ListenError if the address is in use or not local; AddressError if it is malformed; Error if an RPC
+ *   has no access rule
  */
 export async function startServer(options: StartServerOptions): Promise<RunningServer> {
   const { host } = parseHostPort(options.listen);
@@ -112,7 +114,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     ...options.options,
     interceptors: [
       ...(options.options?.interceptors ?? []),
-      ...(authenticator === undefined ? [] : [access.enforcedWith(authenticator, log)]),
+      ...(authenticator === undefined ? [] : [access.interceptor(authenticator, log)]),
     ],
   });
   const calls = new OpenCalls();
@@ -129,31 +131,32 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     const served = services.map(({ definition }) => definition);
     for (const definition of addReflection(server, calls, served)) access.addAll(definition, roles);
   }
-  const { maxAnonymousConnections = authenticator && defaultStrangers } = options;
-  const strangers =
+  const { maxAnonymousConnections = authenticator && defaultMaxAnonymousConnections } = options;
+  const limiter =
     maxAnonymousConnections === undefined
       ? undefined
       : new AnonymousConnectionLimiter(maxAnonymousConnections);
-  const injectors = new Injectors(server, clock, log, strangers);
-  const ofAll = options.credentials ?? ServerCredentials.createInsecure();
-  const { credentialsFor = () => ofAll } = options;
-  // Those that cannot be used are told here, and not by the first connection.
-  if (options.credentialsFor === undefined) injectors.prepare(ofAll);
-  const letIn = (socket: Socket) => {
+  const injectors = new Injectors(server, clock, log, limiter);
+  const defaultCredentials = options.credentials ?? ServerCredentials.createInsecure();
+  const { credentialsFor = () => defaultCredentials } = options;
+  // Fail at startup on unusable credentials, not on the first connection.
+  if (options.credentialsFor === undefined) injectors.prepare(defaultCredentials);
+  const admit = (socket: Socket) => {
     if (options.intercept?.(socket)) return;
     const credentials = credentialsFor(socket);
     if (credentials === undefined) socket.destroy();
     else injectors.inject(socket, credentials);
   };
-  const gate = options.acceptQueue && new AcceptQueue<Socket>({ clock, ...options.acceptQueue }, letIn);
-  const connected = gate === undefined ? letIn : (socket: Socket) => gate.enter(socket);
-  const listener = await openListener(parseHostPort(options.listen), connected, log).catch((error) => {
+  const acceptQueue =
+    options.acceptQueue && new AcceptQueue<Socket>({ clock, ...options.acceptQueue }, admit);
+  const onConnection = acceptQueue === undefined ? admit : (socket: Socket) => acceptQueue.enter(socket);
+  const listener = await openListener(parseHostPort(options.listen), onConnection, log).catch((error) => {
     server.forceShutdown();
     throw error;
   });
   const { port } = listener;
   const address = formatHostPort(host, port);
-  log.info({ address }, 'listening');
+  log.info({ event: 'listening', address }, 'listening');
 
   let stopped: Promise<void> | undefined;
   return {
@@ -161,8 +164,8 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     port,
     setServing: (serving) => health.setServing(serving && stopped === undefined),
     release: (credentials, graceMs) => injectors.release(credentials, graceMs),
-    reset: (isMeant) => injectors.reset(isMeant),
-    cut: (isMeant, graceMs) => injectors.cut(isMeant, graceMs),
+    reset: (matches) => injectors.reset(matches),
+    cut: (matches, graceMs) => injectors.cut(matches, graceMs),
     stop: (graceMs) => {
       stopped ??= stop(graceMs);
       return stopped;
@@ -171,32 +174,32 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
 
   async function stop(graceMs: number): Promise<void> {
     const end = clock.monotonic() + graceMs;
-    const left = () => Math.max(end - clock.monotonic(), 0);
+    const remainingMs = () => Math.max(end - clock.monotonic(), 0);
     health.setServing(false);
     calls.stop();
-    // Only then may grpc-js drain: once it does, its keepalive cuts calls that are still active.
-    await within(clock, left(), calls.unaryDone());
-    calls.cut();
-    await within(clock, Math.min(left(), streamGraceMs), calls.streamsDone());
+    // Wait before draining, because the grpc-js keepalive drops active calls once draining starts.
+    await waitAtMost(clock, remainingMs(), calls.unaryDone());
+    calls.abortUnary();
+    await waitAtMost(clock, Math.min(remainingMs(), streamGraceMs), calls.streamsDone());
     const closed = listener.close();
-    gate?.close();
+    acceptQueue?.close();
     server.tryShutdown(() => {});
-    await within(clock, Math.min(Math.max(left(), leastCloseMs), closeGraceMs), closed);
+    await waitAtMost(clock, Math.min(Math.max(remainingMs(), minCloseMs), maxCloseMs), closed);
     server.forceShutdown();
     injectors.close();
-    log.debug({ address }, 'stopped listening');
+    log.debug({ event: 'listening_stopped', address }, 'stopped listening');
   }
 }
 
-/** How long a stream may take to end once it was told to; a reader that stands still is not waited for. */
+/** How long streams may take to end, so that a stalled reader cannot block shutdown. */
 const streamGraceMs = 1000;
 
-/** How long connections may take to close, and have to send what was answered last, at most and at least. */
-const closeGraceMs = 1000;
-const leastCloseMs = 100;
+/** Bounds on the time that connections get to flush their last responses and close. */
+const maxCloseMs = 1000;
+const minCloseMs = 100;
 
-/** Resolves when the work is done or the time is over. */
-function within(clock: Clock, ms: number, work: Promise<void>): Promise<void> {
+/** Resolves when the work completes or after `ms`, whichever comes first. */
+function waitAtMost(clock: Clock, ms: number, work: Promise<void>): Promise<void> {
   return new Promise((resolve) => {
     const timer = clock.setTimer(ms, resolve);
     void work.then(() => {

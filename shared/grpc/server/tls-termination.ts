@@ -1,6 +1,5 @@
-// The server's half of TLS, in front of grpc-js, which is given connections that are through their handshake. It
-// could shake hands itself, but drops the connection of a client whose certificate has a bad signature, where the
-// client is to be told so by each call; and nobody would see why a handshake fails.
+// Terminates TLS in front of grpc-js. The library's own TLS hides handshake errors, and drops a client whose
+// certificate has a bad signature instead of returning an error for each call.
 
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -11,37 +10,39 @@ import { leadsTo, pathFrom, pemCertificates } from '../../tls/certificate-chain.
 import { presentedChain } from '../../tls/handshake.js';
 
 /**
- * Shakes hands as the credentials say, also as they say after a change.
+ * Creates a function that performs the server handshake on an unread socket. Follows credential reloads.
  *
- * @param connected is given each connection once it is encrypted and HTTP/2 was agreed on
- * @param known is given before that each connection whose peer has shown a good certificate
- * @returns what takes a connection from which nothing was read yet
- * @throws Error where the credentials cannot be used
+ * @param onConnection receives each connection after it has negotiated TLS and HTTP/2
+ * @param onAuthenticated is called first if the peer presented a valid certificate
+ * @throws Error if the credentials are unusable
  */
-export function terminating(
+export function createTlsTerminator(
   credentials: ServerCredentials,
-  connected: (socket: TLSSocket) => void,
+  onConnection: (socket: TLSSocket) => void,
   log: Logger,
-  known: (socket: TLSSocket) => void = () => {},
+  onAuthenticated: (socket: TLSSocket) => void = () => {},
 ): (socket: Socket) => void {
   const verified = new Set<TLSSocket>();
-  const failed = (error: Error, socket: TLSSocket) => {
-    log.debug({ peer: socket.remoteAddress, why: error.message }, 'a TLS connection has failed');
+  const onError = (error: Error, socket: TLSSocket) => {
+    log.debug(
+      { event: 'tls_connection_failed', peer: socket.remoteAddress, why: error.message },
+      'TLS connection failed',
+    );
     socket.destroy();
   };
-  const secured = (socket: TLSSocket, by: Server) => {
-    socket.on('error', (error) => failed(error, socket));
-    // Looking at the certificate empties OpenSSL's list of errors. Node would take one that is left there, by a
-    // bad signature for instance, for the end of the connection.
+  const onSecure = (socket: TLSSocket, acceptedBy: Server) => {
+    socket.on('error', (error) => onError(error, socket));
+    // Reading the certificate clears OpenSSL's error queue. Node.js would treat a leftover error, such as one
+    // from a bad signature, as a connection failure.
     socket.getPeerCertificate();
     if (socket.authorized) {
       verified.add(socket);
-      known(socket);
+      onAuthenticated(socket);
       socket.once('close', () => verified.delete(socket));
-      // A handshake ends as it began, whatever has changed meanwhile.
-      if (by !== current.server) withdraw(socket, current.context);
+      // The credentials were reloaded during the handshake, which used the old CAs.
+      if (acceptedBy !== current.server) recheckTrust(socket, current.context);
     }
-    if (socket.alpnProtocol === 'h2') connected(socket);
+    if (socket.alpnProtocol === 'h2') onConnection(socket);
     else socket.destroy();
   };
   const serverFor = (context: SecureContextOptions): Server => {
@@ -50,27 +51,30 @@ export function terminating(
       ...context,
       ALPNProtocols: ['h2'],
     });
-    server.on('tlsClientError', failed);
-    server.on('secureConnection', (socket) => secured(socket, server));
+    server.on('tlsClientError', onError);
+    server.on('secureConnection', (socket) => onSecure(socket, server));
     return server;
   };
-  const asOf = (context: SecureContextOptions) => ({ context, server: serverFor(context) });
-  let current = asOf(credentials._getSecureContextOptions() ?? {});
+  const stateFor = (context: SecureContextOptions) => ({ context, server: serverFor(context) });
+  let current = stateFor(credentials._getSecureContextOptions() ?? {});
   credentials._addWatcher((changed) => {
     if (changed === null) return;
-    current = asOf(changed);
-    for (const socket of verified) withdraw(socket, changed);
+    current = stateFor(changed);
+    for (const socket of verified) recheckTrust(socket, changed);
   });
   return (socket) => {
     current.server.emit('connection', socket);
   };
 }
 
-/** Who was verified by a CA that is gone keeps its connection and what is open on it, but no call is let in. */
-function withdraw(socket: TLSSocket, { ca }: SecureContextOptions): void {
+/**
+ * Marks a peer as unauthorised if its CA is no longer trusted. Open calls continue, but new calls are
+ * rejected.
+ */
+function recheckTrust(socket: TLSSocket, { ca }: SecureContextOptions): void {
   if (socket.destroyed) return;
   const [leaf, ...others] = presentedChain(socket).map((der) => new X509Certificate(der));
   const trusted = pemCertificates(String(ca)).map((pem) => new X509Certificate(pem));
-  // grpc-js shows the certificate of a peer that is authorized, and looks each time.
+  // grpc-js checks this flag on every call before it exposes the peer's certificate.
   socket.authorized = leaf !== undefined && leadsTo(pathFrom(leaf, [...trusted, ...others]), trusted);
 }

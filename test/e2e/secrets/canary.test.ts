@@ -78,7 +78,7 @@ async function breakFiles(
   restore(tls.key);
   writeFileSync(trust.verificationKey, secrets.signingKeyPem);
   writeFileSync(key, broken.text);
-  await discovery.untilSaid('is no key to verify with', () =>
+  await discovery.untilSaid('is not a usable verification key', () =>
     provisioner.untilSaid('server tokens cannot be signed', startNodes),
   );
   restore(trust.verificationKey);

@@ -1,4 +1,4 @@
-// One request and its reply over a transport of grpc-js. When it is given up is connection.ts's matter.
+// Sends one request over a grpc-js transport and receives its reply.
 
 import { type Metadata, type StatusObject, status } from '@grpc/grpc-js';
 import { CompressionFilter } from '@grpc/grpc-js/build/src/compression-filter.js';
@@ -11,22 +11,22 @@ export interface Request {
   readonly path: string;
   /** Serialised. */
   readonly message: Buffer;
-  /** Of this call alone: it is added to. */
+  /** Must not be shared between calls, because headers are added to it. */
   readonly metadata: Metadata;
 }
 
 export interface Exchange {
-  /** The message, serialised and not compressed. Rejects with an RpcError. */
+  /** The serialised, decompressed reply. Rejects with an RpcError. */
   readonly reply: Promise<Buffer>;
-  /** Tells the peer that nobody waits any more. */
+  /** Cancels the call on the peer. */
   cancel(): void;
 }
 
 /**
  * Sends a request.
  *
- * @param deadline the peer is told of it: Unix milliseconds
- * @throws Error where the transport takes no more calls: nothing was sent
+ * @param deadline Unix milliseconds; sent to the peer as grpc-timeout
+ * @throws Error if the transport accepts no more calls, in which case nothing was sent
  */
 export function exchange(transport: Transport, request: Request, deadline: number): Exchange {
   const { path, message, metadata } = request;
@@ -52,20 +52,20 @@ export function exchange(transport: Transport, request: Request, deadline: numbe
     call.halfClose();
     call.startRead();
   } catch (error) {
-    // Not to be thrown: it may have been sent.
+    // Do not throw: that would mean "never sent", but the request may have been sent.
     call.cancelWithStatus(status.INTERNAL, `the request was not written: ${error}`);
   }
   return {
     reply: ended.then((outcome) => {
       if (outcome.code !== status.OK) throw fromStatus(outcome);
       if (received === undefined) throw new RpcError(status.UNIMPLEMENTED, 'No message received');
-      return compression.receiveMessage(Promise.resolve(received)).catch(unreadable);
+      return compression.receiveMessage(Promise.resolve(received)).catch(throwDecodeError);
     }),
     cancel: () => call.cancelWithStatus(status.CANCELLED, 'Cancelled on client'),
   };
 }
 
-/** A byte that says "not compressed" and the length go before a message (gRPC over HTTP/2, Length-Prefixed-Message). */
+/** Prepends the compression flag (0) and the length, as in gRPC's Length-Prefixed-Message. */
 function frame(message: Buffer): Buffer {
   const framed = Buffer.allocUnsafe(5 + message.length);
   framed.writeUInt8(0, 0);
@@ -74,8 +74,8 @@ function frame(message: Buffer): Buffer {
   return framed;
 }
 
-/** grpc-js rejects with an Error where it does not know the compression, and else with a code and details. */
-function unreadable(cause: Error | Pick<StatusObject, 'code' | 'details'>): never {
+/** grpc-js rejects with an Error for an unknown compression, and otherwise with a code and details. */
+function throwDecodeError(cause: Error | Pick<StatusObject, 'code' | 'details'>): never {
   const { code, details } =
     cause instanceof Error ? { code: status.INTERNAL, details: cause.message } : cause;
   throw fromStatus({ code, details });

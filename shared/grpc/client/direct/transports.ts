@@ -1,4 +1,4 @@
-// The transports of grpc-js to one address, one after the other. What goes over them is exchange.ts's matter.
+// Manages the grpc-js transport to one address, and replaces it after a disconnect.
 
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { Http2SubchannelConnector, type Transport } from '@grpc/grpc-js/build/src/transport.js';
@@ -6,79 +6,80 @@ import { type HostPort, parseHostPort } from '../../../net/addresses.js';
 
 export class Transports {
   readonly #address: HostPort;
-  readonly #secure: ReturnType<ChannelCredentials['_createSecureConnector']>;
+  readonly #secureConnector: ReturnType<ChannelCredentials['_createSecureConnector']>;
   readonly #connector: Http2SubchannelConnector;
   #options: ChannelOptions;
-  /** Undefined where there is none that takes calls, and none is being made. */
+  /** Undefined if there is no usable transport and no connection attempt in progress. */
   #current: Promise<Transport> | undefined;
-  #giveUp: () => void = () => {};
+  #closeCurrent: () => void = () => {};
   #failure = '';
   #closed = false;
 
-  /** @throws AddressError where the address is no host and port */
+  /** @throws AddressError if the address is not host:port */
   constructor(address: string, credentials: ChannelCredentials, options: ChannelOptions) {
     const target = { scheme: 'dns', path: address };
     this.#address = parseHostPort(address);
     this.#options = options;
-    this.#secure = credentials._createSecureConnector(target, options);
+    this.#secureConnector = credentials._createSecureConnector(target, options);
     this.#connector = new Http2SubchannelConnector(target);
   }
 
-  /** Why the last attempt to connect that has ended failed; empty where it did not. */
+  /** The error message of the last finished connection attempt. Empty if it succeeded. */
   get failure(): string {
     return this.#failure;
   }
 
   /**
-   * Connects where there is no connection, at once: pauses between tries are the caller's matter.
+   * Returns the transport, and connects immediately if there is none. The caller handles backoff.
    *
-   * @returns a promise of a transport whose peer has spoken HTTP/2. It rejects with an Error that tells the cause alone
+   * @returns a transport that has completed the HTTP/2 handshake. Rejects with an Error that contains only
+   *   the cause.
    */
   current(): Promise<Transport> {
-    if (this.#closed) return Promise.reject(closedEarly());
+    if (this.#closed) return Promise.reject(closedError());
     this.#current ??= new Promise((resolve, reject) => {
-      this.#giveUp = () => reject(closedEarly());
+      this.#closeCurrent = () => reject(closedError());
       this.#connect().then(resolve, reject);
     });
     return this.#current;
   }
 
-  /** Whoever waits for a transport is told at once that there is none. */
+  /** Closes the transport and immediately rejects callers that are waiting for it. */
   close(): void {
     this.#closed = true;
-    this.#giveUp();
+    this.#closeCurrent();
     this.#connector.shutdown();
-    this.#secure.destroy();
+    this.#secureConnector.destroy();
   }
 
   async #connect(): Promise<Transport> {
     try {
-      const transport = await this.#connector.connect(this.#address, this.#secure, this.#options);
+      const transport = await this.#connector.connect(this.#address, this.#secureConnector, this.#options);
       this.#failure = '';
-      this.#giveUp = () => transport.shutdown();
+      this.#closeCurrent = () => transport.shutdown();
       if (this.#closed) transport.shutdown();
-      // Also told of a GOAWAY, after which calls that are under way go on to their end.
+      // Also called on GOAWAY, after which calls in flight still complete.
       transport.addDisconnectListener((tooManyPings) => {
         this.#current = undefined;
-        if (tooManyPings) this.#options = pingingHalfAsOften(this.#options);
+        if (tooManyPings) this.#options = doubleKeepaliveTime(this.#options);
         transport.shutdown();
       });
       return transport;
     } catch (cause) {
       this.#current = undefined;
-      // grpc-js also rejects with texts.
+      // grpc-js sometimes rejects with a string.
       this.#failure = cause instanceof Error ? cause.message : String(cause);
       throw new Error(this.#failure, { cause });
     }
   }
 }
 
-function closedEarly(): Error {
+function closedError(): Error {
   return new Error('the connection was closed before the call began');
 }
 
-/** As a channel does for a peer that has sent it away for its pings (gRFC A8). */
-function pingingHalfAsOften(options: ChannelOptions): ChannelOptions {
+/** Backs off after a "too many pings" GOAWAY, as a channel does (gRFC A8). */
+function doubleKeepaliveTime(options: ChannelOptions): ChannelOptions {
   const timeMs = options['grpc.keepalive_time_ms'];
   return timeMs === undefined ? options : { ...options, 'grpc.keepalive_time_ms': 2 * timeMs };
 }
