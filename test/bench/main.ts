@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { useGroups } from '../../shared/tls/groups.js';
+import { measurements } from './benchmarks/benchmarks.js';
 import { optionsOrExit } from './command-line.js';
 import { folders } from './fleet/stack.js';
-import { killDescendantsOf } from './measure/processes.js';
-import { measurements } from './measures/measurements.js';
 import { parseBenchOptions, usage } from './options.js';
+import { killDescendantsOf } from './process/usage.js';
 import { tableOf } from './report.js';
 import { lineOf, newStamp } from './stamp.js';
 

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
-import { OwnPeaks } from '../bench/measure/processes.js';
+import { AnonMemoryPeaks } from '../bench/process/usage.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { eventsOf } from '../support/e2e/events-client.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
@@ -48,7 +48,7 @@ async function provision(before: (stack: Stack) => Promise<void>) {
   await stack.start('discovery');
   const { pid } = await stack.start('provisioner');
   await before(stack);
-  using anonymousPeaks = new OwnPeaks({ provisioner: () => [pid] });
+  using anonymousPeaks = new AnonMemoryPeaks({ provisioner: () => [pid] });
   const started = performance.now();
   await stack.start('mock-node');
   await untilConfirmed(stack, nodes, patienceMs);

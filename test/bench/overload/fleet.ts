@@ -2,10 +2,10 @@
 
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { Program } from '../measure/program.js';
 import type { FleetOptions } from '../options.js';
+import { Program } from '../process/program.js';
 import type { FleetPlan } from '../programs/reporting-fleet.js';
-import type { Tally } from './report-tally.js';
+import type { Tally } from './report-counter.js';
 
 /** Each may have a connection open. */
 const nodesPerProcess = 12_500;

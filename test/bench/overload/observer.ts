@@ -2,8 +2,8 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { type Cost, Costs } from '../measure/processes.js';
-import { Program } from '../measure/program.js';
+import { Program } from '../process/program.js';
+import { type Cost, Costs } from '../process/usage.js';
 import type { ProbePlan, Seen } from '../programs/probes.js';
 import type { ReportingFleet } from './fleet.js';
 import { type Course, courseOf, type Phase, phaseOf } from './phase.js';

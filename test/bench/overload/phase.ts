@@ -1,9 +1,9 @@
 // What happened in one part of an overload, in figures.
 
-import type { Cost } from '../measure/processes.js';
+import type { Cost } from '../process/usage.js';
 import type { Seen } from '../programs/probes.js';
 import { rounded } from '../statistics.js';
-import type { Tally } from './report-tally.js';
+import type { Tally } from './report-counter.js';
 
 /** How finely what happened over time is told: seconds. */
 const stepSeconds = 5;

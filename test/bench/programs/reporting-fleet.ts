@@ -18,9 +18,9 @@ import { type Clock, systemClock } from '../../../shared/async/clock.js';
 import { newBootId } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { useGroups } from '../../../shared/tls/groups.js';
-import { FleetTime } from '../overload/fleet-time.js';
-import { LeanRegistry } from '../overload/lean-registry.js';
-import { ReportTally } from '../overload/report-tally.js';
+import { FleetTime } from '../overload/fleet-clock.js';
+import { LeanRegistry } from '../overload/http2-registry.js';
+import { ReportTally } from '../overload/report-counter.js';
 
 export interface FleetPlan {
   /** host:port of discovery's listener for nodes. */

@@ -1,7 +1,7 @@
 // What is measured of either side, so that one is a ratio of the other.
 
 import type { Samples } from '../../../cli/launch/scrape.js';
-import type { Cost } from '../measure/processes.js';
+import type { Cost } from '../process/usage.js';
 import { rank, rounded } from '../statistics.js';
 
 /** Unix milliseconds. */

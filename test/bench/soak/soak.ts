@@ -10,7 +10,7 @@ import { arrivals } from './fleet/arrivals.js';
 import { Rack } from './fleet/rack.js';
 import { Subscribers } from './fleet/subscribers.js';
 import type { Plan } from './plan.js';
-import { look } from './samples/look.js';
+import { look } from './samples/collect.js';
 import type { Sample } from './samples/sample.js';
 import { sampling } from './samples/sampling.js';
 

@@ -9,9 +9,9 @@ import { createServerTokenIssuer } from '../../../../shared/trust/server-token.j
 import { configurationOf, modeOf } from '../../fleet/helper.js';
 import { dispose, prepareStack } from '../../fleet/stack.js';
 import { startSwarm } from '../../fleet/swarm.js';
-import { Costs, descendantsOf } from '../../measure/processes.js';
-import { Program } from '../../measure/program.js';
 import type { FleetOptions } from '../../options.js';
+import { Program } from '../../process/program.js';
+import { Costs, descendantsOf } from '../../process/usage.js';
 import type { ClientPlan, Done } from '../../programs/bare-client.js';
 import { figuresOf, patienceMs, type SideFigures } from '../side.js';
 import { sampleIdentity } from './calls.js';

@@ -4,7 +4,7 @@
 import { availableParallelism } from 'node:os';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { commandOf, type HelperKind } from '../../fleet/helper.js';
-import { Program } from '../../measure/program.js';
+import { Program } from '../../process/program.js';
 
 /** As many as the provisioner runs at once. */
 const atOnce = 2 * availableParallelism();

@@ -1,7 +1,7 @@
 // The registry as the bare client sees it: which nodes are there, in the order of their reports, and which came up
 // configured.
 
-import { Program } from '../../measure/program.js';
+import { Program } from '../../process/program.js';
 import type { RegistryPlan } from '../../programs/bare-registry.js';
 import type { ReportedNode } from './calls.js';
 

@@ -5,11 +5,11 @@ import type { Stack } from '../../../../cli/launch/stack.js';
 import { until } from '../../../../cli/launch/until.js';
 import { dispose, type KeptEvents, prepareStack } from '../../fleet/stack.js';
 import { type RunningSwarm, startSwarm } from '../../fleet/swarm.js';
-import { type Cost, Costs, descendantsOf, OwnPeaks, type Parts } from '../../measure/processes.js';
 import type { FleetOptions } from '../../options.js';
+import { AnonMemoryPeaks, type Cost, Costs, descendantsOf, type Parts } from '../../process/usage.js';
 import { figuresOf, patienceMs, type SideFigures } from '../side.js';
-import { type Course, readCourse } from './course.js';
 import { firstReports, positionNow } from './first-reports.js';
+import { type Course, readCourse } from './timeline.js';
 
 export interface ProvisionFigures extends SideFigures {
   readonly runs: Course['runs'];
@@ -81,7 +81,7 @@ export async function withProvisioned<T>(
       swarm: () => [running.pid],
     };
     const costs = new Costs(parts);
-    using peaks = new OwnPeaks(parts);
+    using peaks = new AnonMemoryPeaks(parts);
     await untilConfirmed(stack, running, confirmed, warmNodes);
     const spent = costs.now;
     const peakOwnMiB = peaks.now;

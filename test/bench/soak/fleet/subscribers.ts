@@ -2,8 +2,8 @@
 
 import type { Stack } from '../../../../cli/launch/stack.js';
 import type { Noted } from '../../../fleets/subscribers/crowd.js';
-import { Program } from '../../measure/program.js';
-import { within } from '../within.js';
+import { Program } from '../../process/program.js';
+import { within } from '../timeout.js';
 
 const readers = 9;
 const stalled = 1;

@@ -5,9 +5,9 @@ import { mkdirSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { freePorts } from '../../../cli/launch/ports.js';
 import type { Noted } from '../../fleets/subscribers/crowd.js';
-import { type Cost, Costs } from '../measure/processes.js';
-import { Program } from '../measure/program.js';
 import type { BenchOptions } from '../options.js';
+import { Program } from '../process/program.js';
+import { type Cost, Costs } from '../process/usage.js';
 import { rounded } from '../statistics.js';
 import { type Beside, measureSubscribers } from './subscribers.js';
 

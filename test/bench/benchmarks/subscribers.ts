@@ -4,8 +4,8 @@
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import type { Noted } from '../../fleets/subscribers/crowd.js';
-import { Program } from '../measure/program.js';
 import type { BenchOptions } from '../options.js';
+import { Program } from '../process/program.js';
 import { type Provisioned, runProvision, withProvisioned } from '../sides/provision/provision.js';
 import type { SideFigures } from '../sides/side.js';
 import { median, rounded } from '../statistics.js';

@@ -2,10 +2,10 @@
 // ratio of without: rounds of all, in turns.
 
 import { type HelperKind, helperKinds, modeOf } from '../fleet/helper.js';
-import { Costs, descendantsOf } from '../measure/processes.js';
-import { Program } from '../measure/program.js';
 import type { BenchOptions } from '../options.js';
-import type { Asked, AsksPlan } from '../programs/helper-asks.js';
+import { Program } from '../process/program.js';
+import { Costs, descendantsOf } from '../process/usage.js';
+import type { Asked, AsksPlan } from '../programs/helper-load.js';
 import { median, rounded } from '../statistics.js';
 
 export interface HelperFigures {
@@ -109,7 +109,7 @@ function lineOf({ helper, perSecond, ratio, laden }: HelperFigures): string {
 }
 
 async function ask(plan: AsksPlan): Promise<Round> {
-  const program = new Program('bench/programs/helper-asks.ts', [JSON.stringify(plan)]);
+  const program = new Program('bench/programs/helper-load.ts', [JSON.stringify(plan)]);
   try {
     await program.line();
     const costs = new Costs({ all: () => [program.pid, ...descendantsOf(program.pid)] });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Samples } from '../../../../cli/launch/scrape.js';
 import type { Stack } from '../../../../cli/launch/stack.js';
 import { footprintOf } from '../../../fleets/personas/footprint.js';
-import { descendantsOf } from '../../measure/processes.js';
+import { descendantsOf } from '../../process/usage.js';
 import type { Figures } from './sample.js';
 
 export const services = ['discovery', 'provisioner'] as const;

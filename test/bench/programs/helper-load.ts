@@ -1,4 +1,4 @@
-// Asks one helper again and again, as the provisioner does or without it: helper-asks.ts PLAN. It says READY once it has
+// Asks one helper again and again, as the provisioner does or without it: helper-load.ts PLAN. It says READY once it has
 // been asked a few times, and then, on a line of input, asks and says what came of it, as JSON.
 
 import { once } from 'node:events';

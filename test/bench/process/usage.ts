@@ -48,7 +48,7 @@ export class Costs {
 }
 
 /** Looks every second at what is each part's own memory, of which the system remembers no peak. */
-export class OwnPeaks implements Disposable {
+export class AnonMemoryPeaks implements Disposable {
   readonly #peaks = new Map<string, number>();
   readonly #parts: Parts;
   readonly #timer: NodeJS.Timeout;

@@ -3,9 +3,9 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { dispose, prepareStack } from '../fleet/stack.js';
-import { type Cost, Costs, type Parts } from '../measure/processes.js';
-import { Program } from '../measure/program.js';
 import type { BenchOptions, FleetOptions } from '../options.js';
+import { Program } from '../process/program.js';
+import { type Cost, Costs, type Parts } from '../process/usage.js';
 import type { StormPlan } from '../programs/report-storm.js';
 import { rounded } from '../statistics.js';
 

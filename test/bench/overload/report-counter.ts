@@ -3,7 +3,7 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import { RpcError, statusName } from '../../../shared/grpc/errors.js';
-import type { Passed } from './fleet-time.js';
+import type { Passed } from './fleet-clock.js';
 
 /** What happened since the one before it. */
 export interface Tally {

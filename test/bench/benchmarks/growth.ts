@@ -3,8 +3,8 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
-import type { Cost, Costs } from '../measure/processes.js';
 import type { BenchOptions, FleetOptions } from '../options.js';
+import type { Cost, Costs } from '../process/usage.js';
 import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';
 import { rounded } from '../statistics.js';
 import { type RatioOfCpu, withRatios } from './growth-ratios.js';
