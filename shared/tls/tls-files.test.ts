@@ -3,11 +3,11 @@ import { chmodSync, rmSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import {
-  type CertificateWish,
   dayMs,
   makeAuthority,
   makeCertificate,
   type TestCertificate,
+  type TestCertificateOptions,
 } from '../../test/support/certificates.js';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
 import { TlsFolder } from '../../test/support/tls-folder.js';
@@ -59,7 +59,7 @@ async function problemsOf(folder: TlsFolder): Promise<string[]> {
   }
 }
 
-async function issued(options: CertificateWish = {}): Promise<TestCertificate> {
+async function issued(options: TestCertificateOptions = {}): Promise<TestCertificate> {
   return makeCertificate({ name: 'discovery', issuer: ca, ...options });
 }
 

@@ -45,7 +45,7 @@ function directoryIn(output: string): string | undefined {
 }
 
 /** Resolves with the demo's folder once it says this. */
-async function untilSaid({ output }: Demo, text: string): Promise<string> {
+async function untilPrinted({ output }: Demo, text: string): Promise<string> {
   await until(() => output().includes(text), { what: text, timeoutMs: 60_000 });
   return directoryIn(output()) ?? expect.fail('it names no folder');
 }
@@ -74,7 +74,7 @@ test('a wrong command line: exit code 2 and how it is used', async () => {
 describe('no process is left behind', () => {
   test('by Ctrl-C during work', async () => {
     const demo = startDemo('--nodes', '400');
-    const directory = await untilSaid(demo, 'confirmed');
+    const directory = await untilPrinted(demo, 'confirmed');
     expect(processesWith(directory)).not.toEqual([]);
     demo.child.kill('SIGINT');
     expect(await demo.exited, demo.output()).toBe(1);
@@ -84,7 +84,7 @@ describe('no process is left behind', () => {
 
   test('by a demo that is killed', async () => {
     const demo = startDemo('--nodes', '5', '--keep');
-    const directory = await untilSaid(demo, 'kept up');
+    const directory = await untilPrinted(demo, 'kept up');
     expect(processesWith(directory)).not.toEqual([]);
     demo.child.kill('SIGKILL');
     await until(() => processesWith(directory).length === 0, {

@@ -8,7 +8,7 @@ import { NodeReport, ReportType } from '../../shared/gen/slipway/discovery/v1/re
 import { announce, connectRegistry, sendReport } from '../support/e2e/announce.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { listenAnywhere } from '../support/e2e/listen.js';
-import { nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';
 
@@ -53,7 +53,7 @@ test('whatever junk nodes answer, each fails with its reason, and others go on',
   await announceOddNodes(stack);
   await stack.start('mock-node');
   await untilConfirmed(stack, nodes, 60_000);
-  expect(notWhole(await nodesOnDisk(stack))).toEqual([]);
+  expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
 
   const expected = new Map([
     ['REPLY_INVALID', 4],

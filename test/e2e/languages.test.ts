@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
 /** Helpers as sites of Choria Provisioner have them, and what each needs. */
@@ -20,7 +20,7 @@ for (const { language, file, needs } of siteHelpers) {
     await stack.startAll();
     await untilConfirmed(stack, nodes, 60_000);
     const states = await nodesOnDisk(stack);
-    expect(notWhole(states)).toEqual([]);
+    expect(stateProblems(states)).toEqual([]);
     for (const [identity, { settings }] of states) {
       expect(settings.get('identity')).toBe(identity);
       expect(settings.get('written_by')).toBe(language);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { withoutCredentials } from '../support/e2e/credentials-on-disk.js';
-import { mixedStamps, nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
+import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
@@ -29,10 +29,10 @@ test('nodes that start within a second are all confirmed, each configured exactl
 
   const states = await nodesOnDisk(stack);
   expect(states.size).toBe(nodes);
-  expect(notWhole(states)).toEqual([]);
+  expect(stateProblems(states)).toEqual([]);
   expect([...states].filter(([, { configurations }]) => configurations !== 1)).toEqual([]);
   expect(await mixedStamps(stack, states)).toEqual([]);
-  expect(withoutCredentials(stack)).toEqual([]);
+  expect(credentialProblems(stack)).toEqual([]);
   const samples = await stack.metrics('provisioner');
   expect(samples?.sum('slipway_provisioner_confirmed_total')).toBe(nodes);
   expect(samples?.sum('slipway_provisioner_runs_total', { outcome: 'PROVISIONED' })).toBe(nodes);
@@ -53,7 +53,7 @@ test('a queue limit of 100 with 1,000 nodes: every node is provisioned in the en
   await untilConfirmed(stack, nodes, patienceMs);
 
   const states = await nodesOnDisk(stack);
-  expect(notWhole(states)).toEqual([]);
+  expect(stateProblems(states)).toEqual([]);
   expect([...states].filter(([, { configurations }]) => configurations !== 1)).toEqual([]);
   const samples = await stack.metrics('provisioner');
   expect(samples?.sum('slipway_provisioner_dropped_total')).toBeGreaterThan(0);

@@ -6,17 +6,17 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { openCompactToken } from '../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
-import { linesOf } from '../support/e2e/strangers/log.js';
+import { linesOf } from '../support/e2e/json-log.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
+import { encode, RefusedCall } from '../support/e2e/raw-grpc.js';
 import {
+  DiscoveryObserver,
   fleetToken,
   newSigner,
-  Onlooker,
   registryAt,
   reportBytes,
-  sealed,
-} from '../support/e2e/strangers/reports.js';
-import { encode, RefusedCall } from '../support/e2e/strangers/wire.js';
+  signEnvelope,
+} from '../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { SiteKeys } from '../support/site-keys.js';
 
@@ -42,11 +42,11 @@ test('500 reports a second without a good token are refused, and 100 nodes besid
   expect(await flooded).toEqual(new Map([['TOKEN_INVALID', total]]));
 
   const states = await nodesOnDisk(stack);
-  expect(notWhole(states)).toEqual([]);
+  expect(stateProblems(states)).toEqual([]);
   expect([...states.values()].filter(({ configurations }) => configurations !== 1)).toEqual([]);
   const samples = await stack.metrics('discovery');
   expect(samples?.sum('slipway_discovery_reports_refused_total', { reason: 'TOKEN_INVALID' })).toBe(total);
-  const onlooker = new Onlooker(stack);
+  const onlooker = new DiscoveryObserver(stack);
   expect([...(await onlooker.nodes()).keys()].filter((name) => name.startsWith('stranger'))).toEqual([]);
   // It is said what goes on, and not 5,000 times.
   const said = linesOf(stack.logFile('discovery')).filter(({ msg }) => msg.includes('reports are refused'));
@@ -69,7 +69,7 @@ async function flood(stack: Stack): Flooded {
   const reports = tokens.map((token, index) => {
     const identity = index % 2 === 0 ? `stranger-${index}.example.net` : `node-0000${index}.swarm.local`;
     const voice = { identity, port: 7430, bootId: randomUUID(), signer, token };
-    const envelope = sealed(reportBytes(voice, 'STARTUP'), signer);
+    const envelope = signEnvelope(reportBytes(voice, 'STARTUP'), signer);
     const request = encode('slipway.discovery.v1.ReportRequest', { ...envelope });
     return { request, metadata: token === undefined ? {} : { authorization: `Bearer ${token}` } };
   });

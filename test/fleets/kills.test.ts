@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
 import { until } from '../../cli/launch/until.js';
 import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
-import { withoutCredentials } from '../support/e2e/credentials-on-disk.js';
-import { mixedStamps, nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
+import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
@@ -40,9 +40,9 @@ test('discovery and the provisioner killed twice each on the way: all confirmed,
   await untilConfigured(stack, nodes, patienceMs);
   const states = await nodesOnDisk(stack);
   expect(states.size).toBe(nodes);
-  expect(notWhole(states)).toEqual([]);
+  expect(stateProblems(states)).toEqual([]);
   expect(await mixedStamps(stack, states)).toEqual([]);
-  expect(withoutCredentials(stack)).toEqual([]);
+  expect(credentialProblems(stack)).toEqual([]);
   const tooOften = [...states].filter(([name, node]) => node.configurations > (allowed.get(name) ?? 1));
   expect(tooOften.map(([name]) => name)).toEqual([]);
   process.stdout.write(`${allowed.size} of ${nodes} nodes were on the brink at a kill\n`);

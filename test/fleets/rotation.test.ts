@@ -12,7 +12,7 @@ import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { LogLines } from '../support/e2e/log-lines.js';
 import { filesOfNodes } from '../support/e2e/node-files.js';
 import { connectDiscovery, listNodes, NodeWatch } from '../support/e2e/node-watch.js';
-import { mixedStamps, nodesOnDisk, notWhole } from '../support/e2e/nodes-on-disk.js';
+import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { RotatingIssuer } from '../support/e2e/rotating-issuer.js';
 import { makeCertificates, RotatingTrust, replaceFile, tlsPathsIn } from '../support/e2e/rotating-trust.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
@@ -56,32 +56,32 @@ class Rotations {
   async changeIssuer(): Promise<void> {
     const { pair, token } = this.#issuer.next();
     const { jwt_signing_key: key, jwt_signing_token: chain } = this.#issuer.paths;
-    await this.#provisioner.untilSaid(cannotSign, () =>
-      this.#provisioner.untilSaid('waiting for signing credentials', () => replaceFile(key, pair.seed)),
+    await this.#provisioner.untilLoggedBy(cannotSign, () =>
+      this.#provisioner.untilLoggedBy('waiting for signing credentials', () => replaceFile(key, pair.seed)),
     );
-    await this.#provisioner.untilSaid(canSign, () => replaceFile(chain, token));
+    await this.#provisioner.untilLoggedBy(canSign, () => replaceFile(chain, token));
   }
 
   /** The same, written in place, half of the key at first. */
   async changeIssuerInPlace(): Promise<void> {
     const { pair, token } = this.#issuer.next();
     const { jwt_signing_key: key, jwt_signing_token: chain } = this.#issuer.paths;
-    await this.#provisioner.untilSaid(cannotSign, () => writeFileSync(key, halfOf(pair.seed)));
-    await this.#provisioner.untilSaid(cannotSign, () => writeFileSync(key, pair.seed));
-    await this.#provisioner.untilSaid(canSign, () => writeFileSync(chain, token));
+    await this.#provisioner.untilLoggedBy(cannotSign, () => writeFileSync(key, halfOf(pair.seed)));
+    await this.#provisioner.untilLoggedBy(cannotSign, () => writeFileSync(key, pair.seed));
+    await this.#provisioner.untilLoggedBy(canSign, () => writeFileSync(chain, token));
   }
 
   /** The key that provisioning tokens are verified with stays the same, and is written in another form. */
   async rewriteVerificationKey(): Promise<void> {
     const { verificationKey: path, verificationKeyPem: pem } = this.#trust;
-    await this.#discovery.untilSaid('is not a usable verification key', () =>
+    await this.#discovery.untilLoggedBy('is not a usable verification key', () =>
       writeFileSync(path, halfOf(pem)),
     );
     writeFileSync(path, pem);
   }
 
   async setSecrets(secrets: readonly string[]): Promise<void> {
-    await this.#provisioner.untilSaid(secretsRead, () => this.#trust.setSecrets(secrets));
+    await this.#provisioner.untilLoggedBy(secretsRead, () => this.#trust.setSecrets(secrets));
   }
 
   async renewCertificates(): Promise<void> {
@@ -93,8 +93,8 @@ class Rotations {
     const certificate = readFileSync(tlsPathsIn(from, member).cert, 'utf8');
     const log = member === 'discovery' ? this.#discovery : this.#provisioner;
     const { cert } = this.#trust.tlsPaths(member);
-    await log.untilSaid(tlsUnusable, () => writeFileSync(cert, halfOf(certificate)));
-    await log.untilSaid(tlsInUse, () => this.#trust.takeCertificate(member, from));
+    await log.untilLoggedBy(tlsUnusable, () => writeFileSync(cert, halfOf(certificate)));
+    await log.untilLoggedBy(tlsInUse, () => this.#trust.takeCertificate(member, from));
   }
 
   async setAuthorities(pem: string): Promise<void> {
@@ -116,7 +116,7 @@ class Rotations {
   }
 
   async #untilTlsInUse(act: () => Promise<void>): Promise<void> {
-    await this.#discovery.untilSaid(tlsInUse, () => this.#provisioner.untilSaid(tlsInUse, act));
+    await this.#discovery.untilLoggedBy(tlsInUse, () => this.#provisioner.untilLoggedBy(tlsInUse, act));
   }
 }
 
@@ -202,7 +202,7 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
   const signers = new Set<string>();
   for (const swarm of [stack, middle, late]) {
     const states = await nodesOnDisk(swarm);
-    expect(notWhole(states)).toEqual([]);
+    expect(stateProblems(states)).toEqual([]);
     expect([...states].filter(([, { configurations }]) => configurations !== 1)).toEqual([]);
     expect(await mixedStamps(swarm, states)).toEqual([]);
     for (const node of filesOfNodes(swarm)) {

@@ -16,10 +16,10 @@ import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey } from '../../shared/trust/signing-key.js';
 import {
-  type CertificateWish,
   makeAuthority,
   makeCertificate,
   type TestCertificate,
+  type TestCertificateOptions,
 } from '../support/certificates.js';
 import { TlsFolder } from '../support/tls-folder.js';
 
@@ -65,7 +65,7 @@ export class Site {
   }
 
   /** What somebody with a certificate dials discovery with: of this site and one role, unless it says otherwise. */
-  async forConsumer(role: string, over: CertificateWish = {}): Promise<ChannelCredentials> {
+  async forConsumer(role: string, over: TestCertificateOptions = {}): Promise<ChannelCredentials> {
     const uris = [`slipway:role:${role}`];
     const wish = { issuer: this.authority, usages: both, uris, ...over };
     const folder = new TlsFolder();

@@ -11,10 +11,10 @@ import { callUnary } from '../../shared/grpc/client/call.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { verifyServerToken } from '../../shared/trust/server-token.js';
 import {
-  type CertificateWish,
   makeAuthority,
   makeCertificate,
   type TestCertificate,
+  type TestCertificateOptions,
 } from '../support/certificates.js';
 import type { FakeNode } from '../support/fakes/fake-nodes.js';
 import { SiteKeys } from '../support/site-keys.js';
@@ -25,7 +25,7 @@ const authority = await makeAuthority();
 const usages = ['serverAuth', 'clientAuth'] as const;
 const timeoutMs = 5_000;
 
-function issue(role: string, over: CertificateWish = {}): Promise<TestCertificate> {
+function issue(role: string, over: TestCertificateOptions = {}): Promise<TestCertificate> {
   return makeCertificate({ issuer: authority, uris: [`slipway:role:${role}`], usages, ...over });
 }
 

@@ -102,7 +102,7 @@ describe('runs on real nodes with TLS', () => {
     await waitFor(() => sink.of('NODE_CONFIRMED').length === nodes.length);
     expect(confirmedOf(sink).toSorted()).toEqual(nodes.map(({ identity }) => identity));
     expect(nodes.every((_, index) => app.swarm.node(index)?.phase === 'CONFIGURED')).toBe(true);
-    const folders = helper.asked.map(({ key }) => key?.directory ?? '');
+    const folders = helper.inputs.map(({ key }) => key?.directory ?? '');
     for (const folder of folders) {
       const token = await readFile(join(folder, 'server.jwt'), 'utf8');
       const seed = Buffer.from(await readFile(join(folder, 'server.seed'), 'utf8'), 'hex');

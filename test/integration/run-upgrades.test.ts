@@ -29,7 +29,7 @@ describe('upgrades of real nodes', () => {
     expect((await runAll(nodes)).map(({ outcome }) => outcome)).toEqual(nodes.map(() => upgraded));
     await back(app, nodes, boots);
     expect((await runAll(nodes)).map(({ outcome }) => outcome.kind)).toEqual(nodes.map(() => 'PROVISIONED'));
-    expect(helper.asked.slice(-3).map(({ inventory }) => inventory.version)).toEqual(
+    expect(helper.inputs.slice(-3).map(({ inventory }) => inventory.version)).toEqual(
       nodes.map(() => '2.0.0'),
     );
     await waitFor(() => sink.of('NODE_CONFIRMED').length === nodes.length);

@@ -18,7 +18,12 @@ import {
   mutualServerCredentials,
 } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { type CertificateWish, dayMs, makeAuthority, makeCertificate } from '../support/certificates.js';
+import {
+  dayMs,
+  makeAuthority,
+  makeCertificate,
+  type TestCertificateOptions,
+} from '../support/certificates.js';
 import { startRig } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';
 import { hold, ofService, TestSite } from './tls-support.js';
@@ -61,7 +66,7 @@ const past = { notBefore: new Date(Date.now() - 60 * dayMs), notAfter: new Date(
 describe('a client with a certificate of the site', () => {
   const asProvisioner = () => site.client(ofService('provisioner'));
 
-  test.each<[string, CertificateWish, string]>([
+  test.each<[string, TestCertificateOptions, string]>([
     ['by its role', { uris: ['slipway:role:discovery'] }, '127.0.0.1'],
     ['by the name that is dialled', { dns: ['localhost'] }, 'localhost'],
     ['by the address that is dialled', { ips: ['127.0.0.1'] }, '127.0.0.1'],
@@ -76,7 +81,7 @@ describe('a client with a certificate of the site', () => {
     expect((await call(`${host}:${port}`, await asProvisioner())).identity).toBe('it');
   });
 
-  test.each<[string, CertificateWish, RegExp]>([
+  test.each<[string, TestCertificateOptions, RegExp]>([
     [
       'another role and name',
       { uris: ['slipway:role:viewer'], dns: ['d.example.net'] },
@@ -183,7 +188,7 @@ describe.each(['CA', 'HASH'] as const)('a node that knows the CA by its %s', (ki
     expect(asked()).toBe(0);
   });
 
-  test.each<[string, CertificateWish]>([
+  test.each<[string, TestCertificateOptions]>([
     ['another role', { uris: ['slipway:role:provisioner'] }],
     ['the name that is dialled alone', { dns: ['localhost'], ips: ['127.0.0.1'] }],
   ])('sends nothing to a peer of that CA with %s', async (_what, wish) => {

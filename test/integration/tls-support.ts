@@ -8,15 +8,15 @@ import { serviceCredentials } from '../../shared/grpc/client/service-credentials
 import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 import { TlsFiles } from '../../shared/tls/tls-files.js';
 import {
-  type CertificateWish,
   makeAuthority,
   makeCertificate,
   type TestCertificate,
+  type TestCertificateOptions,
 } from '../support/certificates.js';
 import { TlsFolder } from '../support/tls-folder.js';
 
 /** What certificates of services have. */
-export const ofService = (service: string): CertificateWish => ({
+export const ofService = (service: string): TestCertificateOptions => ({
   name: service,
   usages: ['serverAuth', 'clientAuth'],
   uris: [`slipway:role:${service}`],
@@ -54,17 +54,17 @@ export class TestSite {
     return new TestSite(await makeAuthority({ name: 'site CA' }));
   }
 
-  issue(wish: CertificateWish): Promise<TestCertificate> {
+  issue(wish: TestCertificateOptions): Promise<TestCertificate> {
     return makeCertificate({ issuer: this.ca, ...wish });
   }
 
   /** Files of a service of this site. */
-  async hold(wish: CertificateWish): Promise<Held> {
+  async hold(wish: TestCertificateOptions): Promise<Held> {
     return hold(await this.issue(wish), [this.ca]);
   }
 
   /** Credentials of a client with such a certificate, for discovery. */
-  async client(wish: CertificateWish): Promise<ChannelCredentials> {
+  async client(wish: TestCertificateOptions): Promise<ChannelCredentials> {
     return serviceCredentials((await this.hold(wish)).files, 'discovery');
   }
 }

@@ -13,7 +13,7 @@ import {
 
 export type KeyKind = 'P-256' | 'ED25519' | 'RSA';
 
-export interface CertificateWish {
+export interface TestCertificateOptions {
   readonly name?: string;
   readonly key?: KeyKind;
   /** Those of an earlier certificate; new ones where absent. */
@@ -61,7 +61,7 @@ export const dayMs = 86_400_000;
 let serial = 1;
 
 /** Makes a certificate. */
-export async function makeCertificate(wish: CertificateWish = {}): Promise<TestCertificate> {
+export async function makeCertificate(wish: TestCertificateOptions = {}): Promise<TestCertificate> {
   const algorithm = algorithms[wish.key ?? 'P-256'];
   const keys =
     wish.keys ?? ((await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair);
@@ -107,6 +107,6 @@ export async function makeCertificate(wish: CertificateWish = {}): Promise<TestC
 }
 
 /** Makes an authority. */
-export function makeAuthority(wish: Omit<CertificateWish, 'ca'> = {}): Promise<TestCertificate> {
+export function makeAuthority(wish: Omit<TestCertificateOptions, 'ca'> = {}): Promise<TestCertificate> {
   return makeCertificate({ name: 'test CA', ...wish, ca: true });
 }

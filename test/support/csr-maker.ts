@@ -3,7 +3,7 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { bitString, der, oid, sequence, set } from './der.js';
 
-export interface CsrWishes {
+export interface CsrOptions {
   /** Common names, each in a relative name of its own. */
   readonly commonNames?: readonly string[];
   /** The whole subject instead. */
@@ -52,7 +52,7 @@ export function commonName(name: string | Uint8Array, tag = 0x0c): Buffer {
 }
 
 /** @returns DER */
-export function makeCsrDer(wishes: CsrWishes = {}): Buffer {
+export function makeCsrDer(wishes: CsrOptions = {}): Buffer {
   const { commonNames = ['n1.example.net'], keys = p256, dns, digest = 'sha256' } = wishes;
   const asked = dns ? [extensionRequest([alternativeNames(...dns.map(dnsName))])] : [];
   const attributes = 'attributes' in wishes ? wishes.attributes : asked;
@@ -71,7 +71,7 @@ export function makeCsrDer(wishes: CsrWishes = {}): Buffer {
 }
 
 /** @returns PEM */
-export function makeCsr(wishes: CsrWishes = {}): string {
+export function makeCsr(wishes: CsrOptions = {}): string {
   return toPem(makeCsrDer(wishes));
 }
 

@@ -11,7 +11,7 @@ import { FakeClock } from './fakes/fake-clock.js';
 import type { FakeEventLog } from './fakes/fake-event-log.js';
 
 /** What the watches of one log share. */
-export class Watching {
+export class WatchHarness {
   readonly log: FakeEventLog;
   readonly clock = new FakeClock();
   readonly slices: SliceCache;
@@ -37,7 +37,7 @@ export class EventReader {
   #stalled = false;
 
   constructor(
-    watching: Watching,
+    watching: WatchHarness,
     start: Start,
     options: { readonly filter?: EventFilter; readonly stalled?: boolean } = {},
   ) {
@@ -60,7 +60,7 @@ export class EventReader {
     this.#stalled = true;
   }
 
-  goOn(): void {
+  resume(): void {
     this.#stalled = false;
     this.#goOn?.();
   }
@@ -71,7 +71,7 @@ export class EventReader {
   }
 
   /** What it heard since this was last asked, in words: `1 2 3`, `=3` for a bookmark, `RETENTION 1-3`. */
-  heard(): string[] {
+  takeReceived(): string[] {
     return this.items.splice(0).map((item) => {
       if (item.kind === 'EVENTS') return item.events.map(sequenceOf).join(' ');
       if (item.kind === 'BOOKMARK') return `=${item.position.sequence}`;

@@ -36,7 +36,7 @@ class Side {
   }
 }
 
-class Bench {
+class Harness {
   readonly server: Server;
   readonly proxy: FaultProxy;
   readonly #accepted: Side[] = [];
@@ -47,7 +47,7 @@ class Bench {
     server.on('connection', (socket) => this.#accepted.push(new Side(socket)));
   }
 
-  static async start(options: Omit<FaultProxyOptions, 'target'> = {}): Promise<Bench> {
+  static async start(options: Omit<FaultProxyOptions, 'target'> = {}): Promise<Harness> {
     const server = createServer({ allowHalfOpen: true });
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
@@ -58,7 +58,7 @@ class Bench {
       server.close();
       await proxy[Symbol.asyncDispose]();
     });
-    return new Bench(server, proxy);
+    return new Harness(server, proxy);
   }
 
   connect(): Side {
@@ -88,10 +88,10 @@ class Bench {
 }
 
 test('what both sides say passes, and is counted', async () => {
-  const bench = await Bench.start();
-  await bench.pair();
-  await bench.pair();
-  const { connections, open, toServer, toClient, swallowed } = bench.proxy.counts;
+  const harness = await Harness.start();
+  await harness.pair();
+  await harness.pair();
+  const { connections, open, toServer, toClient, swallowed } = harness.proxy.counts;
   expect({ connections, open, toServer, toClient, swallowed }).toEqual({
     connections: 2,
     open: 2,
@@ -102,7 +102,7 @@ test('what both sides say passes, and is counted', async () => {
 });
 
 test('the end of one side is told to the other, which may still speak', async () => {
-  const { client, server } = await (await Bench.start()).pair();
+  const { client, server } = await (await Harness.start()).pair();
   client.socket.end();
   await server.becomes('ENDED');
   server.socket.end(', bye');
@@ -111,35 +111,35 @@ test('the end of one side is told to the other, which may still speak', async ()
 });
 
 test('a reset of one side reaches the other', async () => {
-  const bench = await Bench.start();
-  const { client, server } = await bench.pair();
+  const harness = await Harness.start();
+  const { client, server } = await harness.pair();
   server.socket.resetAndDestroy();
   await client.becomes('RESET');
-  await until(() => bench.proxy.counts.open === 0, { what: 'nothing is open', timeoutMs: 60_000 });
+  await until(() => harness.proxy.counts.open === 0, { what: 'nothing is open', timeoutMs: 60_000 });
 });
 
 test('where nobody listens, whoever connects is cut off', async () => {
-  const bench = await Bench.start();
-  bench.server.close();
-  await once(bench.server, 'close');
-  const client = bench.connect();
+  const harness = await Harness.start();
+  harness.server.close();
+  await once(harness.server, 'close');
+  const client = harness.connect();
   await client.becomes('RESET');
 });
 
 test('a latency delays each direction by its own time, and keeps the order when it ends', async () => {
   const clock = new FakeClock();
-  const bench = await Bench.start({ clock });
-  const { client, server } = await bench.pair();
-  bench.proxy.set({ kind: 'LATENCY', toServerMs: 100, toClientMs: 0 });
+  const harness = await Harness.start({ clock });
+  const { client, server } = await harness.pair();
+  harness.proxy.set({ kind: 'LATENCY', toServerMs: 100, toClientMs: 0 });
   server.socket.write('!');
   await client.hears('welcome!');
 
   client.socket.write(' a');
   await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
-  bench.proxy.set({ kind: 'PASS' });
+  harness.proxy.set({ kind: 'PASS' });
   client.socket.end(' b');
   await clock.advance(99);
-  expect([server.heard, bench.proxy.counts.toServer]).toEqual(['hello', 5]);
+  expect([server.heard, harness.proxy.counts.toServer]).toEqual(['hello', 5]);
   await clock.advance(1);
   await server.hears('hello a b');
   await server.becomes('ENDED');
@@ -147,22 +147,22 @@ test('a latency delays each direction by its own time, and keeps the order when 
 
 test('jitter makes a latency longer, by up to as much as was said', async () => {
   const clock = new FakeClock();
-  const bench = await Bench.start({ clock, random: () => 0.5 });
-  const { client, server } = await bench.pair();
-  bench.proxy.set({ kind: 'LATENCY', toServerMs: 0, toClientMs: 100, jitterMs: 40 });
+  const harness = await Harness.start({ clock, random: () => 0.5 });
+  const { client, server } = await harness.pair();
+  harness.proxy.set({ kind: 'LATENCY', toServerMs: 0, toClientMs: 100, jitterMs: 40 });
   server.socket.write('!');
   await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
   await clock.advance(119);
-  expect(bench.proxy.counts.toClient).toBe(7);
+  expect(harness.proxy.counts.toClient).toBe(7);
   await clock.advance(1);
   await client.hears('welcome!');
 });
 
 test('a sender that is faster than the line waits, and nothing is lost', async () => {
   const clock = new FakeClock();
-  const bench = await Bench.start({ clock });
-  const { client, server } = await bench.pair();
-  bench.proxy.set({ kind: 'LATENCY', toServerMs: 10, toClientMs: 0 });
+  const harness = await Harness.start({ clock });
+  const { client, server } = await harness.pair();
+  harness.proxy.set({ kind: 'LATENCY', toServerMs: 10, toClientMs: 0 });
   const bytes = 32 << 20;
   client.socket.end(Buffer.alloc(bytes, 'x'));
   await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
@@ -172,46 +172,46 @@ test('a sender that is faster than the line waits, and nothing is lost', async (
 });
 
 test('a reset hits both sides, and whoever connects until it is over', async () => {
-  const bench = await Bench.start();
-  const { client, server } = await bench.pair();
-  bench.proxy.set({ kind: 'RESET' });
+  const harness = await Harness.start();
+  const { client, server } = await harness.pair();
+  harness.proxy.set({ kind: 'RESET' });
   await client.becomes('RESET');
   await server.becomes('RESET');
-  await bench.connect().becomes('RESET');
-  expect(bench.accepted).toBe(1);
-  bench.proxy.set({ kind: 'PASS' });
-  await bench.pair();
+  await harness.connect().becomes('RESET');
+  expect(harness.accepted).toBe(1);
+  harness.proxy.set({ kind: 'PASS' });
+  await harness.pair();
 });
 
 test('a black hole accepts and swallows, also that a side has ended; and connections that were in it stay there', async () => {
-  const bench = await Bench.start();
-  const { client, server } = await bench.pair();
-  bench.proxy.set({ kind: 'BLACK_HOLE' });
-  const late = bench.connect();
+  const harness = await Harness.start();
+  const { client, server } = await harness.pair();
+  harness.proxy.set({ kind: 'BLACK_HOLE' });
+  const late = harness.connect();
   late.socket.write('anybody?');
   server.socket.end('hello?');
-  await bench.swallows(14);
-  bench.proxy.set({ kind: 'PASS' });
+  await harness.swallows(14);
+  harness.proxy.set({ kind: 'PASS' });
   client.socket.write('hello?');
-  await bench.swallows(20);
-  await bench.pair();
+  await harness.swallows(20);
+  await harness.pair();
   expect([client.heard, client.state, late.state, server.heard]).toEqual([
     'welcome',
     'OPEN',
     'OPEN',
     'hello',
   ]);
-  expect(bench.accepted).toBe(2);
+  expect(harness.accepted).toBe(2);
 });
 
 test('a black hole in one direction leaves the other as it was', async () => {
-  const bench = await Bench.start();
-  const { client, server } = await bench.pair();
-  bench.proxy.set({ kind: 'BLACK_HOLE', direction: 'TO_CLIENT' });
+  const harness = await Harness.start();
+  const { client, server } = await harness.pair();
+  harness.proxy.set({ kind: 'BLACK_HOLE', direction: 'TO_CLIENT' });
   client.socket.write('?');
   await server.hears('hello?');
   server.socket.write('!');
-  await bench.swallows(1);
+  await harness.swallows(1);
   client.socket.end();
   await server.becomes('ENDED');
   expect([client.heard, client.state]).toEqual(['welcome', 'OPEN']);
@@ -219,39 +219,39 @@ test('a black hole in one direction leaves the other as it was', async () => {
 
 for (const gone of ['CLIENT', 'SERVER'] as const) {
   test(`the ${gone} is gone, and the other side is not told; who comes then is served`, async () => {
-    const bench = await Bench.start();
-    const pair = await bench.pair();
+    const harness = await Harness.start();
+    const pair = await harness.pair();
     const [lost, left] = gone === 'CLIENT' ? [pair.client, pair.server] : [pair.server, pair.client];
-    bench.proxy.set({ kind: 'HALF_OPEN', gone });
+    harness.proxy.set({ kind: 'HALF_OPEN', gone });
     await lost.becomes('RESET');
     left.socket.write('are you there?');
-    await bench.swallows(14);
-    await bench.pair();
+    await harness.swallows(14);
+    await harness.pair();
     expect(left.state).toBe('OPEN');
   });
 }
 
 test('what is on its way into a black hole is lost, and its timer is gone', async () => {
   const clock = new FakeClock();
-  const bench = await Bench.start({ clock, mode: { kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 } });
-  const client = bench.connect();
+  const harness = await Harness.start({ clock, mode: { kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 } });
+  const client = harness.connect();
   client.socket.write('hello');
   await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
-  bench.proxy.set({ kind: 'BLACK_HOLE' });
-  expect([clock.pendingTimers, bench.proxy.counts.swallowed]).toEqual([0, 5]);
+  harness.proxy.set({ kind: 'BLACK_HOLE' });
+  expect([clock.pendingTimers, harness.proxy.counts.swallowed]).toEqual([0, 5]);
 });
 
 for (const mode of [{ kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 }, { kind: 'BLACK_HOLE' }] as const) {
   test(`closing leaves no socket and no timer, also with ${mode.kind}`, async () => {
     const clock = new FakeClock();
-    const bench = await Bench.start({ clock });
-    const { client, server } = await bench.pair();
-    bench.proxy.set(mode);
+    const harness = await Harness.start({ clock });
+    const { client, server } = await harness.pair();
+    harness.proxy.set(mode);
     client.socket.write('on its way');
-    const late = bench.connect();
-    await until(() => bench.proxy.counts.open === 2, { what: 'it is accepted', timeoutMs: 60_000 });
-    await bench.proxy[Symbol.asyncDispose]();
+    const late = harness.connect();
+    await until(() => harness.proxy.counts.open === 2, { what: 'it is accepted', timeoutMs: 60_000 });
+    await harness.proxy[Symbol.asyncDispose]();
     for (const side of [client, server, late]) await side.becomes('RESET');
-    expect([bench.proxy.counts.open, clock.pendingTimers]).toEqual([0, 0]);
+    expect([harness.proxy.counts.open, clock.pendingTimers]).toEqual([0, 0]);
   });
 }

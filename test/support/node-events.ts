@@ -56,7 +56,7 @@ export function gone(
   return { type, node: node(name, bootNumber, over) };
 }
 
-export function cameUp(
+export function provisionedEvent(
   name: string,
   bootNumber: number,
   runId?: RunId,

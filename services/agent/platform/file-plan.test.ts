@@ -2,20 +2,20 @@ import { lchownSync, mkdirSync, readdirSync, rmdirSync, statSync, symlinkSync } 
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { LinuxAgentBench } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
 import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
 import { readState } from '../control/state-dir.js';
 
 const isRoot = process.geteuid?.() === 0;
 
 describe('Configure is refused, and nothing changes, for', () => {
-  type Case = [string, string, (bench: LinuxAgentBench) => Partial<Configuration>];
-  const files = (bench: LinuxAgentBench, path: string, changes = {}) => ({
-    files: [bench.file('good'), bench.file('other', 'x', { ...(path && { path }), ...changes })],
+  type Case = [string, string, (harness: LinuxAgentHarness) => Partial<Configuration>];
+  const files = (harness: LinuxAgentHarness, path: string, changes = {}) => ({
+    files: [harness.file('good'), harness.file('other', 'x', { ...(path && { path }), ...changes })],
   });
-  const link = (bench: LinuxAgentBench, target: string, path = 'link') => {
-    symlinkSync(target, join(bench.allowed, 'link'));
-    return files(bench, join(bench.allowed, path));
+  const link = (harness: LinuxAgentHarness, target: string, path = 'link') => {
+    symlinkSync(target, join(harness.allowed, 'link'));
+    return files(harness, join(harness.allowed, path));
   };
 
   test.each<Case>([
@@ -44,85 +44,87 @@ describe('Configure is refused, and nothing changes, for', () => {
     ['1,001 files', 'files', (b) => ({ files: Array.from({ length: 1001 }, (_, n) => b.file(`f${n}`)) })],
     ['more than 16 MiB', 'files', (b) => ({ files: [b.file('big', 'x'.repeat(2 ** 24 + 1))] })],
   ])('%s', async (_name, field, prepare) => {
-    const bench = new LinuxAgentBench();
-    bench.write('../hosts', 'old');
-    bench.write('plain', 'old');
-    bench.write('folder/inside', 'old');
-    const configuration = prepare(bench);
-    const before = bench.snapshot();
-    await expect(bench.configure(configuration)).rejects.toMatchObject({
+    const harness = new LinuxAgentHarness();
+    harness.write('../hosts', 'old');
+    harness.write('plain', 'old');
+    harness.write('folder/inside', 'old');
+    const configuration = prepare(harness);
+    const before = harness.snapshot();
+    await expect(harness.configure(configuration)).rejects.toMatchObject({
       refusal: { reason: 'ARGUMENT_INVALID', violations: [{ field }] },
     });
-    expect(await bench.boot()).toBe(true);
-    expect(bench.snapshot()).toEqual(before);
+    expect(await harness.boot()).toBe(true);
+    expect(harness.snapshot()).toEqual(before);
   });
 
   test.runIf(mayMount).each(['allowed', 'stateDir'] as const)('a full disk under %s', async (directory) => {
-    const bench = new LinuxAgentBench();
-    SmallDisk.mount(bench[directory], '256k');
-    const before = bench.snapshot();
-    const files = [bench.file('small'), bench.file('big', 'x'.repeat(300_000))];
-    await expect(bench.configure({ files })).rejects.toMatchObject({ code: 'ENOSPC' });
-    expect((await readState(bench.stateDir))?.configuration).toBeUndefined();
-    expect(readdirSync(join(bench.stateDir, 'state'))).toEqual(['manifest.json']);
-    expect(bench.snapshot()).toEqual(before);
+    const harness = new LinuxAgentHarness();
+    SmallDisk.mount(harness[directory], '256k');
+    const before = harness.snapshot();
+    const files = [harness.file('small'), harness.file('big', 'x'.repeat(300_000))];
+    await expect(harness.configure({ files })).rejects.toMatchObject({ code: 'ENOSPC' });
+    expect((await readState(harness.stateDir))?.configuration).toBeUndefined();
+    expect(readdirSync(join(harness.stateDir, 'state'))).toEqual(['manifest.json']);
+    expect(harness.snapshot()).toEqual(before);
   });
 });
 
 test('a link that stays inside allowed_paths is written through', async () => {
-  const bench = new LinuxAgentBench();
-  bench.write('available/site', 'old');
-  mkdirSync(join(bench.allowed, 'enabled'));
-  symlinkSync('../available/site', join(bench.allowed, 'enabled/site'));
-  await bench.provision({ files: [bench.file('enabled/site')] });
-  expect([bench.read('available/site'), bench.read('enabled/site')]).toEqual(['new', 'new']);
+  const harness = new LinuxAgentHarness();
+  harness.write('available/site', 'old');
+  mkdirSync(join(harness.allowed, 'enabled'));
+  symlinkSync('../available/site', join(harness.allowed, 'enabled/site'));
+  await harness.provision({ files: [harness.file('enabled/site')] });
+  expect([harness.read('available/site'), harness.read('enabled/site')]).toEqual(['new', 'new']);
 });
 
 test.runIf(isRoot)('another user cannot redirect an allowed directory with a link', async () => {
-  const bench = new LinuxAgentBench();
-  rmdirSync(bench.allowed);
-  symlinkSync(bench.etc, bench.allowed);
-  lchownSync(bench.allowed, 12345, 12345);
+  const harness = new LinuxAgentHarness();
+  rmdirSync(harness.allowed);
+  symlinkSync(harness.etc, harness.allowed);
+  lchownSync(harness.allowed, 12345, 12345);
   for (const path of ['passwd', '../passwd']) {
-    await expect(bench.configure({ files: [bench.file(path)] })).rejects.toMatchObject({
+    await expect(harness.configure({ files: [harness.file(path)] })).rejects.toMatchObject({
       reason: 'ARGUMENT_INVALID',
     });
   }
 });
 
 test('the mode is the given one, or that of the replaced file, or 0644', async () => {
-  const bench = new LinuxAgentBench();
-  bench.write('secret', 'old', 0o600);
-  await bench.provision({
-    files: [bench.file('secret'), bench.file('dir/fresh'), bench.file('tool', '', { mode: 0o2750 })],
+  const harness = new LinuxAgentHarness();
+  harness.write('secret', 'old', 0o600);
+  await harness.provision({
+    files: [harness.file('secret'), harness.file('dir/fresh'), harness.file('tool', '', { mode: 0o2750 })],
   });
-  const modeOf = (path: string) => statSync(join(bench.allowed, path)).mode & 0o7777;
+  const modeOf = (path: string) => statSync(join(harness.allowed, path)).mode & 0o7777;
   expect(['secret', 'dir/fresh', 'dir', 'tool'].map(modeOf)).toEqual([0o600, 0o644, 0o755, 0o2750]);
 });
 
 test.runIf(isRoot)('the owner and group are set by name or ID, and kept if they are omitted', async () => {
-  const bench = new LinuxAgentBench();
-  const attributes = () => statSync(join(bench.allowed, 'a'));
-  await bench.provision({ files: [bench.file('a', '1', { owner: '12345', group: 'root', mode: 0o4755 })] });
+  const harness = new LinuxAgentHarness();
+  const attributes = () => statSync(join(harness.allowed, 'a'));
+  await harness.provision({
+    files: [harness.file('a', '1', { owner: '12345', group: 'root', mode: 0o4755 })],
+  });
   expect(attributes()).toMatchObject({ uid: 12345, gid: 0, mode: 0o104755 });
-  await bench.provision({ files: [bench.file('a', '2', { group: '54321' })] });
+  await harness.provision({ files: [harness.file('a', '2', { group: '54321' })] });
   expect(attributes()).toMatchObject({ uid: 12345, gid: 54321, mode: 0o100755 });
 });
 
 test("settings, keys and policies are installed in Choria Server's layout, and only at activation", async () => {
-  const bench = new LinuxAgentBench();
-  await bench.boot();
-  await bench.agent.generateEd25519Key(bench.newCall(), Buffer.alloc(32));
-  await bench.configure({
+  const harness = new LinuxAgentHarness();
+  await harness.boot();
+  await harness.agent.generateEd25519Key(harness.newCall(), Buffer.alloc(32));
+  await harness.configure({
     configurationJson: '{"a":"1"}',
     caPem: 'ca',
     actionPolicies: new Map([['x.policy', 'p']]),
     opaPolicies: new Map([['y.rego', 'r']]),
-    files: [bench.file('', 'relative', { path: 'extra/z' })],
+    files: [harness.file('', 'relative', { path: 'extra/z' })],
   });
-  expect(Object.keys(bench.snapshot())).toEqual(['app']);
-  await bench.boot();
-  const installed = Object.entries(bench.snapshot()).filter(([, entry]) => entry.startsWith('100'));
+  expect(Object.keys(harness.snapshot())).toEqual(['app']);
+  await harness.boot();
+  const installed = Object.entries(harness.snapshot()).filter(([, entry]) => entry.startsWith('100'));
   expect(Object.fromEntries(installed.map(([path, entry]) => [path, entry.slice(3, 6)]))).toEqual({
     'node/server.conf': '600',
     'node/server.seed': '600',

@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest';
-import { announcement, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import { announcement, RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
 import { announcedNode } from '../registry/lease.js';
 import { encodeEvent } from './convert.js';
 
 it('encodes an event into its own buffer, so that caching it retains no other memory', () => {
-  const node = announcedNode(announcement(new RegistryBench().deafBoot('a'), 'STARTUP'), 1_700_000_000_000);
+  const node = announcedNode(
+    announcement(new RegistryHarness().unreachableBoot('a'), 'STARTUP'),
+    1_700_000_000_000,
+  );
   const bytes = encodeEvent('epoch', 1, { type: 'STARTUP', time: 1_700_000_000_000, node });
   expect(bytes.buffer.byteLength).toBe(bytes.length);
 });

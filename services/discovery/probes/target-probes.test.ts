@@ -2,35 +2,35 @@ import { expect, test } from 'vitest';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
 import { TargetProbes } from './target-probes.js';
 
 function setUp(networks: string[] = []) {
-  const bench = new RegistryBench();
+  const harness = new RegistryHarness();
   const failures: string[] = [];
   const probes = new TargetProbes({
-    registry: bench.registry,
-    prober: bench.prober,
+    registry: harness.registry,
+    prober: harness.prober,
     limiter: new Semaphore(3),
     nodeNetworks: networks.map(parseCidr),
     lookup: async (host) => (host === 'a.example' ? ['127.0.0.1', '10.0.0.1'] : []),
     intervalMs: 60_000,
-    signal: bench.stop.signal,
+    signal: harness.stop.signal,
     failed: (target, why) => failures.push(`${target}: ${why}`),
   });
-  return { bench, probes, failures };
+  return { harness, probes, failures };
 }
 
 test('leases a probed node for three intervals', async () => {
-  const { bench, probes } = setUp();
-  bench.boot('a.example', '10.0.0.1:7430');
+  const { harness, probes } = setUp();
+  harness.boot('a.example', '10.0.0.1:7430');
   probes.probe('a.example:7430');
   await settle();
-  expect([...bench.registry.live()][0]).toMatchObject({ source: 'PROBED', address: '10.0.0.1:7430' });
-  await bench.pass(179_000);
-  expect(bench.registry.liveCount).toBe(1);
-  await bench.pass(2000);
-  expect(bench.told()).toEqual(['SIGHTED a.example at 10.0.0.1', 'EXPIRED a.example at 10.0.0.1']);
+  expect([...harness.registry.live()][0]).toMatchObject({ source: 'PROBED', address: '10.0.0.1:7430' });
+  await harness.advance(179_000);
+  expect(harness.registry.liveCount).toBe(1);
+  await harness.advance(2000);
+  expect(harness.takeEvents()).toEqual(['SIGHTED a.example at 10.0.0.1', 'EXPIRED a.example at 10.0.0.1']);
 });
 
 test('reports targets that are unreachable, not allowed or unresolvable', async () => {
@@ -45,26 +45,26 @@ test('reports targets that are unreachable, not allowed or unresolvable', async 
 });
 
 test('limits concurrency and never probes a target twice at once', async () => {
-  const { bench, probes } = setUp();
-  bench.prober.hold();
+  const { harness, probes } = setUp();
+  harness.prober.hold();
   for (let round = 0; round < 2; round++) {
     for (let index = 0; index < 20; index++) probes.probe(`10.0.1.${index}:1`);
   }
   await settle();
-  expect(bench.prober.probed).toHaveLength(3);
+  expect(harness.prober.probed).toHaveLength(3);
   expect(probes.pending).toBe(20);
-  bench.prober.release();
+  harness.prober.release();
   for (let turn = 0; turn < 20; turn++) await settle();
-  expect(bench.prober.probed).toHaveLength(20);
-  expect(bench.prober.mostAtOnce).toBe(3);
+  expect(harness.prober.probed).toHaveLength(20);
+  expect(harness.prober.maxConcurrent).toBe(3);
   expect(probes.pending).toBe(0);
 });
 
 test('ignores a node that is not in provisioning mode', async () => {
-  const { bench, probes } = setUp();
-  const node = bench.boot('a.example', '10.0.0.1:7430');
-  bench.prober.place(node.address, { ...node, provisioning: false });
+  const { harness, probes } = setUp();
+  const node = harness.boot('a.example', '10.0.0.1:7430');
+  harness.prober.place(node.address, { ...node, provisioning: false });
   probes.probe('10.0.0.1:7430');
   await settle();
-  expect(bench.told()).toEqual([]);
+  expect(harness.takeEvents()).toEqual([]);
 });

@@ -1,24 +1,25 @@
 import { expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
-import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
 import { wireNode } from '../api/convert.js';
 import { nodeOf } from './lease.js';
 
 it('passes on an activation failure until the node stops reporting it', () => {
-  const bench = new RegistryBench({ slots: 1 });
-  const boot = bench.boot('a.example.net');
+  const harness = new RegistryHarness({ slots: 1 });
+  const boot = harness.boot('a.example.net');
   const activationFailure = { runId: newRunId(), message: 'no nginx' };
-  const snapshot = () => [...bench.registry.live()].map((lease) => wireNode(nodeOf(lease)).activationFailure);
+  const snapshot = () =>
+    [...harness.registry.live()].map((lease) => wireNode(nodeOf(lease)).activationFailure);
 
-  bench.report(boot, 'STARTUP', { activationFailure });
-  bench.report(boot, 'ALIVE', { activationFailure });
-  bench.registry.sightSlot(0);
-  expect(bench.events).toMatchObject([
+  harness.report(boot, 'STARTUP', { activationFailure });
+  harness.report(boot, 'ALIVE', { activationFailure });
+  harness.registry.sightSlot(0);
+  expect(harness.events).toMatchObject([
     { type: 'STARTUP', node: { activationFailure } },
     { type: 'SIGHTED', node: { activationFailure } },
   ]);
   expect(snapshot()).toEqual([activationFailure]);
 
-  bench.report(boot, 'ALIVE');
+  harness.report(boot, 'ALIVE');
   expect(snapshot()).toEqual([undefined]);
 });

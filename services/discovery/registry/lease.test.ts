@@ -1,11 +1,15 @@
 import { expect, it } from 'vitest';
-import { announcement, type Boot, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import {
+  announcement,
+  type Boot,
+  RegistryHarness,
+} from '../../../test/support/harnesses/registry-harness.js';
 import { heapBytesOf } from '../../../test/support/heap.js';
 import type { Announcement } from '../model/announcement.js';
 import { handOver, newLease, nodeOf, refresh } from './lease.js';
 
 const now = 1_700_000_000_000;
-const bench = new RegistryBench();
+const harness = new RegistryHarness();
 
 /** Builds an announcement with newly allocated strings, as decoding does. */
 function decoded(boot: Boot, type: Announcement['type']): Announcement {
@@ -20,7 +24,7 @@ function decoded(boot: Boot, type: Announcement['type']): Announcement {
 }
 
 it('snapshots of a node share memory while its reports are unchanged', () => {
-  const boots = Array.from({ length: 1_000 }, (_, index) => bench.deafBoot(`node-${index}`));
+  const boots = Array.from({ length: 1_000 }, (_, index) => harness.unreachableBoot(`node-${index}`));
   const times = 10;
   const bytes = heapBytesOf(() =>
     boots.map((boot) => {
@@ -35,8 +39,8 @@ it('snapshots of a node share memory while its reports are unchanged', () => {
 });
 
 it('reuses equal labels when the lease passes to the next boot', () => {
-  const lease = newLease(decoded(bench.deafBoot('a'), 'STARTUP'), 'PROVISIONING', now);
+  const lease = newLease(decoded(harness.unreachableBoot('a'), 'STARTUP'), 'PROVISIONING', now);
   const { labels } = lease;
-  handOver(lease, decoded(bench.deafBoot('a'), 'PROVISIONED'), 'CONFIGURED', now);
+  handOver(lease, decoded(harness.unreachableBoot('a'), 'PROVISIONED'), 'CONFIGURED', now);
   expect(lease.labels).toBe(labels);
 });

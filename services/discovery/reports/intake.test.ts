@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import { parseCidr } from '../../../shared/net/dial-policy.js';
-import { announcement, type Boot, RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import {
+  announcement,
+  type Boot,
+  RegistryHarness,
+} from '../../../test/support/harnesses/registry-harness.js';
 import type { Report } from '../model/announcement.js';
 import { CapacityEstimator } from './capacity-estimator.js';
 import { Intake, type IntakeOptions } from './intake.js';
@@ -15,23 +19,23 @@ function setUp(
   } = {},
 ) {
   const { maxNodes = 10_000 } = options;
-  const bench = new RegistryBench({ maxNodes });
+  const harness = new RegistryHarness({ maxNodes });
   const estimator = new CapacityEstimator(() => 0);
   const intake = new Intake({
-    registry: bench.registry,
+    registry: harness.registry,
     rateLimiter: new ReportRateLimiter(
-      bench.clock,
+      harness.clock,
       { reportIntervalMs: 10_000, maxReportsPerSecond: options.rate ?? 500 },
       estimator,
     ),
     estimator,
-    sourceLimiter: new SourceRateLimiter(bench.clock, options.perSource ?? 0),
+    sourceLimiter: new SourceRateLimiter(harness.clock, options.perSource ?? 0),
     trustAdvertisedHost: false,
     nodeNetworks: [],
     lookup: () => Promise.reject(new Error('no such name')),
     ...options,
   });
-  return { bench, intake };
+  return { harness, intake };
 }
 
 function reportOf(boot: Boot, type: Report['type'], over: Partial<Report> = {}): Report {
@@ -39,24 +43,24 @@ function reportOf(boot: Boot, type: Report['type'], over: Partial<Report> = {}):
   return { ...announcement(boot, type), port: 7430, host: '', ...over };
 }
 
-function addressesOf(bench: RegistryBench): string[] {
-  return [...bench.registry.live()].map(({ address }) => address);
+function addressesOf(harness: RegistryHarness): string[] {
+  return [...harness.registry.live()].map(({ address }) => address);
 }
 
 test('uses the source address and ignores the advertised host by default', async () => {
-  const { bench, intake } = setUp();
-  const report = reportOf(bench.boot('a'), 'STARTUP', { host: '10.7.7.7', port: 99 });
+  const { harness, intake } = setUp();
+  const report = reportOf(harness.boot('a'), 'STARTUP', { host: '10.7.7.7', port: 99 });
   expect(await intake.submit(report, '10.0.0.5')).toMatchObject({ kind: 'ACCEPTED' });
-  expect(addressesOf(bench)).toEqual(['10.0.0.5:99']);
+  expect(addressesOf(harness)).toEqual(['10.0.0.5:99']);
 });
 
 test('resolves and uses the advertised host if it is trusted', async () => {
   const lookup = async (host: string) => (host === 'a.example' ? ['10.7.7.7'] : []);
-  const { bench, intake } = setUp({ trustAdvertisedHost: true, lookup });
-  await intake.submit(reportOf(bench.boot('a'), 'STARTUP', { host: 'a.example' }), '10.0.0.5');
-  await intake.submit(reportOf(bench.boot('b'), 'STARTUP', { host: '::ffff:10.7.7.8' }), '10.0.0.5');
-  await intake.submit(reportOf(bench.boot('c'), 'STARTUP'), '2001:db8::5');
-  expect(addressesOf(bench)).toEqual(['10.7.7.7:7430', '10.7.7.8:7430', '[2001:db8::5]:7430']);
+  const { harness, intake } = setUp({ trustAdvertisedHost: true, lookup });
+  await intake.submit(reportOf(harness.boot('a'), 'STARTUP', { host: 'a.example' }), '10.0.0.5');
+  await intake.submit(reportOf(harness.boot('b'), 'STARTUP', { host: '::ffff:10.7.7.8' }), '10.0.0.5');
+  await intake.submit(reportOf(harness.boot('c'), 'STARTUP'), '2001:db8::5');
+  expect(addressesOf(harness)).toEqual(['10.7.7.7:7430', '10.7.7.8:7430', '[2001:db8::5]:7430']);
 });
 
 test.each([
@@ -67,39 +71,39 @@ test.each([
   ['fe80::1', []],
   ['192.168.0.1', ['10.0.0.0/8']],
 ])('an address that may not be dialled is refused: %s', async (peer, networks) => {
-  const { bench, intake } = setUp({ nodeNetworks: networks.map(parseCidr) });
-  const outcome = await intake.submit(reportOf(bench.boot('a'), 'STARTUP'), peer);
+  const { harness, intake } = setUp({ nodeNetworks: networks.map(parseCidr) });
+  const outcome = await intake.submit(reportOf(harness.boot('a'), 'STARTUP'), peer);
   expect(outcome).toMatchObject({ kind: 'REFUSED', reason: 'ADDRESS_REFUSED' });
-  expect(bench.registry.liveCount).toBe(0);
+  expect(harness.registry.liveCount).toBe(0);
 });
 
 test('returns a retry delay if the advertised host does not resolve', async () => {
-  const { bench, intake } = setUp({ trustAdvertisedHost: true });
+  const { harness, intake } = setUp({ trustAdvertisedHost: true });
   const outcome = await intake.submit(
-    reportOf(bench.boot('a'), 'STARTUP', { host: 'gone.example' }),
+    reportOf(harness.boot('a'), 'STARTUP', { host: 'gone.example' }),
     '10.0.0.5',
   );
   expect(outcome).toMatchObject({ reason: 'ADDRESS_REFUSED', retryAfterMs: 10_000 });
 });
 
 test('accepts only PROVISIONED, repeated and urgent reports above the rate limit', async () => {
-  const { bench, intake } = setUp({ rate: 2 });
-  const known = bench.boot('known');
+  const { harness, intake } = setUp({ rate: 2 });
+  const known = harness.boot('known');
   const first = reportOf(known, 'STARTUP');
   await intake.submit(first, '10.0.0.1');
-  await intake.submit(reportOf(bench.boot('other'), 'STARTUP'), '10.0.0.2');
-  const late = bench.boot('late');
+  await intake.submit(reportOf(harness.boot('other'), 'STARTUP'), '10.0.0.2');
+  const late = harness.boot('late');
   const refused = reportOf(late, 'STARTUP');
   expect(await intake.submit(refused, '10.0.0.3')).toMatchObject({
     reason: 'RATE_LIMITED',
     retryAfterMs: 500,
   });
   expect(await intake.submit(first, '10.0.0.1')).toMatchObject({ kind: 'ACCEPTED' });
-  expect(await intake.submit(reportOf(bench.boot('up'), 'PROVISIONED'), '10.0.0.4')).toMatchObject({
+  expect(await intake.submit(reportOf(harness.boot('up'), 'PROVISIONED'), '10.0.0.4')).toMatchObject({
     kind: 'ACCEPTED',
   });
   expect(await intake.submit(reportOf(known, 'SHUTDOWN'), '10.0.0.1')).toMatchObject({ kind: 'ACCEPTED' });
-  await bench.pass(5000);
+  await harness.advance(5000);
   expect(await intake.submit(refused, '10.0.0.3')).toMatchObject({ kind: 'ACCEPTED' });
 });
 
@@ -109,11 +113,11 @@ test('refuses a node above max_nodes without a DNS lookup or using up the rate l
     asked.push(host);
     return ['10.7.7.7'];
   };
-  const { bench, intake } = setUp({ trustAdvertisedHost: true, lookup, rate: 2, maxNodes: 1 });
-  const known = bench.boot('known', '10.7.7.7:7430');
+  const { harness, intake } = setUp({ trustAdvertisedHost: true, lookup, rate: 2, maxNodes: 1 });
+  const known = harness.boot('known', '10.7.7.7:7430');
   await intake.submit(reportOf(known, 'STARTUP', { host: 'known.example' }), '10.0.0.1');
   for (let index = 0; index < 10; index++) {
-    const report = reportOf(bench.boot(`n${index}`), 'STARTUP', { host: `n${index}.example` });
+    const report = reportOf(harness.boot(`n${index}`), 'STARTUP', { host: `n${index}.example` });
     expect(await intake.submit(report, '10.0.0.2')).toMatchObject({ reason: 'NODES_LIMIT' });
   }
   expect(asked).toEqual(['known.example']);
@@ -122,18 +126,18 @@ test('refuses a node above max_nodes without a DNS lookup or using up the rate l
 });
 
 test('does not count PROVISIONED reports against the rate limit', async () => {
-  const { bench, intake } = setUp({ rate: 2 });
+  const { harness, intake } = setUp({ rate: 2 });
   for (let index = 0; index < 50; index++) {
-    await intake.submit(reportOf(bench.boot(`n${index}`), 'PROVISIONED'), `10.0.1.${index}`);
+    await intake.submit(reportOf(harness.boot(`n${index}`), 'PROVISIONED'), `10.0.1.${index}`);
   }
-  expect((await intake.submit(reportOf(bench.boot('new'), 'STARTUP'), '10.0.0.1')).kind).toBe('ACCEPTED');
+  expect((await intake.submit(reportOf(harness.boot('new'), 'STARTUP'), '10.0.0.1')).kind).toBe('ACCEPTED');
 });
 
 test('lengthens the report interval as the fleet grows', async () => {
-  const { bench, intake } = setUp({ rate: 2 });
+  const { harness, intake } = setUp({ rate: 2 });
   let outcome = {};
   for (let index = 0; index < 60; index++) {
-    outcome = await intake.submit(reportOf(bench.boot(`n${index}`), 'PROVISIONED'), `10.0.0.${index}`);
+    outcome = await intake.submit(reportOf(harness.boot(`n${index}`), 'PROVISIONED'), `10.0.0.${index}`);
   }
   expect(outcome).toEqual({ kind: 'ACCEPTED', reply: { nextReportMs: 29_500, leaseMs: 88_500 } });
 });
@@ -157,15 +161,15 @@ test('counts each report towards the load, unless its source is rate limited', (
 });
 
 test('limits the retry delay of a known node so that its lease does not expire', async () => {
-  const { bench, intake } = setUp({ rate: 1 });
-  const known = bench.boot('a');
+  const { harness, intake } = setUp({ rate: 1 });
+  const known = harness.boot('a');
   await intake.submit(reportOf(known, 'STARTUP'), '10.0.0.1');
   for (let index = 0; index < 200; index++) {
-    await intake.submit(reportOf(bench.boot(`n${index}`), 'STARTUP'), '10.0.0.2');
+    await intake.submit(reportOf(harness.boot(`n${index}`), 'STARTUP'), '10.0.0.2');
   }
   const outcome = await intake.submit(reportOf(known, 'ALIVE'), '10.0.0.1');
   expect(outcome).toMatchObject({ reason: 'RATE_LIMITED', retryAfterMs: 10_000 });
   // With full jitter the node waits twice as long. Its lease is then about to expire, so the report is urgent.
-  await bench.clock.advance(2 * 10_000);
+  await harness.clock.advance(2 * 10_000);
   expect(await intake.submit(reportOf(known, 'ALIVE'), '10.0.0.1')).toMatchObject({ kind: 'ACCEPTED' });
 });

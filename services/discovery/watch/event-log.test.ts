@@ -1,17 +1,17 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
 import type { NodeEvent } from '../model/node-event.js';
 import { EventLog, OutOfRangeError } from './event-log.js';
 
 const { signal } = new AbortController();
-const bench = new RegistryBench();
-bench.report(bench.boot('a'), 'STARTUP');
+const harness = new RegistryHarness();
+harness.report(harness.boot('a'), 'STARTUP');
 
 /** Appends events whose time is their revision. */
 function append(log: EventLog, count: number): EventLog {
-  const [event] = bench.events;
+  const [event] = harness.events;
   if (event === undefined) throw new Error('the report produced no event');
   for (let index = 0; index < count; index++) log.append({ ...event, time: log.last + 1 });
   return log;

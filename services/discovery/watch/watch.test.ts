@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryBench } from '../../../test/support/harnesses/registry-harness.js';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
 import { EventLog, type Position } from './event-log.js';
 import { everyNode, type NodeFilter, newFilter } from './filter.js';
 import { OvertakenError, type WatchItem, watch } from './watch.js';
@@ -14,8 +14,8 @@ afterEach(() => {
 /** Sets up a registry whose events go to a log of the given capacity. */
 function setUp(capacity = 1000) {
   const log = new EventLog('epoch-1', capacity);
-  const bench = new RegistryBench({ tell: (event) => log.append(event) });
-  return { bench, log };
+  const harness = new RegistryHarness({ emit: (event) => log.append(event) });
+  return { harness, log };
 }
 
 class Watcher {
@@ -26,15 +26,15 @@ class Watcher {
   #pausing = false;
 
   constructor(
-    { bench, log }: ReturnType<typeof setUp>,
+    { harness, log }: ReturnType<typeof setUp>,
     options: { readonly resume?: Position; readonly filter?: NodeFilter; readonly paused?: boolean } = {},
   ) {
     stops.push(this.stop);
     this.#pausing = options.paused ?? false;
     this.ended = watch({
-      clock: bench.clock,
+      clock: harness.clock,
       log,
-      snapshotSource: bench.registry,
+      snapshotSource: harness.registry,
       filter: options.filter ?? everyNode,
       resume: options.resume,
       signal: this.stop.signal,
@@ -65,22 +65,22 @@ class Watcher {
 }
 
 /** Starts and shuts down a node, which emits two events. */
-function comeAndGo({ bench }: ReturnType<typeof setUp>, name: string): void {
-  const node = bench.boot(name, '10.0.0.3:1');
-  bench.report(node, 'STARTUP');
-  bench.report(node, 'SHUTDOWN');
+function comeAndGo({ harness }: ReturnType<typeof setUp>, name: string): void {
+  const node = harness.boot(name, '10.0.0.3:1');
+  harness.report(node, 'STARTUP');
+  harness.report(node, 'SHUTDOWN');
 }
 
 describe('a watch', () => {
   it('sends a snapshot of live and provisioned nodes, then live events', async () => {
     const set = setUp();
-    set.bench.report(set.bench.boot('a', '10.0.0.1:1'), 'STARTUP');
-    set.bench.report(set.bench.boot('b', '10.0.0.2:1'), 'PROVISIONED');
+    set.harness.report(set.harness.boot('a', '10.0.0.1:1'), 'STARTUP');
+    set.harness.report(set.harness.boot('b', '10.0.0.2:1'), 'PROVISIONED');
     comeAndGo(set, 'c');
     const watcher = new Watcher(set);
     await settle();
     expect(watcher.received()).toEqual(['PROVISIONED b 4', 'SIGHTED a 4', 'SYNCED 4']);
-    set.bench.report(set.bench.boot('d', '10.0.0.4:1'), 'STARTUP');
+    set.harness.report(set.harness.boot('d', '10.0.0.4:1'), 'STARTUP');
     await settle();
     expect(watcher.received()).toEqual(['STARTUP d 5']);
   });
@@ -94,7 +94,7 @@ describe('a watch', () => {
   it('yields to the event loop while scanning many nodes that do not match', async () => {
     const set = setUp(2_000);
     for (let index = 0; index < 1_100; index++) {
-      set.bench.report(set.bench.boot(`n${index}`, `10.0.${index >> 8}.${index & 255}:1`), 'STARTUP');
+      set.harness.report(set.harness.boot(`n${index}`, `10.0.${index >> 8}.${index & 255}:1`), 'STARTUP');
     }
     const watcher = new Watcher(set, { filter: newFilter(['another'], {}) });
     const turns: string[] = [];
@@ -112,13 +112,13 @@ describe('a watch', () => {
 
   it('delivers events that occur during its snapshot', async () => {
     const set = setUp();
-    const nodes = ['a', 'b', 'c'].map((name, index) => set.bench.boot(name, `10.0.0.${index}:1`));
-    for (const node of nodes) set.bench.report(node, 'STARTUP');
+    const nodes = ['a', 'b', 'c'].map((name, index) => set.harness.boot(name, `10.0.0.${index}:1`));
+    for (const node of nodes) set.harness.report(node, 'STARTUP');
     const watcher = new Watcher(set, { paused: true });
     await settle();
     expect(watcher.received()).toEqual(['SIGHTED a 3']);
-    for (const node of nodes.slice(0, 2)) set.bench.report(node, 'SHUTDOWN');
-    set.bench.report(set.bench.boot('d', '10.0.0.9:1'), 'STARTUP');
+    for (const node of nodes.slice(0, 2)) set.harness.report(node, 'SHUTDOWN');
+    set.harness.report(set.harness.boot('d', '10.0.0.9:1'), 'STARTUP');
     watcher.resume();
     await settle();
     expect(watcher.received()).toEqual([
@@ -133,7 +133,7 @@ describe('a watch', () => {
 
   it('that resumes gets only the events that it missed', async () => {
     const set = setUp();
-    for (const name of ['a', 'b', 'c']) set.bench.report(set.bench.boot(name, `10.0.0.1:1`), 'STARTUP');
+    for (const name of ['a', 'b', 'c']) set.harness.report(set.harness.boot(name, `10.0.0.1:1`), 'STARTUP');
     const watcher = new Watcher(set, { resume: { epoch: 'epoch-1', revision: 1 } });
     await settle();
     expect(watcher.received()).toEqual(['STARTUP b 2', 'STARTUP c 3', 'SYNCED 3']);
@@ -149,7 +149,7 @@ describe('a watch', () => {
     ['that is not a number', { epoch: 'epoch-1', revision: Number.NaN }],
   ])('that resumes from a position %s gets a snapshot', async (_, resume) => {
     const set = setUp(2);
-    for (const name of ['a', 'b', 'c']) set.bench.report(set.bench.boot(name, `10.0.0.1:1`), 'STARTUP');
+    for (const name of ['a', 'b', 'c']) set.harness.report(set.harness.boot(name, `10.0.0.1:1`), 'STARTUP');
     const watcher = new Watcher(set, { resume });
     await settle();
     expect(watcher.received()).toEqual(['SIGHTED a 3', 'SIGHTED b 3', 'SIGHTED c 3', 'SYNCED 3']);
@@ -157,8 +157,8 @@ describe('a watch', () => {
 
   it('that is overtaken during its snapshot gets another on the same stream', async () => {
     const set = setUp(10);
-    const nodes = ['a', 'b'].map((name, index) => set.bench.boot(name, `10.0.0.${index}:1`));
-    for (const node of nodes) set.bench.report(node, 'STARTUP');
+    const nodes = ['a', 'b'].map((name, index) => set.harness.boot(name, `10.0.0.${index}:1`));
+    for (const node of nodes) set.harness.report(node, 'STARTUP');
     const watcher = new Watcher(set, { paused: true });
     await settle();
     for (let index = 0; index < 30; index++) comeAndGo(set, `n${index}`);
@@ -177,7 +177,7 @@ describe('a watch', () => {
   it('fails if it is overtaken after it was synced', async () => {
     const set = setUp(10);
     const watcher = new Watcher(set);
-    set.bench.report(set.bench.boot('a', '10.0.0.1:1'), 'STARTUP');
+    set.harness.report(set.harness.boot('a', '10.0.0.1:1'), 'STARTUP');
     await settle();
     watcher.pause();
     for (let index = 0; index < 30; index++) {
@@ -191,16 +191,16 @@ describe('a watch', () => {
   it('with a filter gets only matching nodes, and is still synced', async () => {
     const set = setUp();
     const filter = newFilter([], { rack: 'r1' });
-    const mine = set.bench.boot('mine', '10.0.0.1:1');
-    set.bench.report(set.bench.boot('other', '10.0.0.2:1'), 'STARTUP');
-    set.bench.report(mine, 'STARTUP', { labels: { rack: 'r1' } });
-    set.bench.report(set.bench.boot('third', '10.0.0.3:1'), 'PROVISIONED');
+    const mine = set.harness.boot('mine', '10.0.0.1:1');
+    set.harness.report(set.harness.boot('other', '10.0.0.2:1'), 'STARTUP');
+    set.harness.report(mine, 'STARTUP', { labels: { rack: 'r1' } });
+    set.harness.report(set.harness.boot('third', '10.0.0.3:1'), 'PROVISIONED');
     const watcher = new Watcher(set, { filter });
     const resumed = new Watcher(set, { filter, resume: { epoch: 'epoch-1', revision: 0 } });
     await settle();
     expect(watcher.received()).toEqual(['SIGHTED mine 3', 'SYNCED 3']);
     expect(resumed.received()).toEqual(['STARTUP mine 2', 'SYNCED 3']);
-    set.bench.report(mine, 'SHUTDOWN', { labels: { rack: 'r1' } });
+    set.harness.report(mine, 'SHUTDOWN', { labels: { rack: 'r1' } });
     await settle();
     expect(watcher.received()).toEqual(['SHUTDOWN mine 4']);
   });

@@ -5,7 +5,7 @@ import { Semaphore } from '../../../shared/async/semaphore.js';
 import { verifyChallenge } from '../../../shared/trust/challenge.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
-import { AgentBench, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
+import { AgentHarness, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
 import { SiteKeys } from '../../../test/support/site-keys.js';
 import { enableProvisioning, withProvisioningForced } from './force-provisioning.js';
 import { type MisbehaviourKind, misbehaviours } from './misbehaviour.js';
@@ -15,12 +15,12 @@ import { withPersona } from './persona-agent.js';
 const provisioned = { 'plugin.choria.server.provision': 'false' };
 const nonce = randomBytes(32);
 
-let bench: AgentBench;
+let harness: AgentHarness;
 let plainAgent: Agent;
 
 beforeEach(async () => {
-  bench = new AgentBench();
-  plainAgent = await bench.boot();
+  harness = new AgentHarness();
+  plainAgent = await harness.boot();
 });
 
 function agentWith(name: PersonaName, ordinal = 0): ServedAgent {
@@ -36,10 +36,10 @@ function lyingAgent(kind: MisbehaviourKind): ServedAgent {
 
 /** Configures the agent. Returns the committed digest and the digest that was sent. */
 async function committedAndSent(agent: ServedAgent): Promise<[string | undefined, string]> {
-  const run = bench.newRun();
+  const run = harness.newRun();
   const sent = configuration(1, provisioned);
-  await agent.configure(bench.callOf(run), sent);
-  const record = await agent.getRunStatus(bench.callOf(run), run.runId);
+  await agent.configure(harness.callOf(run), sent);
+  const record = await agent.getRunStatus(harness.callOf(run), run.runId);
   expect(record?.stage).toBe('CONFIGURED');
   return [record?.configurationDigest, sent.digest];
 }
@@ -53,26 +53,26 @@ test('does not decorate personas that leave calls unchanged', () => {
 test('a lying node behaves normally apart from its misbehaviour', async () => {
   const agent = lyingAgent('short-key');
   expect(agent.identify()).toEqual(plainAgent.identify());
-  expect(await agent.getInventory(bench.callOf(bench.newRun()))).toMatchObject({ version: '1.0' });
-  const misaddressed = bench.callOf(bench.newRun(), { identity: 'other' });
+  expect(await agent.getInventory(harness.callOf(harness.newRun()))).toMatchObject({ version: '1.0' });
+  const misaddressed = harness.callOf(harness.newRun(), { identity: 'other' });
   expect(await reasonOf(agent.generateEd25519Key(misaddressed, nonce))).toBe('IDENTITY_MISMATCH');
 });
 
 describe('a lying node', () => {
   test('signs the wrong challenge', async () => {
-    const run = bench.newRun();
+    const run = harness.newRun();
     const { publicKey, signature } = await lyingAgent('wrong-signature').generateEd25519Key(
-      bench.callOf(run),
+      harness.callOf(run),
       nonce,
     );
-    const challenge = { identity: bench.identity, runId: run.runId, nonce };
+    const challenge = { identity: harness.identity, runId: run.runId, nonce };
     expect([publicKey.length, signature.length]).toEqual([32, 64]);
     expect(verifyChallenge(challenge, publicKey, signature)).toBe(false);
   });
 
   test('returns a key that is too short', async () => {
     const { publicKey } = await lyingAgent('short-key').generateEd25519Key(
-      bench.callOf(bench.newRun()),
+      harness.callOf(harness.newRun()),
       nonce,
     );
     expect(publicKey).toHaveLength(31);
@@ -82,8 +82,8 @@ describe('a lying node', () => {
     const keys = new SiteKeys();
     const now = Math.floor(Date.now() / 1000);
     const text = await keys.token(now);
-    plainAgent = await bench.boot(undefined, { token: new Secret(text) });
-    const { token } = await lyingAgent('foreign-token').getJwt(bench.callOf(bench.newRun()));
+    plainAgent = await harness.boot(undefined, { token: new Secret(text) });
+    const { token } = await lyingAgent('foreign-token').getJwt(harness.callOf(harness.newRun()));
     expect(token.reveal().split('.')[1]).toBe(text.split('.')[1]);
     await expect(keys.verifier().verify(text, now)).resolves.toBeDefined();
     await expect(keys.verifier().verify(token.reveal(), now)).rejects.toMatchObject({ name: 'TrustError' });
@@ -91,27 +91,30 @@ describe('a lying node', () => {
 
   test('requests a certificate for a different name', async () => {
     const names = { country: '', locality: '', organization: '', organizationalUnit: '', province: '' };
-    const subject = { commonName: bench.identity, ...names };
-    const { csrPem } = await lyingAgent('foreign-request').generateCsr(bench.callOf(bench.newRun()), subject);
+    const subject = { commonName: harness.identity, ...names };
+    const { csrPem } = await lyingAgent('foreign-request').generateCsr(
+      harness.callOf(harness.newRun()),
+      subject,
+    );
     const der = Buffer.from(csrPem.replaceAll(/-----.*-----/g, ''), 'base64').toString('latin1');
-    expect([der.includes('other-node'), der.includes(bench.identity)]).toEqual([true, false]);
+    expect([der.includes('other-node'), der.includes(harness.identity)]).toEqual([true, false]);
   });
 
   test('accepts Restart but keeps running', async () => {
     const agent = lyingAgent('no-restart');
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1, provisioned));
-    expect(await agent.restart(bench.callOf(run), 1_000)).toBe(1_000);
-    expect(bench.stops).toEqual([]);
+    const run = harness.newRun();
+    await agent.configure(harness.callOf(run), configuration(1, provisioned));
+    expect(await agent.restart(harness.callOf(run), 1_000)).toBe(1_000);
+    expect(harness.stops).toEqual([]);
     expect(agent.identify()).toMatchObject({ provisioning: true });
-    expect(await reasonOf(agent.restart(bench.callOf(run, { boot: 'another' }), 0))).toBe('REBOOTED');
+    expect(await reasonOf(agent.restart(harness.callOf(run, { boot: 'another' }), 0))).toBe('REBOOTED');
   });
 
   const withWrongDigest = ['wrong-digest', 'wrong-signature', 'short-key', 'foreign-request'] as const;
   test.each(withWrongDigest)('with %s commits a wrong digest', async (kind) => {
     const [committed, sent] = await committedAndSent(lyingAgent(kind));
     expect(committed).not.toBe(sent);
-    expect((await bench.onDisk()).status).toBe('COMMITTED');
+    expect((await harness.onDisk()).status).toBe('COMMITTED');
   });
 
   test.each(['garbage', 'no-restart'] as const)('with %s commits the correct digest', async (kind) => {
@@ -123,10 +126,10 @@ describe('a lying node', () => {
 describe('a looping node', () => {
   test('refuses to restart with any configuration', async () => {
     const agent = agentWith('looping', 0);
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1, provisioned));
-    expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
-    await expect(plainAgent.getRunStatus(bench.callOf(run), run.runId)).resolves.toMatchObject({
+    const run = harness.newRun();
+    await agent.configure(harness.callOf(run), configuration(1, provisioned));
+    expect(await reasonOf(agent.restart(harness.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
+    await expect(plainAgent.getRunStatus(harness.callOf(run), run.runId)).resolves.toMatchObject({
       configurationDigest: configuration(1).digest,
     });
   });
@@ -134,15 +137,15 @@ describe('a looping node', () => {
   test('or restarts and comes back in provisioning mode', async () => {
     const agent = agentWith('looping', 1);
     expect(agent).toBe(plainAgent);
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1, provisioned));
-    await agent.restart(bench.callOf(run), 0);
+    const run = harness.newRun();
+    await agent.configure(harness.callOf(run), configuration(1, provisioned));
+    await agent.restart(harness.callOf(run), 0);
     await plainAgent.stop();
-    const { identity, directory } = bench;
-    const files = withProvisioningForced(bench.files);
+    const { identity, directory } = harness;
+    const files = withProvisioningForced(harness.files);
     const store = new MockNodeStore({ identity, directory, files, disk: new Semaphore(1) });
     expect(await store.start(false, 0)).toMatchObject({ provisioning: true });
-    expect((await bench.onDisk()).settings.get('plugin.choria.server.provision')).toBe('false');
+    expect((await harness.onDisk()).settings.get('plugin.choria.server.provision')).toBe('false');
   });
 
   test.each(['', '[]', '{}', 'null', '"a"'])('leaves %j for the agent to refuse', (text) => {

@@ -1,84 +1,84 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { agentOf, NodeBench } from '../../../test/support/harnesses/node-harness.js';
+import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.js';
 import { readNodeState } from '../state/read-node-state.js';
 import type { Node } from './node.js';
 
-let bench: NodeBench;
+let harness: NodeHarness;
 
 beforeEach(() => {
-  bench = new NodeBench();
+  harness = new NodeHarness();
 });
 
 describe('a crash', () => {
   test('sends no report, closes the connections, and the next boot uses the stored state', async () => {
-    const node = bench.newNode();
+    const node = harness.newNode();
     await node.start();
-    await bench.clock.advance(0);
+    await harness.clock.advance(0);
     const crashed = agentOf(node).identify().bootId;
     const runId = newRunId();
-    await bench.configure(node, runId);
+    await harness.configure(node, runId);
     node.crash();
     expect(node.agent).toBeUndefined();
-    expect(bench.cuts).toEqual([0]);
-    await bench.clock.advance(99);
-    expect([node.phase, bench.released]).toEqual(['DOWN', 1]);
-    await bench.clock.advance(1);
+    expect(harness.cuts).toEqual([0]);
+    await harness.clock.advance(99);
+    expect([node.phase, harness.released]).toEqual(['DOWN', 1]);
+    await harness.clock.advance(1);
     expect(node.phase).toBe('CONFIGURED');
     expect(agentOf(node).identify().bootId).not.toBe(crashed);
-    await bench.clock.advance(0);
-    expect(bench.registry.types).toEqual(['STARTUP', 'PROVISIONED']);
+    await harness.clock.advance(0);
+    expect(harness.registry.types).toEqual(['STARTUP', 'PROVISIONED']);
   });
 
   test('overrides a pending Shutdown, so the node boots again', async () => {
-    const node = bench.newNode();
+    const node = harness.newNode();
     await node.start();
     const runId = newRunId();
-    await agentOf(node).shutdown(bench.callTo(node, runId));
+    await agentOf(node).shutdown(harness.callTo(node, runId));
     node.crash(50);
-    expect(bench.cuts).toEqual([50]);
-    await bench.clock.advance(10_000);
+    expect(harness.cuts).toEqual([50]);
+    await harness.clock.advance(10_000);
     expect(node.phase).toBe('PROVISIONING');
   });
 
   test('has no effect while the node is down, and a crashed node can be ended', async () => {
-    const node = bench.newNode();
+    const node = harness.newNode();
     node.crash();
     expect(node.phase).toBe('STOPPED');
     await node.start();
     node.crash();
     node.crash();
-    expect(bench.cuts).toEqual([0]);
+    expect(harness.cuts).toEqual([0]);
     await node.end(0);
-    await bench.clock.advance(10_000);
+    await harness.clock.advance(10_000);
     expect(node.phase).toBe('STOPPED');
   });
 });
 
 test('a stop that is accepted while the node crashes is not announced by the boot after it', async () => {
-  const node = bench.newNode();
+  const node = harness.newNode();
   await node.start();
-  await bench.clock.advance(0);
+  await harness.clock.advance(0);
   let release = () => {};
-  bench.files.beforeWrite = () => new Promise((resolve) => (release = resolve));
-  bench.files.beforeSync = () => Promise.resolve();
-  const stopping = agentOf(node).shutdown(bench.callTo(node, newRunId()));
+  harness.files.beforeWrite = () => new Promise((resolve) => (release = resolve));
+  harness.files.beforeSync = () => Promise.resolve();
+  const stopping = agentOf(node).shutdown(harness.callTo(node, newRunId()));
   await settle();
   const { agent } = node;
-  bench.files.beforeWrite = async () => {};
+  harness.files.beforeWrite = async () => {};
   let synced = () => {};
-  bench.files.beforeSync = () => new Promise((resolve) => (synced = resolve));
+  harness.files.beforeSync = () => new Promise((resolve) => (synced = resolve));
   release();
   await settle();
   node.crash();
   expect(agent).not.toBe(node.agent);
-  bench.files.beforeSync = async () => {};
+  harness.files.beforeSync = async () => {};
   synced();
   await stopping;
-  await bench.clock.advance(10);
+  await harness.clock.advance(10);
   expect(node.phase).toBe('DOWN');
-  await bench.clock.advance(200);
+  await harness.clock.advance(200);
   expect(node.phase).toBe('PROVISIONING');
 });
 
@@ -90,28 +90,28 @@ describe('the next boot waits until the crashed boot has released the disk', () 
     matches: (path: string) => boolean,
     act: (node: Node) => Promise<unknown>,
   ): Promise<Node> {
-    const node = bench.newNode();
+    const node = harness.newNode();
     await node.start();
     let resume = () => {};
     const blocked = new Promise<void>((resolve) => (resume = resolve));
     const reached = new Promise<void>((resolve) => {
-      bench.files.beforeWrite = bench.files.beforeSync = (path) => {
+      harness.files.beforeWrite = harness.files.beforeSync = (path) => {
         if (!matches(path)) return Promise.resolve();
         resolve();
         return blocked;
       };
     });
     const acting = act(node).catch((error) => error);
-    await bench.clock.advance(1_000);
+    await harness.clock.advance(1_000);
     await reached;
     node.crash();
-    await bench.clock.advance(5_000);
-    expect([node.phase, bench.opened]).toEqual(['DOWN', 1]);
+    await harness.clock.advance(5_000);
+    expect([node.phase, harness.opened]).toEqual(['DOWN', 1]);
     resume();
     await acting;
-    await bench.clock.advance(0);
-    expect(bench.opened).toBe(2);
-    expect((await readNodeState(bench.directory, bench.files)).problems).toEqual([]);
+    await harness.clock.advance(0);
+    expect(harness.opened).toBe(2);
+    expect((await readNodeState(harness.directory, harness.files)).problems).toEqual([]);
     return node;
   }
 
@@ -122,7 +122,7 @@ describe('the next boot waits until the crashed boot has released the disk', () 
   ] as const)('while it %s a configuration', async (_what, at, phase) => {
     const node = await crashAt(
       (path) => at.test(path),
-      (target) => bench.configure(target, newRunId()),
+      (target) => harness.configure(target, newRunId()),
     );
     expect(node.phase).toBe(phase);
   });
@@ -131,10 +131,10 @@ describe('the next boot waits until the crashed boot has released the disk', () 
     let writes = 0;
     const secondWrite = (path: string) => path.endsWith('.new') && ++writes === 2;
     const upgrade = (target: Node) =>
-      agentOf(target).updateRelease(bench.callTo(target, newRunId()), release);
+      agentOf(target).updateRelease(harness.callTo(target, newRunId()), release);
     const node = await crashAt(secondWrite, upgrade);
     expect(agentOf(node).identify()).toMatchObject({ version: '2.0', provisioning: true });
-    expect(bench.registry.last).toMatchObject({ type: 'UPGRADED', version: '2.0' });
+    expect(harness.registry.last).toMatchObject({ type: 'UPGRADED', version: '2.0' });
   });
 });
 
@@ -144,37 +144,37 @@ describe('a flapping node', () => {
   const random = () => 1 - Math.exp(-1);
 
   test('crashes and reboots without reporting SHUTDOWN until it is configured', async () => {
-    const node = bench.newNode({ meanTimeToCrashMs: mean, random, downMs: 0 });
+    const node = harness.newNode({ meanTimeToCrashMs: mean, random, downMs: 0 });
     await node.start();
-    await bench.clock.advance(0);
+    await harness.clock.advance(0);
     const boots = new Set([agentOf(node).identify().bootId]);
     for (let crash = 1; crash <= 3; crash++) {
-      await bench.clock.advance(mean - 1);
+      await harness.clock.advance(mean - 1);
       boots.add(agentOf(node).identify().bootId);
-      expect([boots.size, bench.cuts.length]).toEqual([crash, crash - 1]);
-      await bench.clock.advance(1);
+      expect([boots.size, harness.cuts.length]).toEqual([crash, crash - 1]);
+      await harness.clock.advance(1);
       boots.add(agentOf(node).identify().bootId);
     }
     expect(boots.size).toBe(4);
-    expect(new Set(bench.registry.types)).toEqual(new Set(['STARTUP']));
-    await bench.configure(node, newRunId());
-    await bench.clock.advance(mean);
+    expect(new Set(harness.registry.types)).toEqual(new Set(['STARTUP']));
+    await harness.configure(node, newRunId());
+    await harness.clock.advance(mean);
     expect(node.phase).toBe('CONFIGURED');
-    await bench.clock.advance(10 * mean);
-    expect(bench.cuts).toHaveLength(4);
+    await harness.clock.advance(10 * mean);
+    expect(harness.cuts).toHaveLength(4);
   });
 
   test('draws a new crash delay for each boot', async () => {
     const draws = [0.1, 0.5, 0.9];
-    const node = bench.newNode({
+    const node = harness.newNode({
       meanTimeToCrashMs: mean,
       downMs: 0,
-      random: () => draws[bench.cuts.length] ?? 0.999,
+      random: () => draws[harness.cuts.length] ?? 0.999,
     });
     await node.start();
     for (const [crash, draw] of draws.entries()) {
-      await bench.clock.advance(-Math.log(1 - draw) * mean + 1);
-      expect(bench.cuts).toHaveLength(crash + 1);
+      await harness.clock.advance(-Math.log(1 - draw) * mean + 1);
+      expect(harness.cuts).toHaveLength(crash + 1);
     }
   });
 });

@@ -2,31 +2,31 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { Semaphore } from '../../../shared/async/semaphore.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { agentOf, NodeBench } from '../../../test/support/harnesses/node-harness.js';
+import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.js';
 import { Swarm } from './swarm.js';
 
-let bench: NodeBench;
+let harness: NodeHarness;
 
 beforeEach(() => {
-  bench = new NodeBench();
+  harness = new NodeHarness();
 });
 
 describe('a swarm', () => {
   const newSwarm = (count: number, boots = new Semaphore(count)) =>
     new Swarm({
       count,
-      clock: bench.clock,
+      clock: harness.clock,
       log: silentLogger(),
-      newNode: (_index, onPhase) => bench.newNode({ onPhase, boots }),
+      newNode: (_index, onPhase) => harness.newNode({ onPhase, boots }),
     });
 
   test('spreads the first boots over the given time', async () => {
     const swarm = newSwarm(10);
     const started = swarm.start(1_000);
-    await bench.clock.advance(450);
+    await harness.clock.advance(450);
     expect(swarm.counts.PROVISIONING).toBe(5);
     expect(swarm.started).toBe(false);
-    await bench.clock.advance(550);
+    await harness.clock.advance(550);
     await started;
     expect(swarm.counts.PROVISIONING).toBe(10);
     expect(swarm.started).toBe(true);
@@ -37,7 +37,7 @@ describe('a swarm', () => {
     const release = await boots.acquire();
     const swarm = newSwarm(3, boots);
     const started = swarm.start(0);
-    await bench.clock.advance(1_000);
+    await harness.clock.advance(1_000);
     expect(swarm.counts.DOWN).toBe(3);
     release();
     await started;
@@ -54,8 +54,8 @@ describe('a swarm', () => {
     for (const index of [0, 1]) {
       const node = swarm.node(index) ?? expect.fail('no node');
       expect(done).toBe(false);
-      await agentOf(node).shutdown(bench.callTo(node, newRunId()));
-      await bench.clock.advance(1_000);
+      await agentOf(node).shutdown(harness.callTo(node, newRunId()));
+      await harness.clock.advance(1_000);
     }
     expect(done).toBe(true);
   });
@@ -68,7 +68,7 @@ describe('a swarm', () => {
       done = true;
     });
     await swarm.end(1_000);
-    await bench.clock.advance(10);
+    await harness.clock.advance(10);
     expect(done).toBe(false);
     expect(swarm.counts.STOPPED).toBe(1);
   });

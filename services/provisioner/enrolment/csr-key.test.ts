@@ -1,6 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { type CsrWishes, faultIn, makeCsr } from '../../../test/support/csr-maker.js';
+import { type CsrOptions, faultIn, makeCsr } from '../../../test/support/csr-maker.js';
 import { bitString, der, oid, sequence } from '../../../test/support/der.js';
 import { checkCsr } from './csr.js';
 import { parseDenyList } from './deny-list.js';
@@ -8,7 +8,7 @@ import { parseDenyList } from './deny-list.js';
 const identity = 'n1.example.net';
 const nothingDenied = parseDenyList([]);
 
-function faultOf(options: CsrWishes, name = identity): string {
+function faultOf(options: CsrOptions, name = identity): string {
   return faultIn(() => checkCsr(makeCsr(options), name, nothingDenied));
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import {
   alternativeNames,
-  type CsrWishes,
+  type CsrOptions,
   commonName,
   dnsName,
   extension,
@@ -16,12 +16,12 @@ import { parseDenyList } from './deny-list.js';
 const identity = 'n1.example.net';
 const nothingDenied = parseDenyList([]);
 
-function faultOf(options: CsrWishes, name = identity): string {
+function faultOf(options: CsrOptions, name = identity): string {
   return faultIn(() => checkCsr(makeCsr(options), name, nothingDenied));
 }
 
 describe('the common name', () => {
-  test.each<[string, CsrWishes, string]>([
+  test.each<[string, CsrOptions, string]>([
     ['none', { commonNames: [] }, 'COMMON_NAME_COUNT'],
     ['the identity twice', { commonNames: [identity, identity] }, 'COMMON_NAME_COUNT'],
     [

@@ -1,7 +1,7 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { type CsrWishes, faultIn, makeCsr, makeCsrDer, toPem } from '../../../test/support/csr-maker.js';
+import { type CsrOptions, faultIn, makeCsr, makeCsrDer, toPem } from '../../../test/support/csr-maker.js';
 import { der, oid, sequence, set } from '../../../test/support/der.js';
 import { type AcceptedCsr, checkCsr } from './csr.js';
 import { defaultDenyPatterns, parseDenyList } from './deny-list.js';
@@ -13,7 +13,7 @@ function check(csr: string, name = identity): AcceptedCsr {
   return checkCsr(csr, name, denyList);
 }
 
-function faultOf(options: CsrWishes | string, name?: string): string {
+function faultOf(options: CsrOptions | string, name?: string): string {
   return faultIn(() => check(typeof options === 'string' ? options : makeCsr(options), name));
 }
 
@@ -74,7 +74,7 @@ describe('the PEM block', () => {
 });
 
 describe('the DER structure', () => {
-  test.each<[string, CsrWishes]>([
+  test.each<[string, CsrOptions]>([
     ['no request at all', { tamper: () => sequence() }],
     ['garbage', { tamper: () => Buffer.from('garbage') }],
     ['cut short', { tamper: (request) => request.subarray(0, -1) }],

@@ -10,7 +10,7 @@ const failure: HelperFailure = { kind: 'FAILED', reason: 'HELPER_EXIT', message:
 const cancelled = { kind: 'CANCELLED', cause: 'BREAKER' };
 const probeFailed = { ...cancelled, probe: true };
 
-class Bench {
+class Harness {
   readonly clock = new FakeClock();
   readonly sink = new RecordingSink();
   readonly notifications: string[] = [];
@@ -38,7 +38,7 @@ class Bench {
 
 describe('Breaker', () => {
   it('opens when consecutive failures reach the limit', () => {
-    const { breaker, sink, notifications } = new Bench(3);
+    const { breaker, sink, notifications } = new Harness(3);
     expect(breaker.failed(newRunId(), failure)).toBe(failure);
     expect(breaker.failed(newRunId(), failure)).toBe(failure);
     expect([breaker.mayStart, breaker.status.open]).toEqual([true, undefined]);
@@ -51,45 +51,45 @@ describe('Breaker', () => {
   });
 
   it('resets the count after a usable reply and keeps the last failure', () => {
-    const bench = new Bench(3);
-    bench.fail(2);
-    bench.breaker.answered();
-    bench.fail(2);
-    expect(bench.breaker.status).toEqual({
+    const harness = new Harness(3);
+    harness.fail(2);
+    harness.breaker.answered();
+    harness.fail(2);
+    expect(harness.breaker.status).toEqual({
       failuresInRow: 2,
       reason: 'HELPER_EXIT',
       message: 'exit code 3',
       open: undefined,
     });
-    expect(bench.notifications).toEqual([]);
+    expect(harness.notifications).toEqual([]);
   });
 
   it('lets only the probe call the helper while open, and does not count failures against nodes', async () => {
-    const bench = new Bench(1);
-    bench.fail(1);
-    await bench.clock.advance(1_000);
-    const probe = bench.probe();
+    const harness = new Harness(1);
+    harness.fail(1);
+    await harness.clock.advance(1_000);
+    const probe = harness.probe();
     const other = newRunId();
-    expect([bench.breaker.allowsCall(probe), bench.breaker.allowsCall(other)]).toEqual([true, false]);
-    expect(bench.breaker.failed(other, failure)).toEqual(cancelled);
-    expect(bench.breaker.failed(probe, failure)).toEqual(probeFailed);
-    expect(bench.breaker.allowsCall(probe)).toBe(false);
+    expect([harness.breaker.allowsCall(probe), harness.breaker.allowsCall(other)]).toEqual([true, false]);
+    expect(harness.breaker.failed(other, failure)).toEqual(cancelled);
+    expect(harness.breaker.failed(probe, failure)).toEqual(probeFailed);
+    expect(harness.breaker.allowsCall(probe)).toBe(false);
   });
 
   it('starts one probe at a time, with a backoff of up to 10 seconds', async () => {
-    const bench = new Bench(1);
-    bench.fail(1);
+    const harness = new Harness(1);
+    harness.fail(1);
     const delays: number[] = [];
     for (let probes = 0; probes < 6; probes++) {
-      delays.push((bench.breaker.status.open?.nextProbeAt ?? 0) - bench.clock.now());
-      await bench.clock.advance((delays.at(-1) ?? 0) - 1);
-      expect(bench.breaker.mayStart).toBe(false);
-      await bench.clock.advance(1);
-      expect(bench.breaker.mayStart).toBe(true);
-      const probe = bench.probe();
-      expect(bench.breaker.mayStart).toBe(false);
-      bench.breaker.failed(probe, failure);
-      bench.breaker.ended(probe);
+      delays.push((harness.breaker.status.open?.nextProbeAt ?? 0) - harness.clock.now());
+      await harness.clock.advance((delays.at(-1) ?? 0) - 1);
+      expect(harness.breaker.mayStart).toBe(false);
+      await harness.clock.advance(1);
+      expect(harness.breaker.mayStart).toBe(true);
+      const probe = harness.probe();
+      expect(harness.breaker.mayStart).toBe(false);
+      harness.breaker.failed(probe, failure);
+      harness.breaker.ended(probe);
     }
     // The last values are the midpoint of the jitter range below the 10 s cap.
     expect(delays).toEqual([1_000, 2_000, 4_000, 7_000, 7_500, 7_500]);
@@ -97,51 +97,51 @@ describe('Breaker', () => {
 
   it('adds jitter to the probe backoff', () => {
     const delayOf = (jitter: number) => {
-      const bench = new Bench(1, jitter);
-      bench.fail(1);
-      return (bench.breaker.status.open?.nextProbeAt ?? 0) - bench.clock.now();
+      const harness = new Harness(1, jitter);
+      harness.fail(1);
+      return (harness.breaker.status.open?.nextProbeAt ?? 0) - harness.clock.now();
     };
     expect([delayOf(0), delayOf(1)]).toEqual([500, 1_500]);
   });
 
   it('allows another probe immediately if one ends without calling the helper', async () => {
-    const bench = new Bench(1);
-    bench.fail(1);
-    await bench.clock.advance(1_000);
-    bench.breaker.ended(bench.probe());
-    expect(bench.breaker.mayStart).toBe(true);
-    bench.breaker.ended(newRunId());
-    const probe = bench.probe();
-    bench.breaker.ended(newRunId());
-    expect(bench.breaker.mayStart).toBe(false);
-    expect(bench.breaker.failed(probe, failure)).toEqual(probeFailed);
+    const harness = new Harness(1);
+    harness.fail(1);
+    await harness.clock.advance(1_000);
+    harness.breaker.ended(harness.probe());
+    expect(harness.breaker.mayStart).toBe(true);
+    harness.breaker.ended(newRunId());
+    const probe = harness.probe();
+    harness.breaker.ended(newRunId());
+    expect(harness.breaker.mayStart).toBe(false);
+    expect(harness.breaker.failed(probe, failure)).toEqual(probeFailed);
   });
 
   it('closes on the first usable reply, reports how long it was open and resets the backoff', async () => {
-    const bench = new Bench(2);
-    bench.fail(2);
-    await bench.clock.advance(1_000);
-    bench.breaker.failed(bench.probe(), failure);
-    await bench.clock.advance(2_000);
-    bench.probe();
-    bench.breaker.answered();
-    expect(bench.sink.events.at(-1)).toEqual({ type: 'BREAKER_CLOSED', afterMs: 3_000 });
-    expect(bench.notifications).toEqual(['opened', 'may start', 'may start', 'may start']);
-    expect(bench.breaker.status).toMatchObject({ failuresInRow: 0, open: undefined });
-    bench.fail(2);
-    expect(bench.breaker.status.open?.nextProbeAt).toBe(bench.clock.now() + 1_000);
+    const harness = new Harness(2);
+    harness.fail(2);
+    await harness.clock.advance(1_000);
+    harness.breaker.failed(harness.probe(), failure);
+    await harness.clock.advance(2_000);
+    harness.probe();
+    harness.breaker.answered();
+    expect(harness.sink.events.at(-1)).toEqual({ type: 'BREAKER_CLOSED', afterMs: 3_000 });
+    expect(harness.notifications).toEqual(['opened', 'may start', 'may start', 'may start']);
+    expect(harness.breaker.status).toMatchObject({ failuresInRow: 0, open: undefined });
+    harness.fail(2);
+    expect(harness.breaker.status.open?.nextProbeAt).toBe(harness.clock.now() + 1_000);
   });
 
   it('ignores an earlier probe after closing and reopening', async () => {
-    const bench = new Bench(1);
-    bench.fail(1);
-    await bench.clock.advance(1_000);
-    const early = bench.probe();
-    bench.breaker.answered();
-    bench.fail(1);
-    expect(bench.breaker.failed(early, failure)).toEqual(cancelled);
-    bench.breaker.ended(early);
-    expect(bench.breaker.mayStart).toBe(false);
+    const harness = new Harness(1);
+    harness.fail(1);
+    await harness.clock.advance(1_000);
+    const early = harness.probe();
+    harness.breaker.answered();
+    harness.fail(1);
+    expect(harness.breaker.failed(early, failure)).toEqual(cancelled);
+    harness.breaker.ended(early);
+    expect(harness.breaker.mayStart).toBe(false);
   });
 
   it('never opens below its limit, never runs two probes and always closes on the first reply', async () => {
@@ -156,8 +156,8 @@ describe('Breaker', () => {
         fc.array(step, { maxLength: 80 }),
         fc.double({ min: 0, max: 1, noNaN: true }),
         async (limit, steps, jitter) => {
-          const bench = new Bench(limit, jitter);
-          const { breaker } = bench;
+          const harness = new Harness(limit, jitter);
+          const { breaker } = harness;
           const running = new Set<RunId>();
           /** Runs that started while the breaker was open and have no helper result yet. */
           const probes = new Set<RunId>();
@@ -165,7 +165,7 @@ describe('Breaker', () => {
           for (const { do: action, run, ms } of steps) {
             const runId = [...running][run % Math.max(running.size, 1)];
             const wasOpen = breaker.status.open !== undefined;
-            if (action === 'WAIT') await bench.clock.advance(ms);
+            if (action === 'WAIT') await harness.clock.advance(ms);
             if (action === 'START' && breaker.mayStart) {
               const started = newRunId();
               running.add(started);
@@ -194,12 +194,12 @@ describe('Breaker', () => {
             expect(breaker.status.open !== undefined).toBe(streak >= limit);
             expect(breaker.status.failuresInRow).toBe(streak);
           }
-          const types = bench.sink.types;
+          const types = harness.sink.types;
           types.forEach((type, index) => {
             expect(type).toBe(index % 2 === 0 ? 'BREAKER_OPENED' : 'BREAKER_CLOSED');
           });
           // A probe is always due within the maximum backoff.
-          await bench.clock.advance(10_000);
+          await harness.clock.advance(10_000);
           if (probes.size === 0) expect(breaker.mayStart).toBe(true);
         },
       ),

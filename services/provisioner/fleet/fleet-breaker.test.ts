@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
 import type { FakeRun } from '../../../test/support/fakes/fake-runs.js';
-import { FleetBench, failure, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { FleetHarness, failure, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
 import { sighted } from '../../../test/support/node-events.js';
 import type { Outcome } from '../model/outcome.js';
 import type { HelperFailure } from '../run/helper-breaker.js';
@@ -12,7 +12,7 @@ const helperFailed: HelperFailure = { kind: 'FAILED', reason: 'HELPER_EXIT', mes
 const cancelled = (cause: 'BREAKER' | 'PAUSED'): Outcome => ({ kind: 'CANCELLED', cause });
 
 /** A fleet whose runs report helper results to the breaker on demand. */
-class Bench extends FleetBench {
+class Harness extends FleetHarness {
   constructor(workers: number, limit: number, names: string) {
     super({ workers }, limit);
     for (const name of names) this.fleet.handle(sighted(name));
@@ -75,62 +75,64 @@ const allHosts = { after: '', prefix: '', states: undefined, size: 1_000 };
 
 describe('a fleet whose helper keeps failing', () => {
   it('stops starting runs at the limit, and cancels the run that opened the breaker', async () => {
-    const bench = new Bench(1, 3, 'abcde');
-    await bench.fails('a', 'b', 'c');
-    expect(['a', 'b', 'c'].map((name) => bench.outcomesOf(name))).toEqual([
+    const harness = new Harness(1, 3, 'abcde');
+    await harness.fails('a', 'b', 'c');
+    expect(['a', 'b', 'c'].map((name) => harness.outcomesOf(name))).toEqual([
       ['FAILED'],
       ['FAILED'],
       ['CANCELLED'],
     ]);
-    expect(bench.running).toEqual([]);
-    expect(bench.queued).toEqual(['c', 'd', 'e']);
-    expect(bench.fleet.status.busyWorkers).toBe(0);
+    expect(harness.running).toEqual([]);
+    expect(harness.queued).toEqual(['c', 'd', 'e']);
+    expect(harness.fleet.status.busyWorkers).toBe(0);
   });
 
   it('returns interrupted hosts to the head of the queue in their original order', async () => {
-    const bench = new Bench(4, 1, 'abcdefg');
-    await bench.fails('b');
-    await bench.cancel('d', 'a', 'c');
-    expect(bench.running).toEqual([]);
-    expect(bench.queued).toEqual(['a', 'b', 'c', 'd', 'e', 'f', 'g']);
+    const harness = new Harness(4, 1, 'abcdefg');
+    await harness.fails('b');
+    await harness.cancel('d', 'a', 'c');
+    expect(harness.running).toEqual([]);
+    expect(harness.queued).toEqual(['a', 'b', 'c', 'd', 'e', 'f', 'g']);
   });
 
   it('lets runs that already have a helper reply finish', async () => {
-    const bench = new Bench(2, 1, 'abc');
-    await bench.fails('a');
-    bench.run('b').end(provisioned);
+    const harness = new Harness(2, 1, 'abc');
+    await harness.fails('a');
+    harness.run('b').end(provisioned);
     await settle();
-    expect(bench.fleet.status.hosts).toMatchObject({ QUEUED: 2, HELD: 1 });
-    expect(bench.running).toEqual([]);
+    expect(harness.fleet.status.hosts).toMatchObject({ QUEUED: 2, HELD: 1 });
+    expect(harness.running).toEqual([]);
   });
 
   it('probes with a different host each time and fails none of them', async () => {
-    const bench = new Bench(4, 1, 'abc');
-    await bench.fails('a');
-    await bench.cancel('b', 'c');
+    const harness = new Harness(4, 1, 'abc');
+    await harness.fails('a');
+    await harness.cancel('b', 'c');
     const probes: (string | undefined)[] = [];
     for (let probe = 0; probe < 6; probe++) {
-      const name = await bench.next();
+      const name = await harness.next();
       probes.push(name);
-      expect(bench.running).toEqual([name]);
-      await bench.fails(name ?? '');
+      expect(harness.running).toEqual([name]);
+      await harness.fails(name ?? '');
     }
     expect(probes).toEqual(['a', 'b', 'c', 'a', 'b', 'c']);
-    expect(new Set(bench.sink.of('RUN_FINISHED').map(({ outcome }) => outcome))).toEqual(
+    expect(new Set(harness.sink.of('RUN_FINISHED').map(({ outcome }) => outcome))).toEqual(
       new Set(['CANCELLED']),
     );
   });
 
   it('does not count cancelled runs as node failures', async () => {
-    const bench = new Bench(1, 2, 'a');
-    await bench.end(failure());
-    bench.fleet.handle(sighted('a'));
-    await bench.fails('a');
-    bench.fleet.handle(sighted('a'));
-    await bench.fails('a');
-    await bench.next();
-    await bench.fails('a');
-    const rows = bench.sink.of('RUN_FINISHED').map(({ outcome, failuresInRow }) => [outcome, failuresInRow]);
+    const harness = new Harness(1, 2, 'a');
+    await harness.end(failure());
+    harness.fleet.handle(sighted('a'));
+    await harness.fails('a');
+    harness.fleet.handle(sighted('a'));
+    await harness.fails('a');
+    await harness.next();
+    await harness.fails('a');
+    const rows = harness.sink
+      .of('RUN_FINISHED')
+      .map(({ outcome, failuresInRow }) => [outcome, failuresInRow]);
     expect(rows).toEqual([
       ['FAILED', 1],
       ['FAILED', 2],
@@ -140,75 +142,75 @@ describe('a fleet whose helper keeps failing', () => {
   });
 
   it('fills all workers after the first usable reply', async () => {
-    const bench = new Bench(3, 1, 'abcdef');
-    await bench.fails('a');
-    await bench.cancel('b', 'c');
-    expect(await bench.next()).toBe('a');
-    await bench.answers('a');
-    expect(bench.running).toEqual(['a', 'b', 'c']);
+    const harness = new Harness(3, 1, 'abcdef');
+    await harness.fails('a');
+    await harness.cancel('b', 'c');
+    expect(await harness.next()).toBe('a');
+    await harness.answers('a');
+    expect(harness.running).toEqual(['a', 'b', 'c']);
     for (const name of 'abcdef') {
-      bench.run(name).end(provisioned);
+      harness.run(name).end(provisioned);
       await settle();
     }
-    expect(bench.fleet.status.hosts).toMatchObject({ QUEUED: 0, HELD: 6 });
-    expect(bench.sink.of('BREAKER_CLOSED')).toHaveLength(1);
+    expect(harness.fleet.status.hosts).toMatchObject({ QUEUED: 0, HELD: 6 });
+    expect(harness.sink.of('BREAKER_CLOSED')).toHaveLength(1);
   });
 
   it('probes with the next host immediately if a probe does not reach the helper', async () => {
-    const bench = new Bench(1, 1, 'abc');
-    await bench.fails('a');
-    expect(await bench.next()).toBe('a');
-    await bench.end(failure('UNREACHABLE'));
-    expect(bench.running).toEqual(['b']);
-    await bench.end({ kind: 'SKIPPED_STALE', message: '' });
-    expect(bench.running).toEqual(['c']);
-    await bench.end(failure('UNREACHABLE'));
-    expect(bench.running).toEqual([]);
-    expect(bench.fleet.status.queued).toBe(0);
-    bench.fleet.handle(sighted('d'));
-    expect(bench.running).toEqual(['d']);
+    const harness = new Harness(1, 1, 'abc');
+    await harness.fails('a');
+    expect(await harness.next()).toBe('a');
+    await harness.end(failure('UNREACHABLE'));
+    expect(harness.running).toEqual(['b']);
+    await harness.end({ kind: 'SKIPPED_STALE', message: '' });
+    expect(harness.running).toEqual(['c']);
+    await harness.end(failure('UNREACHABLE'));
+    expect(harness.running).toEqual([]);
+    expect(harness.fleet.status.queued).toBe(0);
+    harness.fleet.handle(sighted('d'));
+    expect(harness.running).toEqual(['d']);
   });
 
   it('keeps a host queued even if an operator requests a run', async () => {
-    const bench = new Bench(1, 1, 'ab');
-    await bench.fails('a');
+    const harness = new Harness(1, 1, 'ab');
+    await harness.fails('a');
     const request = { identity: sighted('a').node.identity, force: false };
-    expect(bench.fleet.requests.provision(request)).toBe('DONE');
-    expect(bench.running).toEqual([]);
-    expect(await bench.next()).toBe('a');
-    await bench.fails('a');
-    expect(bench.queued).toEqual(['b', 'a']);
+    expect(harness.fleet.requests.provision(request)).toBe('DONE');
+    expect(harness.running).toEqual([]);
+    expect(await harness.next()).toBe('a');
+    await harness.fails('a');
+    expect(harness.queued).toEqual(['b', 'a']);
   });
 
   it('does not probe while paused, and resumes with a single probe', async () => {
-    const bench = new Bench(2, 1, 'abc');
-    await bench.fails('a');
-    await bench.cancel('b');
-    expect(await bench.next()).toBe('a');
-    bench.fleet.pause();
-    expect(bench.run('a').interruptions).toEqual(['PAUSED']);
-    await bench.end(cancelled('PAUSED'));
-    expect(await bench.next()).toBeUndefined();
-    bench.fleet.resume();
-    expect(bench.running).toEqual(['a']);
-    await bench.fails('a');
-    expect(bench.queued).toEqual(['b', 'c', 'a']);
+    const harness = new Harness(2, 1, 'abc');
+    await harness.fails('a');
+    await harness.cancel('b');
+    expect(await harness.next()).toBe('a');
+    harness.fleet.pause();
+    expect(harness.run('a').interruptions).toEqual(['PAUSED']);
+    await harness.end(cancelled('PAUSED'));
+    expect(await harness.next()).toBeUndefined();
+    harness.fleet.resume();
+    expect(harness.running).toEqual(['a']);
+    await harness.fails('a');
+    expect(harness.queued).toEqual(['b', 'c', 'a']);
   });
 
   it('probes with the next host if the probing host is released', async () => {
-    const bench = new Bench(1, 1, 'ab');
-    await bench.fails('a');
-    expect(await bench.next()).toBe('a');
-    bench.fleet.requests.release(sighted('a').node.identity);
-    await bench.end({ kind: 'CANCELLED', cause: 'RELEASED' });
-    expect(bench.running).toEqual(['b']);
-    expect(bench.sink.of('HOST_RELEASED').map(({ identity }) => identity)).toEqual(['a']);
+    const harness = new Harness(1, 1, 'ab');
+    await harness.fails('a');
+    expect(await harness.next()).toBe('a');
+    harness.fleet.requests.release(sighted('a').node.identity);
+    await harness.end({ kind: 'CANCELLED', cause: 'RELEASED' });
+    expect(harness.running).toEqual(['b']);
+    expect(harness.sink.of('HOST_RELEASED').map(({ identity }) => identity)).toEqual(['a']);
   });
 
   it('does not probe while stopping', async () => {
-    const bench = new Bench(1, 1, 'ab');
-    await bench.fails('a');
-    await bench.fleet.stop(20_000);
-    expect(await bench.next()).toBeUndefined();
+    const harness = new Harness(1, 1, 'ab');
+    await harness.fails('a');
+    await harness.fleet.stop(20_000);
+    expect(await harness.next()).toBeUndefined();
   });
 });

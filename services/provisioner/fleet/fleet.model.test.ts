@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
 import type { FakeRun } from '../../../test/support/fakes/fake-runs.js';
-import { FleetBench } from '../../../test/support/harnesses/fleet-harness.js';
-import { cameUp, gone, sighted } from '../../../test/support/node-events.js';
+import { FleetHarness } from '../../../test/support/harnesses/fleet-harness.js';
+import { gone, provisionedEvent, sighted } from '../../../test/support/node-events.js';
 import type { Outcome } from '../model/outcome.js';
 
 const workers = 2;
@@ -83,7 +83,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-class Simulation extends FleetBench {
+class Simulation extends FleetHarness {
   paused = false;
   #startedWhenPaused = 0;
   /** Runs that had started when the breaker opened; undefined while it is closed. */
@@ -108,7 +108,9 @@ class Simulation extends FleetBench {
         break;
       case 'COME_UP': {
         const run = this.runs.open.find(({ task }) => task.node.identity === action.name);
-        this.fleet.handle(cameUp(action.name, action.boot, action.ofItsRun ? run?.runId : undefined));
+        this.fleet.handle(
+          provisionedEvent(action.name, action.boot, action.ofItsRun ? run?.runId : undefined),
+        );
         break;
       }
       case 'END':

@@ -1,74 +1,78 @@
 import { describe, expect, it } from 'vitest';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { FleetBench, provisioned, supersededByBoot } from '../../../test/support/harnesses/fleet-harness.js';
-import { boot, cameUp, gone, node, sighted } from '../../../test/support/node-events.js';
+import {
+  FleetHarness,
+  provisioned,
+  supersededByBoot,
+} from '../../../test/support/harnesses/fleet-harness.js';
+import { boot, gone, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
 
 const elsewhere = { discovery: 'discovery-2:7412', address: '192.0.2.2:7430' };
 
 describe('admission', () => {
   it('runs a sighted node once, however often it is sighted', () => {
-    const bench = new FleetBench({ workers: 4 });
-    const { fleet } = bench;
+    const harness = new FleetHarness({ workers: 4 });
+    const { fleet } = harness;
     for (let times = 0; times < 3; times++) fleet.handle(sighted('a'));
-    expect(bench.ran).toEqual(['a']);
-    expect(bench.sink.types).toEqual(['HOST_QUEUED', 'RUN_STARTED']);
+    expect(harness.ran).toEqual(['a']);
+    expect(harness.sink.types).toEqual(['HOST_QUEUED', 'RUN_STARTED']);
   });
 
   it('keeps the queue position and updates the details when a host is sighted again', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b', 'c']) fleet.handle(sighted(name));
     fleet.handle(sighted('b', 2, { address: '192.0.2.9:1', certificateSha256: 'ab' }));
-    await bench.end(provisioned);
-    expect(bench.runs.last.task.node).toEqual(
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toEqual(
       node('b', 2, { address: '192.0.2.9:1', certificateSha256: 'ab' }),
     );
   });
 
   it('releases a queued host whose node has left', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b', 'c', 'd']) fleet.handle(sighted(name));
     fleet.handle(gone('b', 1, 'EXPIRED'));
-    fleet.handle(cameUp('c', 2));
-    await bench.end(provisioned);
-    expect(bench.ran).toEqual(['a', 'd']);
-    expect(bench.sink.of('HOST_RELEASED').map(({ identity, cause }) => [identity, cause])).toEqual([
+    fleet.handle(provisionedEvent('c', 2));
+    await harness.end(provisioned);
+    expect(harness.ran).toEqual(['a', 'd']);
+    expect(harness.sink.of('HOST_RELEASED').map(({ identity, cause }) => [identity, cause])).toEqual([
       ['b', 'GONE'],
       ['c', 'CONFIGURED'],
     ]);
   });
 
   it('ignores events from a replaced boot', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
     fleet.handle(sighted('b', 2, { address: '192.0.2.9:1' }));
     fleet.handle(sighted('b', 1));
     fleet.handle(gone('b', 1));
-    await bench.end(provisioned);
-    expect(bench.runs.last.task.node).toMatchObject({ bootId: boot(2), address: '192.0.2.9:1' });
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toMatchObject({ bootId: boot(2), address: '192.0.2.9:1' });
   });
 
   it('drops a node if the queue is full, and admits it on a later sighting', async () => {
-    const bench = new FleetBench({ queueLimit: 1 });
-    const { fleet } = bench;
+    const harness = new FleetHarness({ queueLimit: 1 });
+    const { fleet } = harness;
     for (const name of ['a', 'b', 'c']) fleet.handle(sighted(name));
-    expect(bench.sink.of('HOST_DROPPED')).toEqual([{ type: 'HOST_DROPPED', count: 1, examples: ['c'] }]);
+    expect(harness.sink.of('HOST_DROPPED')).toEqual([{ type: 'HOST_DROPPED', count: 1, examples: ['c'] }]);
     expect(fleet.status.hosts).toEqual({ QUEUED: 1, RUNNING: 1, HELD: 0, BACKING_OFF: 0 });
-    await bench.end(provisioned);
+    await harness.end(provisioned);
     fleet.handle(sighted('c'));
-    await bench.end(provisioned);
-    expect(bench.ran).toEqual(['a', 'b', 'c']);
+    await harness.end(provisioned);
+    expect(harness.ran).toEqual(['a', 'b', 'c']);
   });
 
   it('only emits NODE_CONFLICT for a conflict event', () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     const newcomer = { newcomerAddress: '192.0.2.7:1', newcomerBootId: boot(2) };
     fleet.handle({ type: 'CONFLICT', node: node('a'), ...newcomer });
     expect(fleet.status.queued).toBe(0);
-    expect(bench.sink.events).toEqual([
+    expect(harness.sink.events).toEqual([
       { type: 'NODE_CONFLICT', identity: 'a', address: '192.0.2.1:7430', bootId: boot(1), ...newcomer },
     ]);
   });
@@ -76,176 +80,176 @@ describe('admission', () => {
 
 describe('a running host', () => {
   it('is superseded by a new boot, which is run next', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     fleet.handle(sighted('a', 2));
-    expect(bench.runs.last.interruptions).toEqual(['SUPERSEDED']);
-    expect(bench.runs.all).toHaveLength(1);
-    await bench.end(supersededByBoot);
-    expect(bench.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
+    expect(harness.runs.last.interruptions).toEqual(['SUPERSEDED']);
+    expect(harness.runs.all).toHaveLength(1);
+    await harness.end(supersededByBoot);
+    expect(harness.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
   });
 
   it('is not superseded by the boot that its own Identify found', () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    bench.runs.last.bootId = boot(2);
+    harness.runs.last.bootId = boot(2);
     fleet.handle(sighted('a', 2));
     fleet.handle(sighted('a', 1));
-    expect(bench.runs.last.interruptions).toEqual([]);
+    expect(harness.runs.last.interruptions).toEqual([]);
     fleet.handle(sighted('a', 3));
-    expect(bench.runs.last.interruptions).toEqual(['SUPERSEDED']);
+    expect(harness.runs.last.interruptions).toEqual(['SUPERSEDED']);
   });
 
   it('keeps a sighted boot that is newer than the one Identify returned', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     fleet.handle(sighted('a', 3));
-    bench.runs.last.bootId = boot(2);
+    harness.runs.last.bootId = boot(2);
     fleet.handle(sighted('a', 3, { address: '192.0.2.9:1' }));
-    await bench.end(supersededByBoot);
-    expect(bench.runs.last.task.node).toMatchObject({ bootId: boot(3), address: '192.0.2.9:1' });
+    await harness.end(supersededByBoot);
+    expect(harness.runs.last.task.node).toMatchObject({ bootId: boot(3), address: '192.0.2.9:1' });
   });
 
   it('settles its run when the node reports starting with the configuration of that run', () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    fleet.handle(cameUp('a', 2, undefined));
-    expect(bench.runs.last.settled).toBe(false);
-    fleet.handle(cameUp('a', 2, bench.runs.last.runId));
-    expect(bench.runs.last.settled).toBe(true);
-    expect(bench.runs.last.interruptions).toEqual([]);
+    fleet.handle(provisionedEvent('a', 2, undefined));
+    expect(harness.runs.last.settled).toBe(false);
+    fleet.handle(provisionedEvent('a', 2, harness.runs.last.runId));
+    expect(harness.runs.last.settled).toBe(true);
+    expect(harness.runs.last.interruptions).toEqual([]);
   });
 
   it('keeps fetched data for the next run of the same boot', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     const fetched = { bootId: boot(1), certificateSha256: '' };
-    bench.runs.last.end({ kind: 'CANCELLED', cause: 'PAUSED' }, fetched);
+    harness.runs.last.end({ kind: 'CANCELLED', cause: 'PAUSED' }, fetched);
     await settle();
-    expect(bench.runs.last.task.fetched).toBe(fetched);
+    expect(harness.runs.last.task.fetched).toBe(fetched);
     fleet.handle(sighted('a', 2));
-    bench.runs.last.end(supersededByBoot, fetched);
+    harness.runs.last.end(supersededByBoot, fetched);
     await settle();
-    expect(bench.runs.last.task.fetched).toBeUndefined();
+    expect(harness.runs.last.task.fetched).toBeUndefined();
   });
 
   it('discards fetched data if a new boot is sighted after it is requeued', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     fleet.pause();
-    await bench.end({ kind: 'CANCELLED', cause: 'PAUSED' }, { bootId: boot(1), certificateSha256: '' });
+    await harness.end({ kind: 'CANCELLED', cause: 'PAUSED' }, { bootId: boot(1), certificateSha256: '' });
     fleet.handle(sighted('a', 2));
     fleet.resume();
-    expect(bench.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
+    expect(harness.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
   });
 
   it('is released instead of rerun if its node has left', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     fleet.handle(gone('a'));
-    await bench.end({ kind: 'CANCELLED', cause: 'PAUSED' });
-    expect(bench.runs.all).toHaveLength(1);
-    expect(bench.sink.of('HOST_RELEASED')).toMatchObject([{ identity: 'a', cause: 'GONE' }]);
+    await harness.end({ kind: 'CANCELLED', cause: 'PAUSED' });
+    expect(harness.runs.all).toHaveLength(1);
+    expect(harness.sink.of('HOST_RELEASED')).toMatchObject([{ identity: 'a', cause: 'GONE' }]);
   });
 });
 
 describe('a hold', () => {
   it('prevents another run of the same boot until it expires', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    await bench.end(provisioned);
+    await harness.end(provisioned);
     fleet.handle(sighted('a'));
-    await bench.clock.advance(59_999);
+    await harness.clock.advance(59_999);
     expect(fleet.status.hosts.HELD).toBe(1);
-    await bench.clock.advance(1);
+    await harness.clock.advance(1);
     expect(fleet.status.hosts.HELD).toBe(0);
     fleet.handle(sighted('a'));
-    expect(bench.runs.all).toHaveLength(2);
+    expect(harness.runs.all).toHaveLength(2);
   });
 
   it('ends with a new boot', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    await bench.end(provisioned);
+    await harness.end(provisioned);
     fleet.handle(sighted('a', 2));
-    expect(bench.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
+    expect(harness.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
     // The hold's timer is cancelled; only the purge timer of the counters remains.
-    expect(bench.clock.pendingTimers).toBe(1);
+    expect(harness.clock.pendingTimers).toBe(1);
   });
 
   it('ends with a new boot that was sighted past the point of no return', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     fleet.handle(sighted('a', 2));
-    await bench.end(provisioned);
-    expect(bench.runs.all).toHaveLength(2);
-    expect(bench.runs.last.task.node.bootId).toBe(boot(2));
+    await harness.end(provisioned);
+    expect(harness.runs.all).toHaveLength(2);
+    expect(harness.runs.last.task.node.bootId).toBe(boot(2));
   });
 
   it('continues if the node started with its configuration during the run', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    fleet.handle(cameUp('a', 2, bench.runs.last.runId));
-    await bench.end(provisioned);
+    fleet.handle(provisionedEvent('a', 2, harness.runs.last.runId));
+    await harness.end(provisioned);
     expect(fleet.status.hosts.HELD).toBe(1);
-    expect(bench.runs.all).toHaveLength(1);
+    expect(harness.runs.all).toHaveLength(1);
   });
 
   it('continues if the node starts with its configuration after the run', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     fleet.handle(gone('a'));
-    await bench.end(provisioned);
-    fleet.handle(cameUp('a', 2, bench.runs.last.runId));
+    await harness.end(provisioned);
+    fleet.handle(provisionedEvent('a', 2, harness.runs.last.runId));
     expect(fleet.status.hosts.HELD).toBe(1);
-    expect(bench.runs.all).toHaveLength(1);
+    expect(harness.runs.all).toHaveLength(1);
   });
 
   it('drops the host if it ends while the queue is full', async () => {
-    const bench = new FleetBench({ queueLimit: 1 });
-    const { fleet } = bench;
+    const harness = new FleetHarness({ queueLimit: 1 });
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    await bench.end(provisioned);
+    await harness.end(provisioned);
     fleet.handle(sighted('b'));
     fleet.handle(sighted('c'));
     fleet.handle(sighted('a', 2));
-    expect(bench.sink.of('HOST_DROPPED')).toMatchObject([{ count: 1, examples: ['a'] }]);
+    expect(harness.sink.of('HOST_DROPPED')).toMatchObject([{ count: 1, examples: ['a'] }]);
     expect(fleet.status.hosts.HELD).toBe(0);
   });
 });
 
 describe('a node reported by another discovery service', () => {
   it('takes over if the incumbent does not answer', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
     fleet.handle(sighted('b', 2, elsewhere));
     await settle();
-    await bench.end(provisioned);
-    expect(bench.runs.last.task.node).toMatchObject(elsewhere);
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toMatchObject(elsewhere);
   });
 
   it('only causes NODE_CONFLICT if the incumbent answers', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    bench.stillThere.push(bench.runs.last.task.node);
+    harness.stillThere.push(harness.runs.last.task.node);
     fleet.handle(sighted('a', 2, elsewhere));
     await settle();
-    expect(bench.runs.last.interruptions).toEqual([]);
-    expect(bench.sink.of('NODE_CONFLICT')).toEqual([
+    expect(harness.runs.last.interruptions).toEqual([]);
+    expect(harness.sink.of('NODE_CONFLICT')).toEqual([
       {
         type: 'NODE_CONFLICT',
         identity: 'a',
@@ -263,40 +267,42 @@ describe('a node reported by another discovery service', () => {
       'its shutdown, with another certificate',
       gone('b', 1, 'SHUTDOWN', { ...elsewhere, certificateSha256: 'ee' }),
     ],
-    ['that another boot of it is configured', cameUp('b', 2, undefined, 'd1', elsewhere)],
+    ['that another boot of it is configured', provisionedEvent('b', 2, undefined, 'd1', elsewhere)],
   ])('cannot move or remove a live incumbent by reporting %s', async (_name, event) => {
-    const bench = new FleetBench({ onProvisioned: () => expect.fail('onProvisioned must not be called') });
-    const { fleet } = bench;
+    const harness = new FleetHarness({
+      onProvisioned: () => expect.fail('onProvisioned must not be called'),
+    });
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
     const seen = sighted('b', 1, { certificateSha256: 'cc' });
     fleet.handle(seen);
-    bench.stillThere.push(seen.node);
+    harness.stillThere.push(seen.node);
     fleet.handle(event);
     await settle();
-    expect(bench.sink.of('NODE_CONFLICT')).toMatchObject([{ newcomerAddress: elsewhere.address }]);
-    await bench.end(provisioned);
-    expect(bench.runs.last.task.node).toEqual(seen.node);
+    expect(harness.sink.of('NODE_CONFLICT')).toMatchObject([{ newcomerAddress: elsewhere.address }]);
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toEqual(seen.node);
   });
 
   it('is also checked if the same discovery service has restarted', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     const { address } = elsewhere;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
     const incumbent = sighted('b', 1, { epoch: 'e2' });
-    bench.stillThere.push(incumbent.node);
+    harness.stillThere.push(incumbent.node);
     fleet.handle(incumbent);
     for (const name of ['a', 'b']) fleet.handle(sighted(name, 2, { address, epoch: 'e3' }));
     await settle();
-    expect(bench.runs.last.interruptions).toEqual(['SUPERSEDED']);
-    expect(bench.sink.of('NODE_CONFLICT')).toMatchObject([{ identity: 'b', newcomerAddress: address }]);
-    await bench.end(provisioned);
-    expect(bench.runs.last.task.node).toEqual(incumbent.node);
+    expect(harness.runs.last.interruptions).toEqual(['SUPERSEDED']);
+    expect(harness.sink.of('NODE_CONFLICT')).toMatchObject([{ identity: 'b', newcomerAddress: address }]);
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toEqual(incumbent.node);
   });
 
   it('is accepted if its boot and certificate match the incumbent', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b']) fleet.handle(sighted(name, 1, { certificateSha256: 'cc' }));
     fleet.handle(gone('b', 1, 'SHUTDOWN', { ...elsewhere, certificateSha256: 'cc' }));
     expect(fleet.status.hosts.QUEUED).toBe(0);
@@ -304,33 +310,33 @@ describe('a node reported by another discovery service', () => {
 
   it('is reported as provisioned if no live node owns its identity', async () => {
     const arrived: string[] = [];
-    const { fleet } = new FleetBench({ onProvisioned: ({ node }) => arrived.push(node.bootId) });
-    fleet.handle(cameUp('a', 1));
+    const { fleet } = new FleetHarness({ onProvisioned: ({ node }) => arrived.push(node.bootId) });
+    fleet.handle(provisionedEvent('a', 1));
     for (const name of ['a', 'b']) fleet.handle(sighted(name, 2));
-    fleet.handle(cameUp('b', 3));
+    fleet.handle(provisionedEvent('b', 3));
     fleet.handle(sighted('b', 4));
-    fleet.handle(cameUp('b', 5, undefined, 'd1', elsewhere));
+    fleet.handle(provisionedEvent('b', 5, undefined, 'd1', elsewhere));
     await settle();
     expect(arrived).toEqual([boot(1), boot(3), boot(5)]);
   });
 
   it('is checked again if the incumbent rebooted during the liveness check', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
     fleet.handle(sighted('b', 2, elsewhere));
     const rebooted = sighted('b', 3);
-    bench.stillThere.push(rebooted.node);
+    harness.stillThere.push(rebooted.node);
     fleet.handle(rebooted);
     await settle();
-    await bench.end(provisioned);
-    expect(bench.runs.last.task.node).toEqual(rebooted.node);
-    expect(bench.sink.of('NODE_CONFLICT')).toHaveLength(1);
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toEqual(rebooted.node);
+    expect(harness.sink.of('NODE_CONFLICT')).toHaveLength(1);
   });
 
   it('is admitted if the incumbent was released in the meantime', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
     fleet.handle(sighted('b', 2, elsewhere));
     fleet.handle(gone('b'));
@@ -341,53 +347,53 @@ describe('a node reported by another discovery service', () => {
 
 describe('a pause', () => {
   it('keeps the queue and updates known hosts, but admits no nodes and starts no runs', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
     fleet.pause();
-    expect(bench.runs.last.interruptions).toEqual(['PAUSED']);
-    await bench.end({ kind: 'CANCELLED', cause: 'PAUSED' });
+    expect(harness.runs.last.interruptions).toEqual(['PAUSED']);
+    await harness.end({ kind: 'CANCELLED', cause: 'PAUSED' });
     fleet.handle(sighted('b', 1, { address: '192.0.2.9:1' }));
     fleet.handle(sighted('c'));
     expect(fleet.status.hosts).toEqual({ QUEUED: 2, RUNNING: 0, HELD: 0, BACKING_OFF: 0 });
-    expect(bench.runs.all).toHaveLength(1);
+    expect(harness.runs.all).toHaveLength(1);
     fleet.resume();
-    expect(bench.ran).toEqual(['a', 'a']);
-    await bench.end(provisioned);
-    expect(bench.runs.last.task.node).toMatchObject({ identity: 'b', address: '192.0.2.9:1' });
+    expect(harness.ran).toEqual(['a', 'a']);
+    await harness.end(provisioned);
+    expect(harness.runs.last.task.node).toMatchObject({ identity: 'b', address: '192.0.2.9:1' });
   });
 });
 
 describe('a stop', () => {
   it('interrupts runs, shortens their deadlines, starts no more and waits for them', async () => {
-    const bench = new FleetBench({ workers: 2 });
-    const { fleet } = bench;
+    const harness = new FleetHarness({ workers: 2 });
+    const { fleet } = harness;
     for (const name of ['a', 'b', 'c']) fleet.handle(sighted(name));
-    const [early, late] = bench.runs.all;
+    const [early, late] = harness.runs.all;
     let stopped = false;
     const stopping = fleet.stop(20_000).then(() => {
       stopped = true;
     });
     expect(early?.interruptions).toEqual(['STOPPING']);
-    expect(late?.hurriedMs).toBe(20_000);
+    expect(late?.graceMs).toBe(20_000);
     early?.end({ kind: 'CANCELLED', cause: 'STOPPING' });
     await settle();
     expect(stopped).toBe(false);
     late?.end(provisioned);
     await stopping;
     fleet.handle(sighted('d'));
-    expect(bench.runs.all).toHaveLength(2);
+    expect(harness.runs.all).toHaveLength(2);
     expect(fleet.status.hosts).toEqual({ QUEUED: 1, RUNNING: 0, HELD: 1, BACKING_OFF: 0 });
   });
 });
 
 describe('the fleet status', () => {
   it('reports how long the oldest queued host has waited', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     expect(fleet.status.oldestQueuedMs).toBe(0);
     for (const name of ['a', 'b', 'c']) fleet.handle(sighted(name));
-    await bench.clock.advance(5_000);
+    await harness.clock.advance(5_000);
     expect(fleet.status).toEqual({
       hosts: { QUEUED: 2, RUNNING: 1, HELD: 0, BACKING_OFF: 0 },
       queued: 2,
@@ -397,17 +403,17 @@ describe('the fleet status', () => {
   });
 
   it('resets the wait for a host requeued at the tail, but not at the head', async () => {
-    const bench = new FleetBench();
-    const { fleet } = bench;
+    const harness = new FleetHarness();
+    const { fleet } = harness;
     fleet.handle(sighted('a'));
-    await bench.clock.advance(5_000);
+    await harness.clock.advance(5_000);
     fleet.pause();
-    await bench.end(supersededByBoot);
+    await harness.end(supersededByBoot);
     expect(fleet.status.oldestQueuedMs).toBe(0);
     fleet.resume();
-    await bench.clock.advance(5_000);
+    await harness.clock.advance(5_000);
     fleet.pause();
-    await bench.end({ kind: 'CANCELLED', cause: 'PAUSED' });
+    await harness.end({ kind: 'CANCELLED', cause: 'PAUSED' });
     expect(fleet.status.oldestQueuedMs).toBe(5_000);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
-  FleetBench,
+  FleetHarness,
   failure,
   intervalMs,
   provisioned,
@@ -15,14 +15,14 @@ const names = (hosts: readonly HostView[]) => hosts.map((host): string => host.i
 
 describe('a host view', () => {
   it('has the state, with its start and end times', async () => {
-    const bench = new FleetBench();
+    const harness = new FleetHarness();
     const a = identity('a');
-    const start = bench.clock.now();
-    await bench.clock.advance(1_000);
-    bench.fleet.handle(sighted('b'));
-    bench.fleet.handle(sighted('a'));
-    await bench.clock.advance(2_000);
-    expect(bench.fleet.hostReader.get(a)).toMatchObject({
+    const start = harness.clock.now();
+    await harness.clock.advance(1_000);
+    harness.fleet.handle(sighted('b'));
+    harness.fleet.handle(sighted('a'));
+    await harness.clock.advance(2_000);
+    expect(harness.fleet.hostReader.get(a)).toMatchObject({
       state: 'QUEUED',
       since: start + 1_000,
       until: undefined,
@@ -31,19 +31,19 @@ describe('a host view', () => {
       isStale: false,
       run: undefined,
     });
-    await bench.end(provisioned);
-    await bench.clock.advance(500);
-    const wait = { kind: 'HELPER', since: bench.clock.monotonic() - 200 } as const;
-    bench.runs.last.progress = { step: 'HELPER', wait, lastError: undefined };
-    expect(bench.fleet.hostReader.get(a)).toMatchObject({
+    await harness.end(provisioned);
+    await harness.clock.advance(500);
+    const wait = { kind: 'HELPER', since: harness.clock.monotonic() - 200 } as const;
+    harness.runs.last.progress = { step: 'HELPER', wait, lastError: undefined };
+    expect(harness.fleet.hostReader.get(a)).toMatchObject({
       state: 'RUNNING',
       since: start + 3_000,
       run: {
-        runId: bench.runs.last.runId,
+        runId: harness.runs.last.runId,
         progress: { step: 'HELPER', wait: { kind: 'HELPER', since: start + 3_300 } },
       },
     });
-    expect(bench.fleet.hostReader.get(identity('b'))).toMatchObject({
+    expect(harness.fleet.hostReader.get(identity('b'))).toMatchObject({
       state: 'HELD',
       since: start + 3_000,
       until: start + 63_000,
@@ -51,51 +51,51 @@ describe('a host view', () => {
   });
 
   it('has the fetched version until the node reboots', async () => {
-    const bench = new FleetBench();
+    const harness = new FleetHarness();
     const b = identity('b');
-    bench.fleet.handle(sighted('b'));
-    const { node } = bench.runs.last.task;
+    harness.fleet.handle(sighted('b'));
+    const { node } = harness.runs.last.task;
     const inventory = { value: { version: '1.2.3' } as never, fetchedAt: 0 };
-    await bench.end(provisioned, { bootId: node.bootId, certificateSha256: '', inventory });
-    expect(bench.fleet.hostReader.get(b)?.version).toBe('1.2.3');
-    bench.fleet.handle(sighted('b', 2));
-    expect(bench.fleet.hostReader.get(b)?.version).toBe('');
+    await harness.end(provisioned, { bootId: node.bootId, certificateSha256: '', inventory });
+    expect(harness.fleet.hostReader.get(b)?.version).toBe('1.2.3');
+    harness.fleet.handle(sighted('b', 2));
+    expect(harness.fleet.hostReader.get(b)?.version).toBe('');
   });
 
   it('is stale if the last sighting is too old for a run', async () => {
-    const bench = new FleetBench();
-    bench.fleet.handle(sighted('a'));
-    bench.fleet.handle(sighted('b'));
-    await bench.clock.advance(2 * intervalMs + 1);
-    expect(bench.fleet.hostReader.get(identity('b'))?.isStale).toBe(true);
+    const harness = new FleetHarness();
+    harness.fleet.handle(sighted('a'));
+    harness.fleet.handle(sighted('b'));
+    await harness.clock.advance(2 * intervalMs + 1);
+    expect(harness.fleet.hostReader.get(identity('b'))?.isStale).toBe(true);
   });
 
   it('is passed to onRelease with the state before the release', async () => {
     const released: [string, HostState, string][] = [];
-    const bench = new FleetBench({
+    const harness = new FleetHarness({
       onRelease: ({ identity: name, state }, cause) => released.push([name, state, cause]),
     });
-    bench.fleet.handle(sighted('a'));
-    bench.fleet.handle(sighted('b'));
-    bench.fleet.handle(gone('b'));
-    await bench.end(failure());
+    harness.fleet.handle(sighted('a'));
+    harness.fleet.handle(sighted('b'));
+    harness.fleet.handle(gone('b'));
+    await harness.end(failure());
     expect(released).toEqual([
       ['b', 'QUEUED', 'GONE'],
       ['a', 'RUNNING', 'RUN_FINISHED'],
     ]);
-    expect(bench.fleet.hostReader.failuresInRow(identity('a'))).toBe(1);
+    expect(harness.fleet.hostReader.failuresInRow(identity('a'))).toBe(1);
   });
 });
 
 describe('a page of hosts', () => {
   it('continues after the previous page in identity order, and reports whether more follow', () => {
-    const bench = new FleetBench({ workers: 0 });
-    for (const name of ['c', 'a', 'e', 'b', 'd']) bench.fleet.handle(sighted(name));
-    const { hostReader } = bench.fleet;
+    const harness = new FleetHarness({ workers: 0 });
+    for (const name of ['c', 'a', 'e', 'b', 'd']) harness.fleet.handle(sighted(name));
+    const { hostReader } = harness.fleet;
     const first = hostReader.page({ ...all, size: 2 });
     expect([names(first.hosts), first.more]).toEqual([['a', 'b'], true]);
-    bench.fleet.handle(gone('b'));
-    bench.fleet.handle(sighted('bb'));
+    harness.fleet.handle(gone('b'));
+    harness.fleet.handle(sighted('bb'));
     const second = hostReader.page({ ...all, after: 'b', size: 3 });
     expect([names(second.hosts), second.more]).toEqual([['bb', 'c', 'd'], true]);
     expect(hostReader.page({ ...all, after: 'd', size: 1 })).toMatchObject({ more: false });
@@ -103,9 +103,9 @@ describe('a page of hosts', () => {
   });
 
   it('is filtered by prefix and state', () => {
-    const bench = new FleetBench();
-    for (const name of ['web2', 'web1', 'db1', 'web10', 'x']) bench.fleet.handle(sighted(name));
-    const { hostReader } = bench.fleet;
+    const harness = new FleetHarness();
+    for (const name of ['web2', 'web1', 'db1', 'web10', 'x']) harness.fleet.handle(sighted(name));
+    const { hostReader } = harness.fleet;
     expect(names(hostReader.page({ ...all, prefix: 'web' }).hosts)).toEqual(['web1', 'web10', 'web2']);
     expect(names(hostReader.page({ ...all, prefix: 'web', after: 'web1' }).hosts)).toEqual(['web10', 'web2']);
     expect(names(hostReader.page({ ...all, states: new Set(['RUNNING']) }).hosts)).toEqual(['web2']);
@@ -114,11 +114,11 @@ describe('a page of hosts', () => {
 });
 
 it('reports queue positions in dequeue order', () => {
-  const bench = new FleetBench({ workers: 0, queueLimit: 4 });
+  const harness = new FleetHarness({ workers: 0, queueLimit: 4 });
   const at = (source: number) => ({ address: `192.0.2.${source}:1` });
-  for (const name of ['a', 'b', 'c']) bench.fleet.handle(sighted(name, 1, at(1)));
-  bench.fleet.handle(sighted('d', 1, at(2)));
-  const positions = bench.fleet.hostReader.queuePositions(new Set(['a', 'b', 'd', 'x'].map(identity)));
+  for (const name of ['a', 'b', 'c']) harness.fleet.handle(sighted(name, 1, at(1)));
+  harness.fleet.handle(sighted('d', 1, at(2)));
+  const positions = harness.fleet.hostReader.queuePositions(new Set(['a', 'b', 'd', 'x'].map(identity)));
   // The queue is more than half full, so it is round-robin by source.
   expect([...positions]).toEqual([
     ['a', 1],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { dropped, type Fault, refused, status } from '../../../test/support/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/support/harnesses/run-harness.js';
+import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
 import { incompleteStateOf } from './incomplete-run.js';
 
 const done: Fault = { kind: 'LOSE_REPLY', failure: dropped };
@@ -14,9 +14,9 @@ const refusal = (reason: string): Fault => ({
 
 describe('a run that configures its node but does not see it restart', () => {
   it('is incomplete if Restart never reached the node', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', ...always(unanswered));
-    expect(await bench.run()).toMatchObject({
+    const harness = new RunHarness();
+    harness.node.fault('restart', ...always(unanswered));
+    expect(await harness.run()).toMatchObject({
       outcome: {
         kind: 'FAILED',
         reason: 'RPC_FAILED',
@@ -27,9 +27,9 @@ describe('a run that configures its node but does not see it restart', () => {
   });
 
   it('is incomplete if the node refuses to restart', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', refusal('PROVISIONING_ENABLED'));
-    expect(await bench.run()).toMatchObject({
+    const harness = new RunHarness();
+    harness.node.fault('restart', refusal('PROVISIONING_ENABLED'));
+    expect(await harness.run()).toMatchObject({
       outcome: {
         reason: 'PROVISIONING_ENABLED',
         message: expect.stringMatching(/^configured, but not restarted: /),
@@ -39,10 +39,10 @@ describe('a run that configures its node but does not see it restart', () => {
   });
 
   it('is incomplete if another site locks the node', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const locked = status('ABORTED', { reason: 'LOCKED', retryAfterMs: 110_000 });
-    bench.node.fault('restart', ...always({ kind: 'FAIL', failure: locked }));
-    expect(await bench.run()).toMatchObject({
+    harness.node.fault('restart', ...always({ kind: 'FAIL', failure: locked }));
+    expect(await harness.run()).toMatchObject({
       outcome: { kind: 'FAILED', reason: 'RPC_FAILED', message: expect.stringContaining('configured, but') },
       incomplete: 'CONFIGURED',
       fetched: undefined,
@@ -50,18 +50,18 @@ describe('a run that configures its node but does not see it restart', () => {
   });
 
   it('is incomplete if the node is about to stop', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', refusal('STOPPING'));
-    expect(await bench.run()).toMatchObject({
+    const harness = new RunHarness();
+    harness.node.fault('restart', refusal('STOPPING'));
+    expect(await harness.run()).toMatchObject({
       outcome: { kind: 'DEFERRED', by: 'NODE', message: expect.stringContaining('configured, but') },
       incomplete: 'CONFIGURED',
     });
   });
 
   it('is incomplete if another provisioner has taken the node over', async () => {
-    const bench = new RunBench();
-    const result = await bench.runAnd('restart', () => {
-      bench.node.fence = { value: 2n ** 60n, runId: undefined, idleSeconds: '60' };
+    const harness = new RunHarness();
+    const result = await harness.runAnd('restart', () => {
+      harness.node.fence = { value: 2n ** 60n, runId: undefined, idleSeconds: '60' };
     });
     expect(result).toMatchObject({
       outcome: { kind: 'SUPERSEDED', by: 'FENCE', message: expect.stringContaining('configured, but') },
@@ -71,8 +71,8 @@ describe('a run that configures its node but does not see it restart', () => {
   });
 
   it('is incomplete if the node rebooted before Restart', async () => {
-    const bench = new RunBench();
-    const result = await bench.runAnd('restart', () => bench.node.reboot({ configured: false }));
+    const harness = new RunHarness();
+    const result = await harness.runAnd('restart', () => harness.node.reboot({ configured: false }));
     expect(result).toMatchObject({
       outcome: { kind: 'SUPERSEDED', by: 'BOOT', message: 'the node has rebooted' },
       incomplete: 'CONFIGURED',
@@ -80,20 +80,20 @@ describe('a run that configures its node but does not see it restart', () => {
   });
 
   it('is incomplete if the result of Restart is unknown', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', done);
-    bench.node.fault('getRunStatus', ...always(unanswered));
-    expect(await bench.run()).toMatchObject({
+    const harness = new RunHarness();
+    harness.node.fault('restart', done);
+    harness.node.fault('getRunStatus', ...always(unanswered));
+    expect(await harness.run()).toMatchObject({
       outcome: { kind: 'PROVISIONED', unsettled: true },
       incomplete: 'CONFIGURED',
     });
   });
 
   it('is PERHAPS_CONFIGURED if the result of Configure is unknown', async () => {
-    const bench = new RunBench();
-    bench.node.fault('configure', done);
-    bench.node.fault('getRunStatus', ...always(unanswered));
-    expect(await bench.run()).toMatchObject({
+    const harness = new RunHarness();
+    harness.node.fault('configure', done);
+    harness.node.fault('getRunStatus', ...always(unanswered));
+    expect(await harness.run()).toMatchObject({
       outcome: {
         kind: 'FAILED',
         reason: 'RPC_FAILED',
@@ -104,8 +104,8 @@ describe('a run that configures its node but does not see it restart', () => {
   });
 
   it('is incomplete after an internal error', async () => {
-    const bench = new RunBench();
-    const result = await bench.runAnd('restart', () => {
+    const harness = new RunHarness();
+    const result = await harness.runAnd('restart', () => {
       throw new Error('a bug');
     });
     expect(result).toMatchObject({
@@ -118,27 +118,33 @@ describe('a run that configures its node but does not see it restart', () => {
 describe('a run is not incomplete', () => {
   it.each([
     ['is PROVISIONED', () => {}],
-    ['cannot send Configure', (bench: RunBench) => bench.node.fault('configure', ...always(unanswered))],
+    [
+      'cannot send Configure',
+      (harness: RunHarness) => harness.node.fault('configure', ...always(unanswered)),
+    ],
     [
       'is refused at Configure',
-      (bench: RunBench) => bench.node.fault('configure', refusal('ARGUMENT_INVALID')),
+      (harness: RunHarness) => harness.node.fault('configure', refusal('ARGUMENT_INVALID')),
     ],
-    ['fails before Configure', (bench: RunBench) => bench.node.fault('getInventory', ...always(unanswered))],
+    [
+      'fails before Configure',
+      (harness: RunHarness) => harness.node.fault('getInventory', ...always(unanswered)),
+    ],
   ])('if it %s', async (_name, prepare) => {
-    const bench = new RunBench();
-    prepare(bench);
-    const { outcome, incomplete } = await bench.run();
+    const harness = new RunHarness();
+    prepare(harness);
+    const { outcome, incomplete } = await harness.run();
     expect(incomplete).toBeUndefined();
     expect('message' in outcome ? outcome.message : '').not.toContain('restarted');
   });
 
   it('if its node restarted without the configuration', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', done);
-    bench.node.onCall = ({ rpc }) => {
-      if (rpc === 'getRunStatus') bench.node.reboot({ configured: false });
+    const harness = new RunHarness();
+    harness.node.fault('restart', done);
+    harness.node.onCall = ({ rpc }) => {
+      if (rpc === 'getRunStatus') harness.node.reboot({ configured: false });
     };
-    const { outcome, incomplete } = await bench.run();
+    const { outcome, incomplete } = await harness.run();
     expect(outcome).toMatchObject({ reason: 'RESTARTED_UNCONFIGURED' });
     expect(incomplete).toBeUndefined();
     expect(incompleteStateOf(outcome, 'CONFIGURED')).toBeUndefined();
@@ -147,34 +153,34 @@ describe('a run is not incomplete', () => {
 
 describe('a run after an incomplete run', () => {
   it("logs a warning with the earlier run's ID", async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const incompleteRun = newRunId();
-    expect((await bench.run({ incompleteRun })).outcome.kind).toBe('PROVISIONED');
-    expect(bench.warnings).toEqual([expect.stringContaining(incompleteRun)]);
+    expect((await harness.run({ incompleteRun })).outcome.kind).toBe('PROVISIONED');
+    expect(harness.warnings).toEqual([expect.stringContaining(incompleteRun)]);
   });
 
   it('sends the whole configuration again and restarts the node', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', ...Array.from({ length: 3 }, () => unanswered));
-    await bench.run();
-    expect((await bench.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
-    expect(bench.node.committed).toHaveLength(2);
-    expect(bench.node.restarts).toBe(1);
+    const harness = new RunHarness();
+    harness.node.fault('restart', ...Array.from({ length: 3 }, () => unanswered));
+    await harness.run();
+    expect((await harness.run()).outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
+    expect(harness.node.committed).toHaveLength(2);
+    expect(harness.node.restarts).toBe(1);
   });
 });
 
 describe('a node that restarts by itself after an incomplete run', () => {
   it.each(['configure', 'restart'] as const)('is confirmed if the run failed at %s', async (rpc) => {
-    const bench = new RunBench();
-    bench.node.fault(rpc, ...(rpc === 'configure' ? [done] : always(unanswered)));
-    bench.node.fault('getRunStatus', ...always(unanswered));
-    const { runId, outcome } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.fault(rpc, ...(rpc === 'configure' ? [done] : always(unanswered)));
+    harness.node.fault('getRunStatus', ...always(unanswered));
+    const { runId, outcome } = await harness.run();
     expect(outcome.kind).toBe('FAILED');
-    await bench.clock.advance(3_000_000);
-    const { identity } = bench.node;
-    const configurationDigest = bench.node.records.get(runId)?.configurationDigest ?? '';
-    bench.confirmations.handleReport({ identity, runId, configurationDigest }, false);
-    expect(bench.sink.of('NODE_CONFIRMED')).toEqual([
+    await harness.clock.advance(3_000_000);
+    const { identity } = harness.node;
+    const configurationDigest = harness.node.records.get(runId)?.configurationDigest ?? '';
+    harness.confirmations.handleReport({ identity, runId, configurationDigest }, false);
+    expect(harness.sink.of('NODE_CONFIRMED')).toEqual([
       {
         type: 'NODE_CONFIRMED',
         identity,

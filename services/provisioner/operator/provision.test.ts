@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
-import { FleetBench, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
+import { FleetHarness, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
 import { sighted } from '../../../test/support/node-events.js';
 import { type ProvisionRequest, provision } from './provision.js';
 
 const address = '192.0.2.1:7430';
 
-class Harness extends FleetBench {
+class Harness extends FleetHarness {
   readonly node = new FakeNode(this.clock);
 
   request(overrides: Partial<ProvisionRequest> = {}): Promise<void> {

@@ -8,7 +8,7 @@ import {
   FakeNode,
   refused,
   status,
-  tooLate,
+  timedOut,
 } from '../../../test/support/fakes/fake-node-agent.js';
 import { Fences } from '../run/fences.js';
 import { ControlError } from './control-error.js';
@@ -171,7 +171,7 @@ describe('a lost reply', () => {
 
   test('causes a retry if the call had no effect', async () => {
     const harness = new Harness();
-    harness.node.fault('reprovision', { kind: 'FAIL', failure: tooLate });
+    harness.node.fault('reprovision', { kind: 'FAIL', failure: timedOut });
     expect(await harness.run()).toMatchObject({ restartingInMs: 1_000 });
     expect(harness.node.count('reprovision')).toBe(2);
   });

@@ -2,7 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
-import { RunBench } from '../../../test/support/harnesses/run-harness.js';
+import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
 import type { NodeSource } from '../model/node-event.js';
 import type { PastRun } from '../model/past-run.js';
 import { Confirmations, confirmTimeoutMs } from './confirmations.js';
@@ -18,7 +18,7 @@ const confirmed = {
   onItsOwnWord: false,
 } as const;
 
-function bench(options: { readonly source?: NodeSource; readonly answer?: Promise<boolean> } = {}) {
+function harness(options: { readonly source?: NodeSource; readonly answer?: Promise<boolean> } = {}) {
   const clock = new FakeClock();
   const sink = new RecordingSink();
   const polls: { fence: bigint; signal: AbortSignal }[] = [];
@@ -49,7 +49,7 @@ const provisioned = { provisioned: true, fence: 7n };
 
 describe('a node that starts with a configuration', () => {
   it('is confirmed once despite repeated reports', async () => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     confirmations.runEnded(runId, provisioned);
     await clock.advance(1_000);
     for (let time = 0; time < 3; time += 1) {
@@ -60,7 +60,7 @@ describe('a node that starts with a configuration', () => {
   });
 
   it('can be confirmed before its run has ended', async () => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     confirmations.handleReport({ identity, runId, configurationDigest: digest.toUpperCase() });
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs);
@@ -68,7 +68,7 @@ describe('a node that starts with a configuration', () => {
   });
 
   it('is not confirmed with a different digest or identity', async () => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     confirmations.runEnded(runId, provisioned);
     confirmations.handleReport({ identity, runId, configurationDigest: 'cd'.repeat(32) });
     confirmations.handleReport({ identity, runId, configurationDigest: '' });
@@ -79,7 +79,7 @@ describe('a node that starts with a configuration', () => {
   });
 
   it('is confirmed once, as self-reported, if the run is unknown', () => {
-    const { confirmations, sink } = bench();
+    const { confirmations, sink } = harness();
     const runId = newRunId();
     confirmations.handleReport({ identity, runId, configurationDigest: digest });
     confirmations.handleReport({ identity, runId, configurationDigest: digest });
@@ -87,13 +87,13 @@ describe('a node that starts with a configuration', () => {
   });
 
   it('is not confirmed if the run is unknown and acceptUnknownRun is false', () => {
-    const { confirmations, sink } = bench();
+    const { confirmations, sink } = harness();
     confirmations.handleReport({ identity, runId: newRunId(), configurationDigest: digest }, false);
     expect(sink.events).toEqual([]);
   });
 
   it('is confirmed even if its run failed', async () => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
     await clock.advance(1_000);
     confirmations.handleReport({ identity, runId, configurationDigest: digest });
@@ -103,7 +103,7 @@ describe('a node that starts with a configuration', () => {
 
 describe('a node that does not confirm in time', () => {
   it('causes CONFIRMATION_MISSED one timeout after its run ends', async () => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     await clock.advance(500_000);
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs - 1);
@@ -113,7 +113,7 @@ describe('a node that does not confirm in time', () => {
   });
 
   it('causes no event if its run failed', async () => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
     expect(confirmations.pending).toBe(0);
     await clock.advance(timeoutMs);
@@ -122,7 +122,7 @@ describe('a node that does not confirm in time', () => {
   });
 
   it('is still verified and confirmed if it reports late', async () => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs + 60_000);
     confirmations.handleReport({ identity, runId, configurationDigest: 'cd'.repeat(32) });
@@ -134,7 +134,7 @@ describe('a node that does not confirm in time', () => {
 
 describe('a node that does not report', () => {
   it('is polled after its run ends, and confirmed', async () => {
-    const { confirmations, sink, runId, polls, clock } = bench({
+    const { confirmations, sink, runId, polls, clock } = harness({
       source: 'PROBED',
       answer: Promise.resolve(true),
     });
@@ -147,7 +147,7 @@ describe('a node that does not report', () => {
   });
 
   it('is no longer polled after the timeout', async () => {
-    const { confirmations, sink, runId, polls, clock } = bench({ source: 'PROBED' });
+    const { confirmations, sink, runId, polls, clock } = harness({ source: 'PROBED' });
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs);
     expect(polls[0]?.signal.aborted).toBe(true);
@@ -155,14 +155,14 @@ describe('a node that does not report', () => {
   });
 
   it('is not polled if its run failed before Configure', () => {
-    const { confirmations, runId, polls } = bench({ source: 'PROBED' });
+    const { confirmations, runId, polls } = harness({ source: 'PROBED' });
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
     expect(polls).toEqual([]);
   });
 
   it('is polled after an incomplete run, because it may restart by itself', async () => {
     for (const incomplete of ['CONFIGURED', 'PERHAPS_CONFIGURED'] as const) {
-      const { confirmations, runId, sink } = bench({ source: 'PROBED', answer: Promise.resolve(true) });
+      const { confirmations, runId, sink } = harness({ source: 'PROBED', answer: Promise.resolve(true) });
       confirmations.runEnded(runId, { provisioned: false, incomplete, fence: 7n });
       await settle();
       expect(sink.types).toEqual(['NODE_CONFIRMED']);
@@ -172,7 +172,7 @@ describe('a node that does not report', () => {
 
 describe('a node that reports', () => {
   it('is not polled', () => {
-    const { confirmations, runId, polls } = bench();
+    const { confirmations, runId, polls } = harness();
     confirmations.runEnded(runId, provisioned);
     expect(polls).toEqual([]);
   });
@@ -180,7 +180,7 @@ describe('a node that reports', () => {
 
 describe('confirmations', () => {
   it('cancel their timers and polls when closed', () => {
-    const { confirmations, runId, clock, polls } = bench({ source: 'PROBED' });
+    const { confirmations, runId, clock, polls } = harness({ source: 'PROBED' });
     confirmations.runEnded(runId, provisioned);
     confirmations.close();
     expect(clock.pendingTimers).toBe(0);
@@ -188,7 +188,7 @@ describe('confirmations', () => {
   });
 
   it("are pending before a run's first Configure call", async () => {
-    const run = new RunBench();
+    const run = new RunHarness();
     let pending = 0;
     await run.runAnd('configure', () => {
       pending = run.confirmations.pending;
@@ -197,14 +197,14 @@ describe('confirmations', () => {
   });
 
   it('are not pending for a run that never reaches Configure', async () => {
-    const run = new RunBench();
+    const run = new RunHarness();
     run.helper.replies({ configuration: new Map() });
     await run.run();
     expect(run.confirmations.pending).toBe(0);
   });
 
   it('match the digest that the node computes', async () => {
-    const run = new RunBench();
+    const run = new RunHarness();
     const { runId } = await run.run();
     const configurationDigest = run.node.records.get(runId)?.configurationDigest ?? '';
     run.confirmations.handleReport({ identity: run.node.identity, runId, configurationDigest });
@@ -258,7 +258,7 @@ describe('a node configured by a previous provisioner process', () => {
 
 describe('a rollback', () => {
   it.each(['before', 'after'])('is accepted once %s the run ends, and ends the wait', async (order) => {
-    const { confirmations, sink, runId, clock } = bench();
+    const { confirmations, sink, runId, clock } = harness();
     if (order === 'after') confirmations.runEnded(runId, provisioned);
     expect([1, 2].map(() => confirmations.rolledBack(identity, runId))).toEqual([true, false]);
     if (order === 'before') confirmations.runEnded(runId, provisioned);
@@ -267,14 +267,14 @@ describe('a rollback', () => {
   });
 
   it('is accepted after the confirmation was missed', async () => {
-    const { confirmations, runId, clock } = bench();
+    const { confirmations, runId, clock } = harness();
     confirmations.runEnded(runId, provisioned);
     await clock.advance(timeoutMs);
     expect(confirmations.rolledBack(identity, runId)).toBe(true);
   });
 
   it("is rejected for another node's run, an unknown run and a confirmed run", () => {
-    const { confirmations, runId } = bench();
+    const { confirmations, runId } = harness();
     expect(confirmations.rolledBack(other, runId)).toBe(false);
     expect(confirmations.rolledBack(identity, newRunId())).toBe(false);
     expect(confirmations.pending).toBe(1);

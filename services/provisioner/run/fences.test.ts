@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { status } from '../../../test/support/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/support/harnesses/run-harness.js';
+import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
 import { Fences, maxFence } from './fences.js';
 
 const dayMs = 24 * 3_600_000;
 
 function benchWithFence(ahead: number | bigint, idleSeconds: string) {
-  const bench = new RunBench();
-  const value = typeof ahead === 'bigint' ? ahead : BigInt(bench.clock.now() + ahead);
-  bench.node.fence = { value, runId: undefined, idleSeconds };
-  return { bench, value };
+  const harness = new RunHarness();
+  const value = typeof ahead === 'bigint' ? ahead : BigInt(harness.clock.now() + ahead);
+  harness.node.fence = { value, runId: undefined, idleSeconds };
+  return { harness, value };
 }
 
 describe('fences', () => {
@@ -27,11 +27,11 @@ describe('fences', () => {
 
 describe('a node that has seen a higher fence', () => {
   it('is taken over if it has been idle for 30 s', async () => {
-    const { bench, value } = benchWithFence(5_000, '30');
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.node.calls.map((call) => call.caller?.fence)).toEqual([
+    const { harness, value } = benchWithFence(5_000, '30');
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
+    expect(harness.node.calls.map((call) => call.caller?.fence)).toEqual([
       undefined,
-      BigInt(bench.clock.now()),
+      BigInt(harness.clock.now()),
       value + 1n,
       value + 1n,
       value + 1n,
@@ -39,80 +39,80 @@ describe('a node that has seen a higher fence', () => {
   });
 
   it('is left to the other provisioner if it has been idle for less than 30 s', async () => {
-    const { bench } = benchWithFence(5_000, '29.9');
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
-    expect(bench.node.count('getInventory')).toBe(1);
+    const { harness } = benchWithFence(5_000, '29.9');
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
+    expect(harness.node.count('getInventory')).toBe(1);
   });
 
   it('is not taken over if its idle time is missing or invalid', async () => {
     for (const idle of ['', 'long', '-1', '1e9']) {
-      const { bench } = benchWithFence(5_000, idle);
-      expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
+      const { harness } = benchWithFence(5_000, idle);
+      expect((await harness.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
     }
   });
 
   it('is taken over at most once per run', async () => {
-    const { bench, value } = benchWithFence(5_000, '60');
+    const { harness, value } = benchWithFence(5_000, '60');
     let calls = 0;
-    bench.node.onCall = ({ rpc }) => {
+    harness.node.onCall = ({ rpc }) => {
       if (rpc !== 'getInventory') return;
       calls += 1;
-      if (calls === 2) bench.node.fence = { value: value + 10n, runId: undefined, idleSeconds: '60' };
+      if (calls === 2) harness.node.fence = { value: value + 10n, runId: undefined, idleSeconds: '60' };
     };
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
     expect(calls).toBe(2);
   });
 
   it('is not taken over later in the run', async () => {
-    const bench = new RunBench();
-    const { outcome, fetched } = await bench.runAnd('configure', () => {
-      bench.node.fence = { value: BigInt(bench.clock.now() + 1), runId: undefined, idleSeconds: '60' };
+    const harness = new RunHarness();
+    const { outcome, fetched } = await harness.runAnd('configure', () => {
+      harness.node.fence = { value: BigInt(harness.clock.now() + 1), runId: undefined, idleSeconds: '60' };
     });
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
     expect(fetched).toBeUndefined();
   });
 
   it('is not taken over by a run that starts over after its fence was accepted', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const failure = status('FAILED_PRECONDITION', { reason: 'KEY_CHANGED' });
-    bench.node.fault('configure', { kind: 'FAIL', failure });
-    const inventory = { value: bench.node.inventory, fetchedAt: bench.clock.monotonic() };
-    const { outcome } = await bench.runAnd(
+    harness.node.fault('configure', { kind: 'FAIL', failure });
+    const inventory = { value: harness.node.inventory, fetchedAt: harness.clock.monotonic() };
+    const { outcome } = await harness.runAnd(
       'getInventory',
       () => {
-        bench.node.fence = { value: BigInt(bench.clock.now() + 1), runId: undefined, idleSeconds: '60' };
+        harness.node.fence = { value: BigInt(harness.clock.now() + 1), runId: undefined, idleSeconds: '60' };
       },
-      { fetched: { bootId: bench.node.bootId, certificateSha256: '', inventory } },
+      { fetched: { bootId: harness.node.bootId, certificateSha256: '', inventory } },
     );
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
   });
 
   it('fails the run if the fence is more than a day ahead of the clock', async () => {
-    const { bench } = benchWithFence(dayMs + 1, '60');
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'FENCE_AHEAD' });
+    const { harness } = benchWithFence(dayMs + 1, '60');
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'FENCE_AHEAD' });
   });
 
   it('is taken over if the fence is exactly a day ahead', async () => {
-    const { bench } = benchWithFence(dayMs, '60');
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
+    const { harness } = benchWithFence(dayMs, '60');
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
   });
 
   it('is taken over with force, however far ahead the fence is', async () => {
-    const { bench } = benchWithFence(400 * dayMs, '0');
-    expect((await bench.run({ force: true })).outcome.kind).toBe('PROVISIONED');
+    const { harness } = benchWithFence(400 * dayMs, '0');
+    expect((await harness.run({ force: true })).outcome.kind).toBe('PROVISIONED');
   });
 
   it('fails the run if the fence is the maximum, even with force', async () => {
-    const { bench } = benchWithFence(maxFence, '60');
-    expect((await bench.run({ force: true })).outcome).toMatchObject({ reason: 'FENCE_AHEAD' });
+    const { harness } = benchWithFence(maxFence, '60');
+    expect((await harness.run({ force: true })).outcome).toMatchObject({ reason: 'FENCE_AHEAD' });
   });
 
   it('does not raise the fences of later runs', async () => {
-    const { bench } = benchWithFence(dayMs, '60');
-    await bench.run();
-    bench.node.reboot({ configured: false });
-    bench.node.fence = undefined;
-    await bench.run();
-    expect(bench.node.calls.at(-1)?.caller?.fence).toBeLessThan(BigInt(bench.clock.now() + 1_000));
+    const { harness } = benchWithFence(dayMs, '60');
+    await harness.run();
+    harness.node.reboot({ configured: false });
+    harness.node.fence = undefined;
+    await harness.run();
+    expect(harness.node.calls.at(-1)?.caller?.fence).toBeLessThan(BigInt(harness.clock.now() + 1_000));
   });
 });

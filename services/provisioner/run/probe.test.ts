@@ -48,7 +48,7 @@ describe('a node that is polled for its confirmation', () => {
   const runId = newRunId();
   const digest = 'ab'.repeat(32);
 
-  function bench(options: { readonly tokens?: string[]; readonly concurrency?: number } = {}) {
+  function harness(options: { readonly tokens?: string[]; readonly concurrency?: number } = {}) {
     const clock = new FakeClock();
     const node = new FakeNode(clock);
     const pollConfirmation = createConfirmationPoller({
@@ -80,7 +80,7 @@ describe('a node that is polled for its confirmation', () => {
   }
 
   it("confirms after it leaves provisioning mode with the run's configuration", async () => {
-    const { clock, node, poll, answer } = bench();
+    const { clock, node, poll, answer } = harness();
     poll();
     await clock.advance(1_000);
     expect(node.count('identify')).toBe(1);
@@ -93,7 +93,7 @@ describe('a node that is polled for its confirmation', () => {
   });
 
   it('does not confirm while it is in provisioning mode', async () => {
-    const { clock, node, poll, answer } = bench();
+    const { clock, node, poll, answer } = harness();
     configured(node);
     node.provisioning = true;
     poll();
@@ -103,7 +103,7 @@ describe('a node that is polled for its confirmation', () => {
   });
 
   it('does not confirm another configuration', async () => {
-    const { clock, node, poll, answer, aborter } = bench();
+    const { clock, node, poll, answer, aborter } = harness();
     configured(node, 'cd'.repeat(32));
     poll();
     await clock.advance(60_000);
@@ -115,7 +115,7 @@ describe('a node that is polled for its confirmation', () => {
   });
 
   it('is polled with each secret in turn', async () => {
-    const { clock, node, poll, answer } = bench({ tokens: ['new', 'old'] });
+    const { clock, node, poll, answer } = harness({ tokens: ['new', 'old'] });
     node.secret = 'old';
     configured(node);
     poll();
@@ -124,7 +124,7 @@ describe('a node that is polled for its confirmation', () => {
   });
 
   it('is not polled while the concurrency limit is reached', async () => {
-    const { clock, node, poll, answer } = bench({ concurrency: 0 });
+    const { clock, node, poll, answer } = harness({ concurrency: 0 });
     configured(node);
     poll();
     await clock.advance(60_000);

@@ -2,17 +2,17 @@ import { describe, expect, it } from 'vitest';
 import { newBootId, parseIdentity } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { helperReply } from '../../../test/support/fakes/fake-helper.js';
-import { refused, status, tooLate } from '../../../test/support/fakes/fake-node-agent.js';
-import { RunBench } from '../../../test/support/harnesses/run-harness.js';
+import { refused, status, timedOut } from '../../../test/support/fakes/fake-node-agent.js';
+import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
 import { HelperError } from '../model/helper.js';
 
 describe('a successful run', () => {
   it('executes the steps in order and ends PROVISIONED', async () => {
-    const bench = new RunBench();
-    const result = await bench.run();
+    const harness = new RunHarness();
+    const result = await harness.run();
     expect(result.outcome).toEqual({ kind: 'PROVISIONED', unsettled: false });
-    expect(bench.story).toEqual(['IDENTIFY', 'GET_INVENTORY', 'HELPER', 'CONFIGURE', 'RESTART']);
-    expect(bench.node.calls.map((call) => call.rpc)).toEqual([
+    expect(harness.steps).toEqual(['IDENTIFY', 'GET_INVENTORY', 'HELPER', 'CONFIGURE', 'RESTART']);
+    expect(harness.node.calls.map((call) => call.rpc)).toEqual([
       'identify',
       'getInventory',
       'configure',
@@ -21,30 +21,34 @@ describe('a successful run', () => {
   });
 
   it('opens one channel and closes it', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     let open = 0;
-    bench.node.onCall = () => {
-      open = Math.max(open, bench.node.openChannels);
+    harness.node.onCall = () => {
+      open = Math.max(open, harness.node.openChannels);
     };
-    await bench.run();
+    await harness.run();
     expect(open).toBe(1);
-    expect(bench.node.openChannels).toBe(0);
+    expect(harness.node.openChannels).toBe(0);
   });
 
   it('sends the same run ID, fence and boot ID in every call except Identify', async () => {
-    const bench = new RunBench();
-    const { runId } = await bench.run();
-    const [identify, ...others] = bench.node.calls;
+    const harness = new RunHarness();
+    const { runId } = await harness.run();
+    const [identify, ...others] = harness.node.calls;
     expect(identify?.caller).toBeUndefined();
     for (const { caller } of others) {
-      expect(caller).toMatchObject({ runId, fence: BigInt(bench.clock.now()), bootId: bench.node.bootId });
+      expect(caller).toMatchObject({
+        runId,
+        fence: BigInt(harness.clock.now()),
+        bootId: harness.node.bootId,
+      });
       expect(caller?.secret?.reveal()).toBe('s3cret');
     }
   });
 
   it('passes the inventory to the helper and its reply to the node, preserving key order', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({
+    const harness = new RunHarness();
+    harness.helper.replies({
       configuration: new Map([
         ['zeta', 'a "quoted" ü'],
         ['10', 'ten'],
@@ -56,11 +60,11 @@ describe('a successful run', () => {
       actionPolicies: new Map([['puppet.policy', 'p']]),
       opaPolicies: new Map([['x.rego', 'r']]),
     });
-    await bench.run();
-    expect(bench.helper.asked).toEqual([
-      { identity: bench.node.identity, inventory: bench.node.inventory, nodeSupportsFiles: false },
+    await harness.run();
+    expect(harness.helper.inputs).toEqual([
+      { identity: harness.node.identity, inventory: harness.node.inventory, nodeSupportsFiles: false },
     ]);
-    expect(bench.node.committed).toEqual([
+    expect(harness.node.committed).toEqual([
       {
         configurationJson: '{"zeta":"a \\"quoted\\" ü","10":"ten","2":"two"}',
         certificatePem: 'CERT',
@@ -78,196 +82,196 @@ describe('a successful run', () => {
   });
 
   it('ignores a requested upgrade if features.upgrades is off', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ upgrade: '9.9.9' });
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
+    const harness = new RunHarness();
+    harness.helper.replies({ upgrade: '9.9.9' });
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
   });
 
   it('exposes the boot ID as soon as Identify returns', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     let bootId: string | undefined;
-    await bench.runAnd('getInventory', (run) => {
+    await harness.runAnd('getInventory', (run) => {
       bootId = run.bootId;
     });
-    expect(bootId).toBe(bench.node.bootId);
+    expect(bootId).toBe(harness.node.bootId);
   });
 });
 
 describe('Identify', () => {
   it('fails the run as UNREACHABLE after one attempt if the node is gone', async () => {
-    const bench = new RunBench();
-    bench.node.gone = true;
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'UNREACHABLE' });
-    expect(bench.node.count('identify')).toBe(1);
-    expect(bench.story).toEqual(['IDENTIFY UNAVAILABLE']);
+    const harness = new RunHarness();
+    harness.node.gone = true;
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'UNREACHABLE' });
+    expect(harness.node.count('identify')).toBe(1);
+    expect(harness.steps).toEqual(['IDENTIFY UNAVAILABLE']);
   });
 
   it('fails the run if the node does not answer within identify_timeout', async () => {
-    const bench = new RunBench();
-    bench.node.fault('identify', { kind: 'HANG' });
-    const { outcome, durationMs } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.fault('identify', { kind: 'HANG' });
+    const { outcome, durationMs } = await harness.run();
     expect(outcome).toMatchObject({ kind: 'FAILED', reason: 'UNREACHABLE' });
     expect(durationMs).toBe(2_000);
   });
 
   it('fails the run if another node answers at the address', async () => {
-    const bench = new RunBench();
-    const { sighted } = bench;
-    bench.node.identity = parseIdentity('n2.example.net') ?? bench.node.identity;
-    expect((await bench.run({ node: sighted })).outcome).toMatchObject({ reason: 'IDENTITY_MISMATCH' });
-    expect(bench.story).toEqual(['IDENTIFY IDENTITY_MISMATCH']);
+    const harness = new RunHarness();
+    const { sighted } = harness;
+    harness.node.identity = parseIdentity('n2.example.net') ?? harness.node.identity;
+    expect((await harness.run({ node: sighted })).outcome).toMatchObject({ reason: 'IDENTITY_MISMATCH' });
+    expect(harness.steps).toEqual(['IDENTIFY IDENTITY_MISMATCH']);
   });
 
   it('fails the run if the node is not in provisioning mode', async () => {
-    const bench = new RunBench();
-    bench.node.provisioning = false;
-    expect((await bench.run()).outcome).toMatchObject({ reason: 'NOT_PROVISIONING' });
+    const harness = new RunHarness();
+    harness.node.provisioning = false;
+    expect((await harness.run()).outcome).toMatchObject({ reason: 'NOT_PROVISIONING' });
   });
 
   it("takes precedence over the sighting's boot ID", async () => {
-    const bench = new RunBench();
-    const node = { ...bench.sighted, bootId: newBootId() };
-    expect((await bench.run({ node })).outcome.kind).toBe('PROVISIONED');
+    const harness = new RunHarness();
+    const node = { ...harness.sighted, bootId: newBootId() };
+    expect((await harness.run({ node })).outcome.kind).toBe('PROVISIONED');
   });
 
   it('fails the run as UNREACHABLE, with the reason, if the address may not be dialled', async () => {
-    const bench = new RunBench();
-    bench.node.refuseDial = 'is outside node_networks';
-    const { outcome } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.refuseDial = 'is outside node_networks';
+    const { outcome } = await harness.run();
     expect(outcome).toEqual({ kind: 'FAILED', reason: 'UNREACHABLE', message: 'is outside node_networks' });
-    expect(bench.story).toEqual(['IDENTIFY UNREACHABLE']);
+    expect(harness.steps).toEqual(['IDENTIFY UNREACHABLE']);
   });
 });
 
 describe('GetInventory', () => {
   it('is skipped while the cached inventory is fresh', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ defer: true });
-    const first = await bench.run();
-    await bench.clock.advance(60_000);
-    const second = await bench.run({ fetched: first.fetched });
-    expect(bench.node.count('getInventory')).toBe(1);
+    const harness = new RunHarness();
+    harness.helper.replies({ defer: true });
+    const first = await harness.run();
+    await harness.clock.advance(60_000);
+    const second = await harness.run({ fetched: first.fetched });
+    expect(harness.node.count('getInventory')).toBe(1);
     expect(second.fetched).toEqual(first.fetched);
-    expect(bench.helper.asked).toHaveLength(2);
+    expect(harness.helper.inputs).toHaveLength(2);
   });
 
   it('is called again when the cached inventory is two intervals old', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ defer: true });
-    const first = await bench.run();
-    await bench.clock.advance(120_000);
-    await bench.run({ fetched: first.fetched });
-    expect(bench.node.count('getInventory')).toBe(2);
+    const harness = new RunHarness();
+    harness.helper.replies({ defer: true });
+    const first = await harness.run();
+    await harness.clock.advance(120_000);
+    await harness.run({ fetched: first.fetched });
+    expect(harness.node.count('getInventory')).toBe(2);
   });
 
   it('is called again after a reboot', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ defer: true });
-    const first = await bench.run();
-    bench.node.reboot();
-    const second = await bench.run({ fetched: first.fetched });
-    expect(bench.node.count('getInventory')).toBe(2);
-    expect(second.fetched?.bootId).toBe(bench.node.bootId);
+    const harness = new RunHarness();
+    harness.helper.replies({ defer: true });
+    const first = await harness.run();
+    harness.node.reboot();
+    const second = await harness.run({ fetched: first.fetched });
+    expect(harness.node.count('getInventory')).toBe(2);
+    expect(second.fetched?.bootId).toBe(harness.node.bootId);
   });
 
   it('caches the inventory even if the helper fails', async () => {
-    const bench = new RunBench();
-    bench.helper.answer = async () => {
+    const harness = new RunHarness();
+    harness.helper.answer = async () => {
       throw new HelperError('HELPER_EXIT', 'exit code 1');
     };
-    const { fetched } = await bench.run();
-    expect(fetched?.inventory?.value).toEqual(bench.node.inventory);
+    const { fetched } = await harness.run();
+    expect(fetched?.inventory?.value).toEqual(harness.node.inventory);
   });
 
   it('fails the run without a retry if the inventory is too large', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const failure = status('RESOURCE_EXHAUSTED', { message: 'Received message larger than max' });
-    bench.node.fault('getInventory', { kind: 'FAIL', failure });
-    expect((await bench.run()).outcome).toMatchObject({ reason: 'MESSAGE_TOO_LARGE' });
-    expect(bench.node.count('getInventory')).toBe(1);
+    harness.node.fault('getInventory', { kind: 'FAIL', failure });
+    expect((await harness.run()).outcome).toMatchObject({ reason: 'MESSAGE_TOO_LARGE' });
+    expect(harness.node.count('getInventory')).toBe(1);
   });
 });
 
 describe('the helper', () => {
   it('fails the run with its own reason', async () => {
-    const bench = new RunBench();
-    bench.helper.answer = async () => {
+    const harness = new RunHarness();
+    harness.helper.answer = async () => {
       throw new HelperError('HELPER_TIMEOUT', 'gave no answer in 10s');
     };
-    const { outcome } = await bench.run();
+    const { outcome } = await harness.run();
     expect(outcome).toEqual({ kind: 'FAILED', reason: 'HELPER_TIMEOUT', message: 'gave no answer in 10s' });
-    expect(bench.story).toEqual(['IDENTIFY', 'GET_INVENTORY', 'HELPER HELPER_TIMEOUT']);
+    expect(harness.steps).toEqual(['IDENTIFY', 'GET_INVENTORY', 'HELPER HELPER_TIMEOUT']);
   });
 
   it('defers the node even if it also requests a shutdown', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ defer: true, shutdown: true, msg: 'not yet', retryAfterMs: 90_000 });
-    const { outcome } = await bench.run();
+    const harness = new RunHarness();
+    harness.helper.replies({ defer: true, shutdown: true, msg: 'not yet', retryAfterMs: 90_000 });
+    const { outcome } = await harness.run();
     expect(outcome).toEqual({ kind: 'DEFERRED', by: 'HELPER', message: 'not yet', retryAfterMs: 90_000 });
-    expect(bench.node.count('shutdown')).toBe(0);
+    expect(harness.node.count('shutdown')).toBe(0);
   });
 
   it('can shut the node down', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ shutdown: true, msg: 'retired' });
-    expect((await bench.run()).outcome).toEqual({ kind: 'SHUT_DOWN', message: 'retired' });
-    expect(bench.story).toEqual(['IDENTIFY', 'GET_INVENTORY', 'HELPER', 'SHUTDOWN']);
-    expect(bench.warnings).toEqual([]);
+    const harness = new RunHarness();
+    harness.helper.replies({ shutdown: true, msg: 'retired' });
+    expect((await harness.run()).outcome).toEqual({ kind: 'SHUT_DOWN', message: 'retired' });
+    expect(harness.steps).toEqual(['IDENTIFY', 'GET_INVENTORY', 'HELPER', 'SHUTDOWN']);
+    expect(harness.warnings).toEqual([]);
   });
 
   it('causes a warning if it requests a shutdown without a reason', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ shutdown: true });
-    expect((await bench.run()).outcome).toEqual({ kind: 'SHUT_DOWN', message: '' });
-    expect(bench.warnings).toEqual([expect.stringContaining('without a reason')]);
+    const harness = new RunHarness();
+    harness.helper.replies({ shutdown: true });
+    expect((await harness.run()).outcome).toEqual({ kind: 'SHUT_DOWN', message: '' });
+    expect(harness.warnings).toEqual([expect.stringContaining('without a reason')]);
   });
 
   it('fails the run before Configure if it returns no configuration', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ configuration: new Map() });
-    expect((await bench.run()).outcome).toMatchObject({ reason: 'EMPTY_CONFIGURATION' });
-    expect(bench.node.count('configure')).toBe(0);
+    const harness = new RunHarness();
+    harness.helper.replies({ configuration: new Map() });
+    expect((await harness.run()).outcome).toMatchObject({ reason: 'EMPTY_CONFIGURATION' });
+    expect(harness.node.count('configure')).toBe(0);
   });
 
   it('fails the run before Configure if it returns a key without features.jwt', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ key: new Secret('KEY') });
-    const { outcome } = await bench.run();
+    const harness = new RunHarness();
+    harness.helper.replies({ key: new Secret('KEY') });
+    const { outcome } = await harness.run();
     expect(outcome).toMatchObject({
       reason: 'KEY_INVALID',
       message: expect.stringContaining('features.jwt'),
     });
-    expect(bench.node.count('configure')).toBe(0);
+    expect(harness.node.count('configure')).toBe(0);
   });
 
   it('fails the run and logs the error if it throws unexpectedly', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const fault = new TypeError('x is not a function');
-    bench.helper.answer = async () => {
+    harness.helper.answer = async () => {
       throw fault;
     };
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', message: 'internal error' });
-    expect(bench.faults).toEqual([fault]);
-    expect(bench.node.openChannels).toBe(0);
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', message: 'internal error' });
+    expect(harness.faults).toEqual([fault]);
+    expect(harness.node.openChannels).toBe(0);
   });
 });
 
 describe('a node that refuses to shut down', () => {
   it('causes a warning, and the run ends SHUT_DOWN', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ shutdown: true, msg: 'retired' });
-    bench.node.fault('shutdown', { kind: 'FAIL', failure: status('PERMISSION_DENIED') });
-    expect((await bench.run()).outcome.kind).toBe('SHUT_DOWN');
-    expect(bench.warnings).toEqual([expect.stringContaining('refused to shut down')]);
+    const harness = new RunHarness();
+    harness.helper.replies({ shutdown: true, msg: 'retired' });
+    harness.node.fault('shutdown', { kind: 'FAIL', failure: status('PERMISSION_DENIED') });
+    expect((await harness.run()).outcome.kind).toBe('SHUT_DOWN');
+    expect(harness.warnings).toEqual([expect.stringContaining('refused to shut down')]);
   });
 
   it('fails the run if the call never reached it', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ shutdown: true, msg: 'retired' });
+    const harness = new RunHarness();
+    harness.helper.replies({ shutdown: true, msg: 'retired' });
     const failure = { kind: 'FAIL', failure: refused } as const;
-    bench.node.fault('shutdown', failure, failure, failure);
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'RPC_FAILED' });
-    expect(bench.node.count('shutdown')).toBe(3);
+    harness.node.fault('shutdown', failure, failure, failure);
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'RPC_FAILED' });
+    expect(harness.node.count('shutdown')).toBe(3);
   });
 });
 
@@ -278,10 +282,10 @@ describe('KEY_CHANGED', () => {
   } as const;
 
   it('starts the run over once, with the cached node data cleared', async () => {
-    const bench = new RunBench();
-    bench.node.fault('configure', keyChanged);
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.story).toEqual([
+    const harness = new RunHarness();
+    harness.node.fault('configure', keyChanged);
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
+    expect(harness.steps).toEqual([
       'IDENTIFY',
       'GET_INVENTORY',
       'HELPER',
@@ -295,67 +299,67 @@ describe('KEY_CHANGED', () => {
   });
 
   it('fails the run the second time', async () => {
-    const bench = new RunBench();
-    bench.node.fault('configure', keyChanged, keyChanged);
-    const { outcome, fetched } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.fault('configure', keyChanged, keyChanged);
+    const { outcome, fetched } = await harness.run();
     expect(outcome).toMatchObject({ reason: 'KEY_CHANGED' });
     expect(fetched).toBeUndefined();
   });
 
   it('fails the run at Restart, because the configuration is already committed', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', keyChanged);
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'KEY_CHANGED' });
-    expect(bench.node.count('configure')).toBe(1);
+    const harness = new RunHarness();
+    harness.node.fault('restart', keyChanged);
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'KEY_CHANGED' });
+    expect(harness.node.count('configure')).toBe(1);
   });
 
   it('makes the run interruptible again', async () => {
-    const bench = new RunBench();
-    bench.node.fault('configure', keyChanged);
-    const { outcome } = await bench.runAnd('configure', (run) => run.interrupt('PAUSED'));
+    const harness = new RunHarness();
+    harness.node.fault('configure', keyChanged);
+    const { outcome } = await harness.runAnd('configure', (run) => run.interrupt('PAUSED'));
     expect(outcome).toEqual({ kind: 'CANCELLED', cause: 'PAUSED' });
-    expect(bench.node.committed).toEqual([]);
+    expect(harness.node.committed).toEqual([]);
   });
 });
 
 describe('Configure', () => {
   it('is not followed by Restart if the node committed a different configuration', async () => {
-    const bench = new RunBench();
-    bench.node.digestOverride = 'ab'.repeat(32);
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'REPLY_INVALID' });
-    expect(bench.node.restarts).toBe(0);
+    const harness = new RunHarness();
+    harness.node.digestOverride = 'ab'.repeat(32);
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'REPLY_INVALID' });
+    expect(harness.node.restarts).toBe(0);
   });
 
   it('sends the same bytes on every attempt', async () => {
-    const bench = new RunBench();
-    bench.helper.answer = async () => helperReply({ configuration: new Map([['a', '1']]) });
-    bench.node.fault('configure', { kind: 'FAIL', failure: tooLate }, { kind: 'FAIL', failure: tooLate });
-    await bench.run();
-    expect(bench.node.count('configure')).toBe(3);
-    expect(bench.helper.asked).toHaveLength(1);
-    expect(bench.node.committed).toHaveLength(1);
+    const harness = new RunHarness();
+    harness.helper.answer = async () => helperReply({ configuration: new Map([['a', '1']]) });
+    harness.node.fault('configure', { kind: 'FAIL', failure: timedOut }, { kind: 'FAIL', failure: timedOut });
+    await harness.run();
+    expect(harness.node.count('configure')).toBe(3);
+    expect(harness.helper.inputs).toHaveLength(1);
+    expect(harness.node.committed).toHaveLength(1);
   });
 
   it('reports which argument the node rejected', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const failure = status('INVALID_ARGUMENT', {
       reason: 'ARGUMENT_INVALID',
       message: 'configuration_json: line break',
     });
-    bench.node.fault('configure', { kind: 'FAIL', failure });
-    expect((await bench.run()).outcome).toMatchObject({
+    harness.node.fault('configure', { kind: 'FAIL', failure });
+    expect((await harness.run()).outcome).toMatchObject({
       reason: 'RPC_FAILED',
       message: expect.stringContaining('configuration_json'),
     });
-    expect(bench.node.count('getRunStatus')).toBe(0);
+    expect(harness.node.count('getRunStatus')).toBe(0);
   });
 });
 
 describe('Restart', () => {
   it('fails if the configuration would return the node to provisioning mode', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const failure = status('FAILED_PRECONDITION', { reason: 'PROVISIONING_ENABLED' });
-    bench.node.fault('restart', { kind: 'FAIL', failure });
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'PROVISIONING_ENABLED' });
+    harness.node.fault('restart', { kind: 'FAIL', failure });
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'PROVISIONING_ENABLED' });
   });
 });

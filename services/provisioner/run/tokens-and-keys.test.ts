@@ -2,84 +2,86 @@ import { createHash, createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../shared/trust/secret.js';
 import { dropped, refused, status } from '../../../test/support/fakes/fake-node-agent.js';
-import { RunBench, type RunBenchOptions } from '../../../test/support/harnesses/run-harness.js';
+import { RunHarness, type RunHarnessOptions } from '../../../test/support/harnesses/run-harness.js';
 import { SiteKeys } from '../../../test/support/site-keys.js';
 
 const site = new SiteKeys();
 
-async function tokenBench(options: RunBenchOptions = {}) {
-  const bench = new RunBench({
+async function tokenHarness(options: RunHarnessOptions = {}) {
+  const harness = new RunHarness({
     ...options,
     features: { jwt: true, ...options.features },
     enrolment: { tokens: site.verifier(), ...options.enrolment },
   });
-  const now = bench.clock.now() / 1000;
-  bench.node.keys.jwt = await site.token(now);
-  return { bench, now };
+  const now = harness.clock.now() / 1000;
+  harness.node.keys.jwt = await site.token(now);
+  return { harness, now };
 }
 
-async function keyBench() {
+async function keyHarness() {
   const signing = site.signing(0);
-  const { bench } = await tokenBench({ features: { ed25519: true }, enrolment: { signing } });
-  return bench;
+  const { harness } = await tokenHarness({ features: { ed25519: true }, enrolment: { signing } });
+  return harness;
 }
 
 describe('a provisioning token', () => {
   it('is fetched and verified, and the helper receives its claims without the secret', async () => {
-    const { bench } = await tokenBench();
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.story).toEqual(['IDENTIFY', 'GET_JWT', 'GET_INVENTORY', 'HELPER', 'CONFIGURE', 'RESTART']);
-    const claims = JSON.parse(bench.helper.asked[0]?.claimsJson ?? '');
+    const { harness } = await tokenHarness();
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
+    expect(harness.steps).toEqual(['IDENTIFY', 'GET_JWT', 'GET_INVENTORY', 'HELPER', 'CONFIGURE', 'RESTART']);
+    const claims = JSON.parse(harness.helper.inputs[0]?.claimsJson ?? '');
     expect(claims).toMatchObject({ purpose: 'choria_provisioning', ou: 'choria' });
-    expect(bench.helper.asked[0]?.claimsJson).not.toContain('s3cret');
+    expect(harness.helper.inputs[0]?.claimsJson).not.toContain('s3cret');
   });
 
   it('is cached until the node reboots', async () => {
-    const { bench } = await tokenBench();
-    bench.helper.replies({ defer: true });
-    const { fetched } = await bench.run();
-    await bench.run({ fetched });
-    expect(bench.node.count('getJwt')).toBe(1);
-    expect(bench.helper.asked[1]?.claimsJson).toBe(bench.helper.asked[0]?.claimsJson);
-    bench.node.reboot();
-    await bench.run({ fetched });
-    expect(bench.node.count('getJwt')).toBe(2);
+    const { harness } = await tokenHarness();
+    harness.helper.replies({ defer: true });
+    const { fetched } = await harness.run();
+    await harness.run({ fetched });
+    expect(harness.node.count('getJwt')).toBe(1);
+    expect(harness.helper.inputs[1]?.claimsJson).toBe(harness.helper.inputs[0]?.claimsJson);
+    harness.node.reboot();
+    await harness.run({ fetched });
+    expect(harness.node.count('getJwt')).toBe(2);
   });
 
   it('is fetched again if the certificate changes, even with the same boot ID', async () => {
-    const { bench } = await tokenBench();
-    const onCertificate = (certificateSha256: string) => ({ node: { ...bench.sighted, certificateSha256 } });
-    bench.helper.replies({ defer: true });
-    const { fetched } = await bench.run(onCertificate('cc'));
-    await bench.run({ ...onCertificate('cc'), fetched });
-    expect(bench.node.count('getJwt')).toBe(1);
-    await bench.run({ ...onCertificate('dd'), fetched });
-    expect(bench.node.count('getJwt')).toBe(2);
-    expect(bench.node.count('getInventory')).toBe(2);
+    const { harness } = await tokenHarness();
+    const onCertificate = (certificateSha256: string) => ({
+      node: { ...harness.sighted, certificateSha256 },
+    });
+    harness.helper.replies({ defer: true });
+    const { fetched } = await harness.run(onCertificate('cc'));
+    await harness.run({ ...onCertificate('cc'), fetched });
+    expect(harness.node.count('getJwt')).toBe(1);
+    await harness.run({ ...onCertificate('dd'), fetched });
+    expect(harness.node.count('getJwt')).toBe(2);
+    expect(harness.node.count('getInventory')).toBe(2);
   });
 
   it('is fetched again if it has expired', async () => {
-    const { bench, now } = await tokenBench();
-    bench.node.keys.jwt = await site.token(now, { expiresAt: now + 30 });
-    bench.helper.replies({ defer: true });
-    const { fetched } = await bench.run();
-    await bench.clock.advance(30_000);
-    expect((await bench.run({ fetched })).outcome).toMatchObject({ reason: 'TOKEN_INVALID' });
+    const { harness, now } = await tokenHarness();
+    harness.node.keys.jwt = await site.token(now, { expiresAt: now + 30 });
+    harness.helper.replies({ defer: true });
+    const { fetched } = await harness.run();
+    await harness.clock.advance(30_000);
+    expect((await harness.run({ fetched })).outcome).toMatchObject({ reason: 'TOKEN_INVALID' });
   });
 
   it('is not fetched if features.jwt is off', async () => {
-    const bench = new RunBench();
-    await bench.run();
-    expect(bench.node.count('getJwt')).toBe(0);
-    expect(bench.helper.asked[0]?.claimsJson).toBeUndefined();
+    const harness = new RunHarness();
+    await harness.run();
+    expect(harness.node.count('getJwt')).toBe(0);
+    expect(harness.helper.inputs[0]?.claimsJson).toBeUndefined();
   });
 
   it('is requested at most three times', async () => {
-    const { bench } = await tokenBench();
+    const { harness } = await tokenHarness();
     const fault = { kind: 'FAIL', failure: dropped } as const;
-    bench.node.fault('getJwt', fault, fault, fault);
-    expect((await bench.run()).outcome).toMatchObject({ reason: 'RPC_FAILED' });
-    expect(bench.node.count('getJwt')).toBe(3);
+    harness.node.fault('getJwt', fault, fault, fault);
+    expect((await harness.run()).outcome).toMatchObject({ reason: 'RPC_FAILED' });
+    expect(harness.node.count('getJwt')).toBe(3);
   });
 
   function forge(claims: object, header: object, sign: (signed: string) => string): string {
@@ -108,18 +110,18 @@ describe('a provisioning token', () => {
     ['that is malformed', () => 'no token at all', /token/],
   ];
   it.each(invalidTokens)('%s fails the run without appearing in events', async (_name, make, rule) => {
-    const { bench, now } = await tokenBench();
-    bench.node.keys.jwt = await make(now);
-    const { outcome, fetched } = await bench.run();
+    const { harness, now } = await tokenHarness();
+    harness.node.keys.jwt = await make(now);
+    const { outcome, fetched } = await harness.run();
     expect(outcome).toMatchObject({
       kind: 'FAILED',
       reason: 'TOKEN_INVALID',
       message: expect.stringMatching(rule),
     });
-    expect(JSON.stringify(bench.sink.events)).not.toContain(bench.node.keys.jwt.slice(0, 40));
+    expect(JSON.stringify(harness.sink.events)).not.toContain(harness.node.keys.jwt.slice(0, 40));
     expect(fetched?.token).toBeUndefined();
-    expect(bench.helper.asked).toEqual([]);
-    expect(bench.node.count('getJwt')).toBe(1);
+    expect(harness.helper.inputs).toEqual([]);
+    expect(harness.node.count('getJwt')).toBe(1);
   });
 
   it.each([
@@ -127,19 +129,19 @@ describe('a provisioning token', () => {
     ['no secret', ['s3cret'], new Secret(''), /contains no secret/],
     ['a secret although the site has none', [], new Secret('s3cret'), /set token or token_file/],
   ])('with %s fails the run', async (_name, tokens, secret, message) => {
-    const { bench, now } = await tokenBench({ tokens });
-    bench.node.keys.jwt = await site.token(now, { secret });
-    expect((await bench.run()).outcome).toMatchObject({
+    const { harness, now } = await tokenHarness({ tokens });
+    harness.node.keys.jwt = await site.token(now, { secret });
+    expect((await harness.run()).outcome).toMatchObject({
       reason: 'SECRET_MISMATCH',
       message: expect.stringMatching(message),
     });
   });
 
   it('is accepted with an older secret from the list', async () => {
-    const { bench, now } = await tokenBench({ tokens: ['new', 'old'] });
-    bench.node.secret = 'old';
-    bench.node.keys.jwt = await site.token(now, { secret: new Secret('old') });
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
+    const { harness, now } = await tokenHarness({ tokens: ['new', 'old'] });
+    harness.node.secret = 'old';
+    harness.node.keys.jwt = await site.token(now, { secret: new Secret('old') });
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
   });
 });
 
@@ -149,21 +151,21 @@ describe('a node that lacks a required feature', () => {
     ['ed25519', { jwt: true, ed25519: true }],
     ['pki', { pki: true }],
   ] as const)('fails the run right after Identify: %s', async (feature, features) => {
-    const { bench } = await tokenBench({ features: { jwt: false, ...features } });
-    bench.node.features = { ...bench.node.features, [feature]: false };
-    expect((await bench.run()).outcome).toMatchObject({
+    const { harness } = await tokenHarness({ features: { jwt: false, ...features } });
+    harness.node.features = { ...harness.node.features, [feature]: false };
+    expect((await harness.run()).outcome).toMatchObject({
       reason: 'FEATURE_MISSING',
       message: expect.stringContaining(`features.${feature}`),
     });
-    expect(bench.node.calls.map(({ rpc }) => rpc)).toEqual(['identify']);
+    expect(harness.node.calls.map(({ rpc }) => rpc)).toEqual(['identify']);
   });
 });
 
 describe('an ed25519 key', () => {
   it('is generated, verified, passed to the helper and given a server token', async () => {
-    const bench = await keyBench();
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.story).toEqual([
+    const harness = await keyHarness();
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
+    expect(harness.steps).toEqual([
       'IDENTIFY',
       'GET_JWT',
       'GENERATE_KEY',
@@ -173,32 +175,32 @@ describe('an ed25519 key', () => {
       'CONFIGURE',
       'RESTART',
     ]);
-    const { key } = bench.helper.asked[0] ?? {};
-    expect(Buffer.from(key?.publicKey ?? []).toString('hex')).toBe(bench.node.keys.publicKey);
-    expect(bench.node.committed[0]).toMatchObject({ sslDir: '/etc/node', keyPem: '' });
+    const { key } = harness.helper.inputs[0] ?? {};
+    expect(Buffer.from(key?.publicKey ?? []).toString('hex')).toBe(harness.node.keys.publicKey);
+    expect(harness.node.committed[0]).toMatchObject({ sslDir: '/etc/node', keyPem: '' });
   });
 
   it('is cached for later runs of the same boot', async () => {
-    const bench = await keyBench();
-    bench.helper.replies({ defer: true });
-    const { fetched } = await bench.run();
-    bench.helper.replies({});
-    await bench.run({ fetched });
-    expect(bench.node.count('generateKey')).toBe(1);
-    expect(bench.node.committed[0]?.serverJwt).not.toBe('');
+    const harness = await keyHarness();
+    harness.helper.replies({ defer: true });
+    const { fetched } = await harness.run();
+    harness.helper.replies({});
+    await harness.run({ fetched });
+    expect(harness.node.count('generateKey')).toBe(1);
+    expect(harness.node.committed[0]?.serverJwt).not.toBe('');
   });
 
   it('is requested with a new nonce in each of five attempts', async () => {
-    const bench = await keyBench();
+    const harness = await keyHarness();
     const nonces = new Set<string>();
-    const make = bench.node.keys.generateKey.bind(bench.node.keys);
-    bench.node.keys.generateKey = (identity, runId, nonce) => {
+    const make = harness.node.keys.generateKey.bind(harness.node.keys);
+    harness.node.keys.generateKey = (identity, runId, nonce) => {
       nonces.add(Buffer.from(nonce).toString('hex'));
       return make(identity, runId, nonce);
     };
     const lost = { kind: 'LOSE_REPLY', failure: dropped } as const;
-    bench.node.fault('generateKey', lost, lost, lost, lost);
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
+    harness.node.fault('generateKey', lost, lost, lost, lost);
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
     expect(nonces.size).toBe(5);
     for (const nonce of nonces) expect(nonce).toHaveLength(64);
   });
@@ -210,42 +212,42 @@ describe('an ed25519 key', () => {
     ['another node', (_, runId, nonce) => ['n9', runId, nonce]],
   ];
   it.each(others)('with a signature for %s fails the run', async (_name, other) => {
-    const bench = await keyBench();
-    const make = bench.node.keys.generateKey.bind(bench.node.keys);
-    bench.node.keys.generateKey = (identity, runId, nonce) => make(...other(identity, runId, nonce));
-    const { outcome, fetched } = await bench.run();
+    const harness = await keyHarness();
+    const make = harness.node.keys.generateKey.bind(harness.node.keys);
+    harness.node.keys.generateKey = (identity, runId, nonce) => make(...other(identity, runId, nonce));
+    const { outcome, fetched } = await harness.run();
     expect(outcome).toMatchObject({ reason: 'KEY_PROOF_INVALID' });
     expect(fetched?.key).toBeUndefined();
-    expect(bench.node.count('generateKey')).toBe(1);
-    expect(bench.helper.asked).toEqual([]);
+    expect(harness.node.count('generateKey')).toBe(1);
+    expect(harness.helper.inputs).toEqual([]);
   });
 });
 
 describe('cached node data', () => {
   it.each(['LOCKED', 'STALE_FENCE', 'KEY_CHANGED'])('is cleared after %s', async (reason) => {
-    const bench = await keyBench();
+    const harness = await keyHarness();
     const code = reason === 'KEY_CHANGED' ? 'FAILED_PRECONDITION' : 'ABORTED';
     const fault = { kind: 'FAIL', failure: status(code, { reason, retryAfterMs: 60_000 }) } as const;
-    bench.node.fault('getInventory', fault, fault);
-    expect((await bench.run()).fetched).toBeUndefined();
+    harness.node.fault('getInventory', fault, fault);
+    expect((await harness.run()).fetched).toBeUndefined();
   });
 
   it('is fetched again by a run that starts over', async () => {
-    const bench = await keyBench();
-    bench.node.fault('configure', {
+    const harness = await keyHarness();
+    harness.node.fault('configure', {
       kind: 'FAIL',
       failure: status('FAILED_PRECONDITION', { reason: 'KEY_CHANGED' }),
     });
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.node.count('getJwt')).toBe(2);
-    expect(bench.node.count('generateKey')).toBe(2);
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
+    expect(harness.node.count('getJwt')).toBe(2);
+    expect(harness.node.count('generateKey')).toBe(2);
   });
 
   it('is kept if the node is temporarily unreachable', async () => {
-    const bench = await keyBench();
+    const harness = await keyHarness();
     const fault = { kind: 'FAIL', failure: refused } as const;
-    bench.node.fault('getInventory', fault, fault, fault, fault, fault);
-    const { outcome, fetched } = await bench.run();
+    harness.node.fault('getInventory', fault, fault, fault, fault, fault);
+    const { outcome, fetched } = await harness.run();
     expect(outcome).toMatchObject({ reason: 'RPC_FAILED' });
     expect(fetched).toMatchObject({ token: {}, key: {} });
   });

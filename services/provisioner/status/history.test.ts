@@ -11,7 +11,7 @@ import type { ReleasedHost } from './host-history.js';
 const hour = 3_600_000;
 const name = identity('a.example.net');
 
-function bench(limits?: HistoryLimits) {
+function harness(limits?: HistoryLimits) {
   const clock = new FakeClock();
   const known = new Set<Identity>();
   const history = new History({
@@ -47,7 +47,7 @@ function released(clock: FakeClock): ReleasedHost {
 
 describe('the history of a node', () => {
   it('lists runs newest first', async () => {
-    const { clock, history, start, run } = bench();
+    const { clock, history, start, run } = harness();
     const startedAt = clock.now();
     const first = run(name, 'so and so');
     await clock.advance(1_000);
@@ -67,13 +67,13 @@ describe('the history of a node', () => {
   });
 
   it('keeps the last eight runs', () => {
-    const { history, run } = bench();
+    const { history, run } = harness();
     const ids = Array.from({ length: 11 }, () => run());
     expect(history.of(name)?.runs.map(({ runId }) => runId)).toEqual(ids.slice(3).reverse());
   });
 
   it('records a confirmation result on its run, even after a newer run', async () => {
-    const { clock, history, run } = bench();
+    const { clock, history, run } = harness();
     const [missed, confirmed] = [run(), run()];
     await clock.advance(5_000);
     history.publish(event('CONFIRMATION_MISSED', { runId: missed }));
@@ -87,7 +87,7 @@ describe('the history of a node', () => {
   });
 
   it('keeps the released host record until the host is queued again', () => {
-    const { clock, history, run } = bench();
+    const { clock, history, run } = harness();
     run();
     history.recordRelease(name, released(clock));
     expect(history.of(name)).toMatchObject({ released: { cause: 'GONE', version: '1.0.0' }, runs: [{}] });
@@ -96,7 +96,7 @@ describe('the history of a node', () => {
   });
 
   it('reports a provisioning loop until the next run starts', () => {
-    const { history, run, start } = bench();
+    const { history, run, start } = harness();
     run();
     history.publish(event('PROVISION_LOOP'));
     expect(history.of(name)?.loop).toEqual({ times: 3, withinMs: hour });
@@ -105,7 +105,7 @@ describe('the history of a node', () => {
   });
 
   it('reports an identity conflict', () => {
-    const { history } = bench();
+    const { history } = harness();
     history.publish(event('NODE_CONFLICT'));
     expect(history.of(name)?.conflict).toMatchObject({
       address: '192.0.2.1:7430',
@@ -114,7 +114,7 @@ describe('the history of a node', () => {
   });
 
   it('is not created by queueing or by a confirmation of an unknown run', () => {
-    const { history } = bench();
+    const { history } = harness();
     history.publish(event('HOST_QUEUED'));
     history.publish(event('NODE_CONFIRMED', { onItsOwnWord: true }));
     expect(history.of(name)).toBeUndefined();
@@ -122,7 +122,7 @@ describe('the history of a node', () => {
   });
 
   it('truncates the messages of older runs more than that of the last run', () => {
-    const { history, run } = bench();
+    const { history, run } = harness();
     for (let times = 0; times < 2; times++) run(name, 'x'.repeat(5_000));
     expect(history.of(name)?.runs.map(({ message }) => message.length)).toEqual([1_000, 200]);
   });
@@ -130,7 +130,7 @@ describe('the history of a node', () => {
 
 describe('the history cache', () => {
   it('expires entries after two hours unless the host is still in the fleet', async () => {
-    const { clock, known, history, run } = bench();
+    const { clock, known, history, run } = harness();
     const other = identity('b.example.net');
     known.add(other);
     run();
@@ -147,7 +147,7 @@ describe('the history cache', () => {
   });
 
   it('evicts the least recently updated entry when full, even for a host in the fleet', () => {
-    const { known, history, run } = bench({ runs: 8, identities: 2, lifeMs: hour });
+    const { known, history, run } = harness({ runs: 8, identities: 2, lifeMs: hour });
     const [a, b, c] = ['a', 'b', 'c'].map((short) => identity(short));
     if (a === undefined || b === undefined || c === undefined) throw new Error('no names');
     known.add(b);
@@ -163,7 +163,7 @@ describe('the memory use of the history', () => {
     const nodes = Array.from({ length: count }, (_, index) => identity(`node-${index}`));
     const host = { ...released(new FakeClock()), certificateSha256: 'ab'.repeat(32) };
     const bytes = heapBytesOf(() => {
-      const { clock, history, run } = bench();
+      const { clock, history, run } = harness();
       for (const node of nodes) {
         const runId = run(node);
         history.publish(event('NODE_CONFIRMED', { identity: node, runId }));
@@ -178,7 +178,7 @@ describe('the memory use of the history', () => {
     const count = 600;
     const nodes = Array.from({ length: count }, (_, index) => identity(`node-${index}`));
     const bytes = heapBytesOf(() => {
-      const { history, run } = bench();
+      const { history, run } = harness();
       for (const node of nodes) {
         for (const part of ['a', 'b', 'c']) run(node, part.repeat(5_000));
       }
@@ -190,7 +190,7 @@ describe('the memory use of the history', () => {
 });
 
 it('keeps the full message of the newest activation failure and shortens older ones', () => {
-  const { history, start, run } = bench();
+  const { history, start, run } = harness();
   const message = 'x'.repeat(2_048);
   for (const _round of [1, 2]) history.publish(event('ACTIVATION_FAILED', { runId: run(), message }));
   start();

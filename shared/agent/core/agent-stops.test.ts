@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { PowerLossError } from '../../../test/support/fakes/crashing-files.js';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
 import {
-  AgentBench,
+  AgentHarness,
   configuration,
   type Run,
   reasonOf,
@@ -10,102 +10,111 @@ import {
 import type { Agent } from './agent.js';
 import { AgentStoppedError } from './refusal.js';
 
-let bench: AgentBench;
+let harness: AgentHarness;
 
 beforeEach(() => {
-  bench = new AgentBench();
+  harness = new AgentHarness();
 });
 
 describe('a stop', () => {
   test('is refused if the node would restart in provisioning mode', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
-    await agent.configure(bench.callOf(run), configuration(1, { 'plugin.choria.server.provision': 'true' }));
-    expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
-    expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
-    await agent.configure(bench.callOf(run), configuration(2, { 'plugin.choria.server.provision': 'false' }));
-    expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('done');
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    expect(await reasonOf(agent.restart(harness.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
+    await agent.configure(
+      harness.callOf(run),
+      configuration(1, { 'plugin.choria.server.provision': 'true' }),
+    );
+    expect(await reasonOf(agent.restart(harness.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
+    expect(await agent.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
+    await agent.configure(
+      harness.callOf(run),
+      configuration(2, { 'plugin.choria.server.provision': 'false' }),
+    );
+    expect(await reasonOf(agent.restart(harness.callOf(run), 0))).toBe('done');
   });
 
   test('uses a configuration that was committed even though the following sync failed', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1, { 'plugin.choria.server.provision': 'false' }));
-    bench.files.beforeSync = (path) => {
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    await agent.configure(
+      harness.callOf(run),
+      configuration(1, { 'plugin.choria.server.provision': 'false' }),
+    );
+    harness.files.beforeSync = (path) => {
       if (!path.endsWith('/state')) return Promise.resolve();
-      bench.files.beforeSync = async () => {};
+      harness.files.beforeSync = async () => {};
       return Promise.reject(new Error('disk failed'));
     };
     const staysOn = configuration(2, { 'plugin.choria.server.provision': 'true' });
-    await expect(agent.configure(bench.callOf(run), staysOn)).rejects.toThrow('disk failed');
-    expect(await bench.onDisk()).toMatchObject({ status: 'COMMITTED', digest: staysOn.digest });
-    expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
+    await expect(agent.configure(harness.callOf(run), staysOn)).rejects.toThrow('disk failed');
+    expect(await harness.onDisk()).toMatchObject({ status: 'COMMITTED', digest: staysOn.digest });
+    expect(await reasonOf(agent.restart(harness.callOf(run), 0))).toBe('PROVISIONING_ENABLED');
   });
 
   test('uses the earlier configuration if its replacement failed', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1));
-    bench.files.beforeWrite = (path) =>
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    await agent.configure(harness.callOf(run), configuration(1));
+    harness.files.beforeWrite = (path) =>
       path.includes('staging-2') ? Promise.reject(new Error('no space left')) : Promise.resolve();
     const staysOn = configuration(2, { 'plugin.choria.server.provision': 'true' });
-    await expect(agent.configure(bench.callOf(run), staysOn)).rejects.toThrow('no space left');
-    expect(await reasonOf(agent.restart(bench.callOf(run), 0))).toBe('done');
+    await expect(agent.configure(harness.callOf(run), staysOn)).rejects.toThrow('no space left');
+    expect(await reasonOf(agent.restart(harness.callOf(run), 0))).toBe('done');
   });
 
   test('is idempotent for its own run while pending, and other calls are refused', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1));
-    await agent.restart(bench.callOf(run), 10_000);
-    await bench.clock.advance(1_000);
-    expect(await agent.restart(bench.callOf(run), 10_000)).toBe(4_000);
-    expect(bench.stops).toHaveLength(1);
-    expect(await reasonOf(agent.shutdown(bench.callOf(run)))).toBe('STOPPING');
-    expect(await reasonOf(agent.configure(bench.callOf(run), configuration(2)))).toBe('STOPPING');
-    expect(await reasonOf(agent.restart(bench.callOf(bench.newRun()), 0))).toBe('STOPPING');
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    await agent.configure(harness.callOf(run), configuration(1));
+    await agent.restart(harness.callOf(run), 10_000);
+    await harness.clock.advance(1_000);
+    expect(await agent.restart(harness.callOf(run), 10_000)).toBe(4_000);
+    expect(harness.stops).toHaveLength(1);
+    expect(await reasonOf(agent.shutdown(harness.callOf(run)))).toBe('STOPPING');
+    expect(await reasonOf(agent.configure(harness.callOf(run), configuration(2)))).toBe('STOPPING');
+    expect(await reasonOf(agent.restart(harness.callOf(harness.newRun()), 0))).toBe('STOPPING');
   });
 
   test('stays pending after an invalid retry', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1));
-    await agent.restart(bench.callOf(run), 10_000);
-    expect(await reasonOf(agent.restart(bench.callOf(run), -1))).toBe('ARGUMENT_INVALID');
-    expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'RESTARTING' });
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    await agent.configure(harness.callOf(run), configuration(1));
+    await agent.restart(harness.callOf(run), 10_000);
+    expect(await reasonOf(agent.restart(harness.callOf(run), -1))).toBe('ARGUMENT_INVALID');
+    expect(await agent.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'RESTARTING' });
   });
 
   test('by Shutdown is recorded for the next boot', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    await agent.shutdown(bench.callOf(run));
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    await agent.shutdown(harness.callOf(run));
     await agent.stop();
-    const next = await bench.boot();
+    const next = await harness.boot();
     expect(next.identify().provisioning).toBe(true);
-    expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'STOPPING' });
+    expect(await next.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'STOPPING' });
   });
 
   test('by Reprovision removes the configuration and returns to provisioning mode', async () => {
-    const agent = await bench.boot();
-    await agent.configure(bench.callOf(bench.newRun()), configuration(1));
+    const agent = await harness.boot();
+    await agent.configure(harness.callOf(harness.newRun()), configuration(1));
     await agent.stop();
-    const configured = await bench.boot();
-    const run = bench.newRun();
-    expect(await reasonOf(configured.configure(bench.callOf(run), configuration(2)))).toBe(
+    const configured = await harness.boot();
+    const run = harness.newRun();
+    expect(await reasonOf(configured.configure(harness.callOf(run), configuration(2)))).toBe(
       'NOT_PROVISIONING',
     );
-    await configured.reprovision(bench.callOf(run));
+    await configured.reprovision(harness.callOf(run));
     await configured.stop();
-    const next = await bench.boot();
+    const next = await harness.boot();
     expect(next.identify().provisioning).toBe(true);
-    expect(await bench.onDisk()).toMatchObject({
+    expect(await harness.onDisk()).toMatchObject({
       configurations: 1,
       status: 'NONE',
       problems: [],
     });
     expect(
-      await reasonOf(next.configure(bench.callOf({ ...bench.newRun(), fence: 0n }), configuration(1))),
+      await reasonOf(next.configure(harness.callOf({ ...harness.newRun(), fence: 0n }), configuration(1))),
     ).toBe('STALE_FENCE');
   });
 });
@@ -119,27 +128,27 @@ describe('after a power loss at any point of a stop', () => {
     for (const kept of [(n: number) => n, () => 0, (n: number) => n >> 1]) {
       let crashed = true;
       for (let operation = 1; crashed; operation++) {
-        bench = new AgentBench();
-        let agent = await bench.boot();
-        await agent.configure(bench.callOf(bench.newRun()), configuration(1));
+        harness = new AgentHarness();
+        let agent = await harness.boot();
+        await agent.configure(harness.callOf(harness.newRun()), configuration(1));
         if (configured) {
           await agent.stop();
-          agent = await bench.boot();
+          agent = await harness.boot();
         }
-        const run = bench.newRun();
-        bench.files.crashAt(operation);
+        const run = harness.newRun();
+        harness.files.crashAt(operation);
         const result = await reasonOf(stop(agent, run));
         await agent.stop();
-        crashed = await bench.boot().then(
+        crashed = await harness.boot().then(
           () => false,
           (error) => {
             if (!(error instanceof PowerLossError)) throw error;
             return true;
           },
         );
-        bench.files.reboot(kept);
-        const { provisioning } = (await bench.boot()).identify();
-        const { problems, runs } = await bench.onDisk();
+        harness.files.reboot(kept);
+        const { provisioning } = (await harness.boot()).identify();
+        const { problems, runs } = await harness.onDisk();
         expect(problems).toEqual([]);
         const record = runs.find(({ runId }) => runId === run.runId)?.stage ?? 'NONE';
         if (result === 'done') expect(record).not.toBe('NONE');
@@ -150,14 +159,14 @@ describe('after a power loss at any point of a stop', () => {
   }
 
   test('Reprovision has taken effect completely or not at all', async () => {
-    expect(await outcomes(true, (agent, run) => agent.reprovision(bench.callOf(run)))).toEqual([
+    expect(await outcomes(true, (agent, run) => agent.reprovision(harness.callOf(run)))).toEqual([
       'NONE configured',
       'RESTARTING provisioning',
     ]);
   });
 
   test('a restarting node starts with its configuration', async () => {
-    expect(await outcomes(false, (agent, run) => agent.restart(bench.callOf(run), 0))).toEqual([
+    expect(await outcomes(false, (agent, run) => agent.restart(harness.callOf(run), 0))).toEqual([
       'NONE configured',
       'RESTARTING configured',
     ]);
@@ -165,17 +174,17 @@ describe('after a power loss at any point of a stop', () => {
 });
 
 test('GetRunStatus returns only durable state', async () => {
-  const agent = await bench.boot();
-  await agent.configure(bench.callOf(bench.newRun()), configuration(1));
+  const agent = await harness.boot();
+  await agent.configure(harness.callOf(harness.newRun()), configuration(1));
   await agent.stop();
-  const configured = await bench.boot();
-  const run = bench.newRun();
+  const configured = await harness.boot();
+  const run = harness.newRun();
   let synced = () => {};
-  bench.files.beforeSync = () => new Promise((resolve) => (synced = resolve));
-  const stopping = configured.reprovision(bench.callOf(run));
+  harness.files.beforeSync = () => new Promise((resolve) => (synced = resolve));
+  const stopping = configured.reprovision(harness.callOf(run));
   await settle();
   let result: unknown = 'nothing yet';
-  const query = configured.getRunStatus(bench.callOf(run), run.runId).then((record) => {
+  const query = configured.getRunStatus(harness.callOf(run), run.runId).then((record) => {
     result = record?.stage;
   });
   await settle();
@@ -186,11 +195,11 @@ test('GetRunStatus returns only durable state', async () => {
 });
 
 test('a stopping agent rejects calls and commits nothing more', async () => {
-  const agent = await bench.boot();
-  const run = bench.newRun();
-  const release = bench.holdWrites(/manifest\.json\.new$/);
-  const configuring = agent.configure(bench.callOf(run), configuration(1));
-  const waiting = agent.configure(bench.callOf(run), configuration(2));
+  const agent = await harness.boot();
+  const run = harness.newRun();
+  const release = harness.holdWrites(/manifest\.json\.new$/);
+  const configuring = agent.configure(harness.callOf(run), configuration(1));
+  const waiting = agent.configure(harness.callOf(run), configuration(2));
   const both = Promise.all([
     expect(configuring).rejects.toBeInstanceOf(AgentStoppedError),
     expect(waiting).rejects.toBeInstanceOf(AgentStoppedError),
@@ -199,7 +208,7 @@ test('a stopping agent rejects calls and commits nothing more', async () => {
   const stopping = agent.stop();
   release();
   await Promise.all([both, stopping]);
-  await expect(agent.getInventory(bench.callOf(run))).rejects.toBeInstanceOf(AgentStoppedError);
+  await expect(agent.getInventory(harness.callOf(run))).rejects.toBeInstanceOf(AgentStoppedError);
   expect(() => agent.identify()).toThrow(AgentStoppedError);
-  expect(await bench.onDisk()).toMatchObject({ configurations: 0 });
+  expect(await harness.onDisk()).toMatchObject({ configurations: 0 });
 });

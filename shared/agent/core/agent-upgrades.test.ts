@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { PowerLossError } from '../../../test/support/fakes/crashing-files.js';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
 import {
-  AgentBench,
+  AgentHarness,
   configuration,
   type Run,
   reasonOf,
@@ -12,10 +12,10 @@ import { AgentStoppedError, UnsupportedError } from './refusal.js';
 
 const release = { repository: 'https://releases.example.net', version: '2.0' };
 
-let bench: AgentBench;
+let harness: AgentHarness;
 
 beforeEach(() => {
-  bench = new AgentBench();
+  harness = new AgentHarness();
 });
 
 /** Returns an object whose `now` field tracks the state of the call. */
@@ -28,98 +28,98 @@ function track(call: Promise<unknown>): { now: string } {
 }
 
 async function upgrade(agent: Agent, run: Run, to = release): Promise<string> {
-  const upgrading = track(agent.updateRelease(bench.callOf(run), to));
-  await bench.clock.advance(1_000);
+  const upgrading = track(agent.updateRelease(harness.callOf(run), to));
+  await harness.clock.advance(1_000);
   return upgrading.now;
 }
 
 describe('an upgrade', () => {
   test('replies after the installation, then restarts in provisioning mode with the new release', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
+    const agent = await harness.boot();
+    const run = harness.newRun();
     expect(agent.identify()).toMatchObject({ version: '1.0', upgradable: true });
-    const upgrading = track(agent.updateRelease(bench.callOf(run), release));
-    await bench.clock.advance(999);
+    const upgrading = track(agent.updateRelease(harness.callOf(run), release));
+    await harness.clock.advance(999);
     expect(upgrading.now).toBe('pending');
     expect(agent.identify()).toMatchObject({ provisioning: false, version: '1.0' });
-    expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADING' });
-    expect(bench.stops).toEqual([]);
-    await bench.clock.advance(1);
+    expect(await agent.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADING' });
+    expect(harness.stops).toEqual([]);
+    await harness.clock.advance(1);
     expect(upgrading.now).toBe('done');
-    expect(bench.upgrades).toEqual({ accepted: 1, failed: 0 });
-    expect(bench.stops).toEqual([
-      { rpc: 'UpdateRelease', runId: run.runId, at: bench.clock.monotonic() + 100 },
+    expect(harness.upgrades).toEqual({ accepted: 1, failed: 0 });
+    expect(harness.stops).toEqual([
+      { rpc: 'UpdateRelease', runId: run.runId, at: harness.clock.monotonic() + 100 },
     ]);
-    expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
+    expect(await agent.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
     await agent.stop();
 
-    const next = await bench.boot();
+    const next = await harness.boot();
     expect(next.identify()).toMatchObject({ provisioning: true, version: '2.0' });
-    expect(await next.getInventory(bench.callOf(run))).toMatchObject({ version: '2.0', upgradable: true });
-    expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
+    expect(await next.getInventory(harness.callOf(run))).toMatchObject({ version: '2.0', upgradable: true });
+    expect(await next.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
   });
 
   test('accepts an older release', async () => {
-    const agent = await bench.boot();
-    expect(await upgrade(agent, bench.newRun(), { ...release, version: '0.9' })).toBe('done');
+    const agent = await harness.boot();
+    expect(await upgrade(agent, harness.newRun(), { ...release, version: '0.9' })).toBe('done');
     await agent.stop();
-    expect((await bench.boot()).identify().version).toBe('0.9');
+    expect((await harness.boot()).identify().version).toBe('0.9');
   });
 
   test('withdraws a committed configuration', async () => {
-    const agent = await bench.boot();
-    await agent.configure(bench.callOf(bench.newRun()), configuration(1));
-    expect(await upgrade(agent, bench.newRun())).toBe('done');
-    expect(await bench.files.list(`${bench.directory}/state`)).toEqual(['manifest.json']);
+    const agent = await harness.boot();
+    await agent.configure(harness.callOf(harness.newRun()), configuration(1));
+    expect(await upgrade(agent, harness.newRun())).toBe('done');
+    expect(await harness.files.list(`${harness.directory}/state`)).toEqual(['manifest.json']);
     await agent.stop();
-    expect((await bench.boot()).identify()).toMatchObject({ provisioning: true, version: '2.0' });
-    expect(await bench.onDisk()).toMatchObject({ status: 'NONE', problems: [] });
+    expect((await harness.boot()).identify()).toMatchObject({ provisioning: true, version: '2.0' });
+    expect(await harness.onDisk()).toMatchObject({ status: 'NONE', problems: [] });
   });
 
   test('that has no effect restarts the node with its previous release', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
+    const agent = await harness.boot();
+    const run = harness.newRun();
     const ineffective = { ...release, ineffective: true };
-    const upgrading = track(agent.updateRelease(bench.callOf(run), ineffective));
-    await bench.clock.advance(1_000);
+    const upgrading = track(agent.updateRelease(harness.callOf(run), ineffective));
+    await harness.clock.advance(1_000);
     expect(upgrading.now).toBe('done');
-    expect(bench.stops).toHaveLength(1);
+    expect(harness.stops).toHaveLength(1);
     await agent.stop();
-    const next = await bench.boot();
+    const next = await harness.boot();
     expect(next.identify().version).toBe('1.0');
-    expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
+    expect(await next.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADED' });
   });
 
   test('can be joined by its own run while pending, and other calls are refused', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    const first = track(agent.updateRelease(bench.callOf(run), release));
-    const waiting = track(agent.updateRelease(bench.callOf(run), release));
-    await bench.clock.advance(500);
-    const late = track(agent.updateRelease(bench.callOf(run), release));
-    expect(await reasonOf(agent.updateRelease(bench.callOf(bench.newRun()), release))).toBe('STOPPING');
-    expect(await reasonOf(agent.configure(bench.callOf(run), configuration(1)))).toBe('STOPPING');
-    expect(await reasonOf(agent.getInventory(bench.callOf(run)))).toBe('STOPPING');
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    const first = track(agent.updateRelease(harness.callOf(run), release));
+    const waiting = track(agent.updateRelease(harness.callOf(run), release));
+    await harness.clock.advance(500);
+    const late = track(agent.updateRelease(harness.callOf(run), release));
+    expect(await reasonOf(agent.updateRelease(harness.callOf(harness.newRun()), release))).toBe('STOPPING');
+    expect(await reasonOf(agent.configure(harness.callOf(run), configuration(1)))).toBe('STOPPING');
+    expect(await reasonOf(agent.getInventory(harness.callOf(run)))).toBe('STOPPING');
     expect([first.now, waiting.now, late.now]).toEqual(['pending', 'pending', 'pending']);
-    await bench.clock.advance(500);
+    await harness.clock.advance(500);
     expect([first.now, waiting.now, late.now]).toEqual(['done', 'done', 'done']);
-    expect(await reasonOf(agent.updateRelease(bench.callOf(run), release))).toBe('done');
-    expect(await reasonOf(agent.configure(bench.callOf(run), configuration(1)))).toBe('STOPPING');
-    expect(bench.upgrades).toEqual({ accepted: 1, failed: 0 });
-    expect(bench.stops).toHaveLength(1);
+    expect(await reasonOf(agent.updateRelease(harness.callOf(run), release))).toBe('done');
+    expect(await reasonOf(agent.configure(harness.callOf(run), configuration(1)))).toBe('STOPPING');
+    expect(harness.upgrades).toEqual({ accepted: 1, failed: 0 });
+    expect(harness.stops).toHaveLength(1);
   });
 
   test("refuses a retry for a different release and keeps the run's stage", async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    const upgrading = track(agent.updateRelease(bench.callOf(run), release));
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    const upgrading = track(agent.updateRelease(harness.callOf(run), release));
     await settle();
     const another = { ...release, version: '3.0' };
-    expect(await reasonOf(agent.updateRelease(bench.callOf(run), another))).toBe('STOPPING');
+    expect(await reasonOf(agent.updateRelease(harness.callOf(run), another))).toBe('STOPPING');
     const bad = { ...release, version: '' };
-    expect(await reasonOf(agent.updateRelease(bench.callOf(run), bad))).toBe('ARGUMENT_INVALID');
-    expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADING' });
-    await bench.clock.advance(1_000);
+    expect(await reasonOf(agent.updateRelease(harness.callOf(run), bad))).toBe('ARGUMENT_INVALID');
+    expect(await agent.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'UPGRADING' });
+    await harness.clock.advance(1_000);
     expect(upgrading.now).toBe('done');
   });
 
@@ -130,30 +130,30 @@ describe('an upgrade', () => {
     { ...release, version: '2'.repeat(129) },
     { ...release, repository: 'https://a\r\nb' },
   ])('refuses an invalid release and records the failure: %j', async (bad) => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    expect(await reasonOf(agent.updateRelease(bench.callOf(run), bad))).toBe('ARGUMENT_INVALID');
-    expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    expect(await reasonOf(agent.updateRelease(harness.callOf(run), bad))).toBe('ARGUMENT_INVALID');
+    expect(await agent.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
     expect(agent.identify().provisioning).toBe(true);
   });
 
   test('is unsupported if the node is not upgradable', async () => {
-    const agent = await bench.boot(undefined, { upgradable: false });
+    const agent = await harness.boot(undefined, { upgradable: false });
     expect(agent.identify().upgradable).toBe(false);
-    const call = bench.callOf(bench.newRun());
+    const call = harness.callOf(harness.newRun());
     await expect(agent.updateRelease(call, release)).rejects.toBeInstanceOf(UnsupportedError);
     expect((await agent.getInventory(call)).upgradable).toBe(false);
-    expect(await reasonOf(agent.updateRelease(bench.callOf({ ...bench.newRun(), fence: 0n }), release))).toBe(
-      'STALE_FENCE',
-    );
+    expect(
+      await reasonOf(agent.updateRelease(harness.callOf({ ...harness.newRun(), fence: 0n }), release)),
+    ).toBe('STALE_FENCE');
   });
 
   test('of a configured node is refused', async () => {
-    const agent = await bench.boot();
-    await agent.configure(bench.callOf(bench.newRun()), configuration(1));
+    const agent = await harness.boot();
+    await agent.configure(harness.callOf(harness.newRun()), configuration(1));
     await agent.stop();
-    const configured = await bench.boot();
-    expect(await reasonOf(configured.updateRelease(bench.callOf(bench.newRun()), release))).toBe(
+    const configured = await harness.boot();
+    expect(await reasonOf(configured.updateRelease(harness.callOf(harness.newRun()), release))).toBe(
       'NOT_PROVISIONING',
     );
   });
@@ -161,108 +161,108 @@ describe('an upgrade', () => {
 
 describe('cancellation by the caller', () => {
   test('has no effect on the node before the upgrade is accepted', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    await agent.configure(bench.callOf(run), configuration(1));
-    const resumeWrites = bench.holdWrites(/manifest\.json\.new$/);
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    await agent.configure(harness.callOf(run), configuration(1));
+    const resumeWrites = harness.holdWrites(/manifest\.json\.new$/);
     const cancel = new AbortController();
-    const upgrading = track(agent.updateRelease(bench.callOf(run, {}, cancel.signal), release));
+    const upgrading = track(agent.updateRelease(harness.callOf(run, {}, cancel.signal), release));
     await settle();
     cancel.abort(new Error('cancelled'));
     resumeWrites();
     await settle();
     expect(upgrading.now).toContain('cancelled');
-    await bench.clock.advance(10_000);
-    expect(bench.upgrades.accepted).toBe(0);
-    expect(await agent.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'CONFIGURED' });
-    expect(await bench.onDisk()).toMatchObject({ status: 'COMMITTED', release: undefined, problems: [] });
+    await harness.clock.advance(10_000);
+    expect(harness.upgrades.accepted).toBe(0);
+    expect(await agent.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'CONFIGURED' });
+    expect(await harness.onDisk()).toMatchObject({ status: 'COMMITTED', release: undefined, problems: [] });
   });
 
   test('does not stop an accepted upgrade', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
+    const agent = await harness.boot();
+    const run = harness.newRun();
     const cancel = new AbortController();
-    const upgrading = track(agent.updateRelease(bench.callOf(run, {}, cancel.signal), release));
-    await bench.clock.advance(500);
+    const upgrading = track(agent.updateRelease(harness.callOf(run, {}, cancel.signal), release));
+    await harness.clock.advance(500);
     cancel.abort(new Error('cancelled'));
     await settle();
     expect(upgrading.now).toContain('cancelled');
-    await bench.clock.advance(500);
-    expect(bench.stops).toHaveLength(1);
-    expect(await bench.onDisk()).toMatchObject({ release: '2.0', runs: [{ stage: 'UPGRADED' }] });
+    await harness.clock.advance(500);
+    expect(harness.stops).toHaveLength(1);
+    expect(await harness.onDisk()).toMatchObject({ release: '2.0', runs: [{ stage: 'UPGRADED' }] });
   });
 });
 
 describe('a disk error', () => {
   test('during acceptance fails the run without upgrading', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
+    const agent = await harness.boot();
+    const run = harness.newRun();
     let writes = 0;
-    bench.files.beforeWrite = () =>
+    harness.files.beforeWrite = () =>
       ++writes === 1 ? Promise.reject(new Error('no space left')) : Promise.resolve();
     expect(await upgrade(agent, run)).toContain('no space left');
-    expect(bench.upgrades.accepted).toBe(0);
-    expect(await bench.onDisk()).toMatchObject({ release: undefined, runs: [{ stage: 'FAILED' }] });
+    expect(harness.upgrades.accepted).toBe(0);
+    expect(await harness.onDisk()).toMatchObject({ release: undefined, runs: [{ stage: 'FAILED' }] });
     expect(await upgrade(agent, run)).toBe('done');
   });
 
   test.each(['write', 'sync'])(
     'in the final %s keeps the node running with its old release',
     async (operation) => {
-      const agent = await bench.boot();
-      const run = bench.newRun();
-      const upgrading = track(agent.updateRelease(bench.callOf(run), release));
-      await bench.clock.advance(500);
+      const agent = await harness.boot();
+      const run = harness.newRun();
+      const upgrading = track(agent.updateRelease(harness.callOf(run), release));
+      await harness.clock.advance(500);
       const failOnce = () => {
-        bench.files.beforeWrite = async () => {};
-        bench.files.beforeSync = async () => {};
+        harness.files.beforeWrite = async () => {};
+        harness.files.beforeSync = async () => {};
         return Promise.reject(new Error('no space left'));
       };
-      if (operation === 'write') bench.files.beforeWrite = failOnce;
-      else bench.files.beforeSync = failOnce;
-      await bench.clock.advance(500);
+      if (operation === 'write') harness.files.beforeWrite = failOnce;
+      else harness.files.beforeSync = failOnce;
+      await harness.clock.advance(500);
       expect(upgrading.now).toContain('no space left');
-      expect(bench.upgrades).toEqual({ accepted: 1, failed: 1 });
-      expect(bench.stops).toEqual([]);
+      expect(harness.upgrades).toEqual({ accepted: 1, failed: 1 });
+      expect(harness.stops).toEqual([]);
       expect(agent.identify().provisioning).toBe(true);
-      expect(await bench.onDisk()).toMatchObject({ release: undefined, runs: [{ stage: 'FAILED' }] });
-      await agent.configure(bench.callOf(run), configuration(1));
+      expect(await harness.onDisk()).toMatchObject({ release: undefined, runs: [{ stage: 'FAILED' }] });
+      await agent.configure(harness.callOf(run), configuration(1));
       await agent.stop();
-      expect((await bench.boot()).identify()).toMatchObject({ provisioning: false, version: '1.0' });
+      expect((await harness.boot()).identify()).toMatchObject({ provisioning: false, version: '1.0' });
     },
   );
 
   test('that persists restarts the node, and the next boot marks the run as failed', async () => {
-    const agent = await bench.boot();
-    const run = bench.newRun();
-    const upgrading = track(agent.updateRelease(bench.callOf(run), release));
-    await bench.clock.advance(500);
-    bench.files.beforeWrite = () => Promise.reject(new Error('no space left'));
-    await bench.clock.advance(500);
+    const agent = await harness.boot();
+    const run = harness.newRun();
+    const upgrading = track(agent.updateRelease(harness.callOf(run), release));
+    await harness.clock.advance(500);
+    harness.files.beforeWrite = () => Promise.reject(new Error('no space left'));
+    await harness.clock.advance(500);
     expect(upgrading.now).toContain('no space left');
-    expect(bench.stops).toHaveLength(1);
+    expect(harness.stops).toHaveLength(1);
     await agent.stop();
-    bench.files.beforeWrite = async () => {};
-    const next = await bench.boot();
+    harness.files.beforeWrite = async () => {};
+    const next = await harness.boot();
     expect(next.identify()).toMatchObject({ provisioning: true, version: '1.0' });
-    expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
+    expect(await next.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
   });
 });
 
 test('stopping the agent aborts an upgrade, and the next boot runs the previous release', async () => {
-  const agent = await bench.boot();
-  const run = bench.newRun();
-  const upgrading = expect(agent.updateRelease(bench.callOf(run), release)).rejects.toBeInstanceOf(
+  const agent = await harness.boot();
+  const run = harness.newRun();
+  const upgrading = expect(agent.updateRelease(harness.callOf(run), release)).rejects.toBeInstanceOf(
     AgentStoppedError,
   );
-  await bench.clock.advance(500);
+  await harness.clock.advance(500);
   await agent.stop();
   await upgrading;
-  await bench.clock.advance(10_000);
-  expect(bench.stops).toEqual([]);
-  const next = await bench.boot();
+  await harness.clock.advance(10_000);
+  expect(harness.stops).toEqual([]);
+  const next = await harness.boot();
   expect(next.identify()).toMatchObject({ provisioning: true, version: '1.0' });
-  expect(await next.getRunStatus(bench.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
+  expect(await next.getRunStatus(harness.callOf(run), run.runId)).toMatchObject({ stage: 'FAILED' });
 });
 
 test("after a power loss at any point of an upgrade, the version matches the run's stage", async () => {
@@ -270,23 +270,23 @@ test("after a power loss at any point of an upgrade, the version matches the run
   for (const kept of [(n: number) => n, () => 0, (n: number) => n >> 1]) {
     let crashed = true;
     for (let operation = 1; crashed; operation++) {
-      bench = new AgentBench();
-      const agent = await bench.boot();
-      const [before, run] = [bench.newRun(), bench.newRun()];
-      await agent.configure(bench.callOf(before), configuration(1));
-      bench.files.crashAt(operation);
+      harness = new AgentHarness();
+      const agent = await harness.boot();
+      const [before, run] = [harness.newRun(), harness.newRun()];
+      await agent.configure(harness.callOf(before), configuration(1));
+      harness.files.crashAt(operation);
       const result = await upgrade(agent, run);
       await agent.stop();
       // The crash may also happen during the next start.
-      const starting = await bench.boot().catch((error) => {
+      const starting = await harness.boot().catch((error) => {
         if (!(error instanceof PowerLossError)) throw error;
         return undefined;
       });
       crashed = starting === undefined;
-      bench.files.reboot(kept);
-      const next = await bench.boot();
+      harness.files.reboot(kept);
+      const next = await harness.boot();
       const { version, provisioning } = next.identify();
-      const onDisk = await bench.onDisk();
+      const onDisk = await harness.onDisk();
       const stage = onDisk.runs.find(({ runId }) => runId === run.runId)?.stage ?? 'NONE';
       seen.add(`${stage} ${version} ${provisioning ? 'provisioning' : 'configured'}`);
       expect(onDisk.problems).toEqual([]);

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { AgentBench } from '../../../test/support/harnesses/agent-harness.js';
+import { AgentHarness } from '../../../test/support/harnesses/agent-harness.js';
 import { checkConfiguration, checkNonce, checkSplay, checkSubject, readSettings } from './arguments.js';
 import { type Configuration, filesOf } from './configuration.js';
 
 const configuration = agentConfiguration();
-const { platform } = new AgentBench();
+const { platform } = new AgentHarness();
 
 function fieldsOf(changes: Partial<Configuration>): string[] {
   return checkConfiguration({ ...configuration, ...changes }, platform).map(({ field }) => field);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { AgentBench } from '../../../test/support/harnesses/agent-harness.js';
+import { AgentHarness } from '../../../test/support/harnesses/agent-harness.js';
 import { newBootId, newRunId, parseIdentity } from '../../model/identity.js';
 import type { Arguments, Caller, PendingStop, Rpc, StopRpc } from './call.js';
 import { type AdmissionContext, checkAdmission, checkRequest } from './checks.js';
@@ -246,7 +246,7 @@ describe('the argument checks', () => {
     ],
     ['a shutdown', { rpc: 'Shutdown' }, true, 'admitted'],
   ])('%s', (_what, call, enablesProvisioning, expected) => {
-    const node = { platform: new AgentBench().platform, enablesProvisioning };
+    const node = { platform: new AgentHarness().platform, enablesProvisioning };
     expect(checkRequest(call, node)?.reason ?? 'admitted').toBe(expected);
   });
 });

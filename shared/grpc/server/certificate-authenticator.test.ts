@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { type CertificateWish, dayMs, makeCertificate } from '../../../test/support/certificates.js';
+import { dayMs, makeCertificate, type TestCertificateOptions } from '../../../test/support/certificates.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { defaultRolePatterns } from '../../tls/roles.js';
 import { certificateAuthenticator } from './certificate-authenticator.js';
@@ -9,7 +9,7 @@ import type { AuthContext } from './peer-name.js';
 
 const viewer = 'slipway:role:viewer';
 
-async function contextWith(options: CertificateWish): Promise<AuthContext> {
+async function contextWith(options: TestCertificateOptions): Promise<AuthContext> {
   const { certificatePem } = await makeCertificate(options);
   const { raw, fingerprint256 } = new X509Certificate(certificatePem);
   // The authenticator reads only these two fields.

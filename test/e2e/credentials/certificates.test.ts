@@ -11,7 +11,7 @@ import { untilConfirmed } from '../../support/e2e/confirmed.js';
 import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.js';
 import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import { exampleHelper, prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -37,7 +37,7 @@ async function provision(features: { jwt?: boolean }, helper: string): Promise<S
   });
   await stack.startAll();
   await untilConfirmed(stack, nodes, 100_000);
-  expect(notWhole(await nodesOnDisk(stack))).toEqual([]);
+  expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
   return stack;
 }
 

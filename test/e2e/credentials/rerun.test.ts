@@ -9,12 +9,12 @@ import { until } from '../../../cli/launch/until.js';
 import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
 import { untilCommitted, untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.js';
 import {
+  credentialProblems,
   credentialsOf,
   type NodeCredentials,
-  withoutCredentials,
 } from '../../support/e2e/credentials-on-disk.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { reprovision } from './reprovision.js';
@@ -78,8 +78,8 @@ function textOf(node: NodeFiles, name: string): string | undefined {
 
 /** @returns what each node holds, which is whole and all its own */
 async function wholeCredentials(stack: Stack): Promise<NodeCredentials[]> {
-  expect(notWhole(await nodesOnDisk(stack))).toEqual([]);
-  expect(withoutCredentials(stack)).toEqual([]);
+  expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
+  expect(credentialProblems(stack)).toEqual([]);
   return credentialsOf(stack);
 }
 
@@ -121,7 +121,7 @@ test('nodes that start with a token and are still to be provisioned get another 
   await stack.end('provisioner');
   await stack.end('mock-node', 'SIGKILL');
   await stack.start('mock-node');
-  expect(withoutCredentials(stack)).toEqual([]);
+  expect(credentialProblems(stack)).toEqual([]);
   const before = credentialsOf(stack);
 
   writeFileSync(enough, '');

@@ -20,7 +20,7 @@ import { untilConfirmed } from '../../support/e2e/confirmed.js';
 import { needsOpenssl, needsProgram, openssl } from '../../support/e2e/credentials/openssl.js';
 import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import { exampleHelper, prepareStack } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -180,7 +180,7 @@ for (const { signed, siteIn, language, helper, program } of fleets) {
     const site = siteIn(folder);
     const stack = await provision(site, folder, helper);
 
-    expect(notWhole(await nodesOnDisk(stack))).toEqual([]);
+    expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
     const files = filesOfNodes(stack);
     expect(files).toHaveLength(nodes);
     const tokens = files.map((node) => {

@@ -70,7 +70,7 @@ async function breakFiles(
   const restore = (path: string) => writeFileSync(path, good.get(path) ?? '');
   const { broken } = secrets.texts;
 
-  await provisioner.untilSaid('the TLS files have changed and cannot be used', () => {
+  await provisioner.untilLoggedBy('the TLS files have changed and cannot be used', () => {
     writeFileSync(tls.cert, readFileSync(trust.tlsPaths('operator').key));
     writeFileSync(tls.key, pemAround(broken.text));
   });
@@ -78,15 +78,15 @@ async function breakFiles(
   restore(tls.key);
   writeFileSync(trust.verificationKey, secrets.signingKeyPem);
   writeFileSync(key, broken.text);
-  await discovery.untilSaid('is not a usable verification key', () =>
-    provisioner.untilSaid('server tokens cannot be signed', startNodes),
+  await discovery.untilLoggedBy('is not a usable verification key', () =>
+    provisioner.untilLoggedBy('server tokens cannot be signed', startNodes),
   );
   restore(trust.verificationKey);
-  await provisioner.untilSaid('server tokens cannot be signed', () => {
+  await provisioner.untilLoggedBy('server tokens cannot be signed', () => {
     restore(key);
     writeFileSync(token, `${broken.text}.${broken.text}.${broken.text}`);
   });
-  await provisioner.untilSaid('server tokens can be signed again', () => restore(token));
+  await provisioner.untilLoggedBy('server tokens can be signed again', () => restore(token));
 }
 
 test('no secret of a site whose nodes are provisioned, or are not, is told anywhere', {
@@ -157,7 +157,7 @@ test('no secret of a site whose nodes are provisioned, or are not, is told anywh
       }),
     ),
   );
-  await Promise.all(swarms.map(({ logFile }) => new LogLines(logFile).said('all nodes are up')));
+  await Promise.all(swarms.map(({ logFile }) => new LogLines(logFile).untilLogged('all nodes are up')));
   await callUnary(discovery.discover.bind(discovery), {}, { timeoutMs: 10_000 });
 
   // The stranger; who has expired, who is foreign, who is garbled; and the liar.

@@ -5,14 +5,14 @@ import { createHash, createHmac, generateKeyPairSync, type KeyObject, randomByte
 import { connect } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
 import { newEd25519Pair } from '../../support/e2e/compact-tokens.js';
-import type { Signer } from '../../support/e2e/strangers/reports.js';
 import {
   decode,
   encode,
   type Message,
   type MetadataEntries,
-  StrangersChannel,
-} from '../../support/e2e/strangers/wire.js';
+  RawChannel,
+} from '../../support/e2e/raw-grpc.js';
+import type { Signer } from '../../support/e2e/raw-reports.js';
 import { agentPaths, type HeardCall, type ListeningPlace, methodOf, StrangersServer } from './servers.js';
 
 const namespace = 'slipway.node.v1';
@@ -105,11 +105,11 @@ function digestOf(request: Message): Buffer {
 
 /** Another's agent, whoever calls it. */
 export class CalledAgent {
-  readonly #channel: StrangersChannel;
+  readonly #channel: RawChannel;
   /** Hex SHA-256 of the certificate that it shows. */
   readonly #certificateSha256: string;
 
-  private constructor(channel: StrangersChannel, certificateSha256: string) {
+  private constructor(channel: RawChannel, certificateSha256: string) {
     this.#channel = channel;
     this.#certificateSha256 = certificateSha256;
   }
@@ -120,7 +120,7 @@ export class CalledAgent {
     const base64 = der.toString('base64').replaceAll(/.{64}/g, '$&\n');
     const pem = Buffer.from(`-----BEGIN CERTIFICATE-----\n${base64}\n-----END CERTIFICATE-----\n`);
     const known = credentials.createSsl(pem, null, null, { checkServerIdentity: () => undefined });
-    const channel = new StrangersChannel(address, known, { 'grpc.ssl_target_name_override': 'agent' });
+    const channel = new RawChannel(address, known, { 'grpc.ssl_target_name_override': 'agent' });
     return new CalledAgent(channel, createHash('sha256').update(der).digest('hex'));
   }
 

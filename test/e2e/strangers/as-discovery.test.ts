@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
 import type { Stack } from '../../../cli/launch/stack.js';
+import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode, logOfNode } from '../../support/e2e/lone-node.js';
-import { type LogLine, untilLine } from '../../support/e2e/strangers/log.js';
-import { fleetToken } from '../../support/e2e/strangers/reports.js';
+import { fleetToken } from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { expired, FalseDiscovery, ofAnotherCa, ofFalseCa, ofSite } from './discoveries.js';
 

@@ -6,10 +6,10 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
 import type { Stack } from '../../../cli/launch/stack.js';
+import { linesOf, untilRunEnded } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';
 import { NodeFiles } from '../../support/e2e/node-files.js';
-import { linesOf, untilRunEnded } from '../../support/e2e/strangers/log.js';
-import { fleetToken, newSigner, Onlooker } from '../../support/e2e/strangers/reports.js';
+import { DiscoveryObserver, fleetToken, newSigner } from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { SiteKeys } from '../../support/site-keys.js';
 import { type Answer, CalledAgent, introduction, obedient, startAgent } from './agents.js';
@@ -123,7 +123,7 @@ test('who takes the place of a registered node, or its connections, hears not ev
       flags: ['--advertise-host', '127.0.0.81'],
     }),
   ]);
-  const onlooker = new Onlooker(stack);
+  const onlooker = new DiscoveryObserver(stack);
   await expect.poll(async () => (await onlooker.nodes()).size, { timeout: 30_000 }).toBe(2);
   const self = await (await CalledAgent.at(`127.0.0.1:${ports[replaced]}`)).identify();
   await first.end('SIGKILL');

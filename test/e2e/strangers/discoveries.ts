@@ -7,7 +7,7 @@ import { onTestFinished } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
 import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
-import { trusted } from '../../support/e2e/strangers/reports.js';
+import { readCertFile } from '../../support/e2e/raw-reports.js';
 import { listen } from './servers.js';
 
 /** What it shows: its own certificate first, PEM. */
@@ -77,8 +77,8 @@ const usages = ['serverAuth', 'clientAuth'] as const;
 /** @returns the site's own certificate of that name, with its CA's */
 export function ofSite(stack: Stack, name: string): Shown {
   return {
-    chainPem: `${trusted(stack, `${name}.pem`)}${trusted(stack, 'ca.pem')}`,
-    keyPem: String(trusted(stack, `${name}-key.pem`)),
+    chainPem: `${readCertFile(stack, `${name}.pem`)}${readCertFile(stack, 'ca.pem')}`,
+    keyPem: String(readCertFile(stack, `${name}-key.pem`)),
   };
 }
 
@@ -91,7 +91,7 @@ export async function ofAnotherCa(): Promise<Shown> {
 
 /** One of a CA that has the name of the site's and nothing else of it; with the site's own CA certificate beside it. */
 export async function ofFalseCa(stack: Stack): Promise<Shown> {
-  const caPem = String(trusted(stack, 'ca.pem'));
+  const caPem = String(readCertFile(stack, 'ca.pem'));
   const name = new X509Certificate(caPem).subject.replace(/^CN=/, '');
   const authority = await makeAuthority({ name, keyIds: false });
   const own = await makeCertificate({ issuer: authority, keyIds: false, usages, ...asDiscovery });
@@ -100,7 +100,7 @@ export async function ofFalseCa(stack: Stack): Promise<Shown> {
 
 /** One of the site's CA, for discovery, that expired an hour ago. */
 export async function expired(stack: Stack): Promise<Shown> {
-  const caPem = String(trusted(stack, 'ca.pem'));
+  const caPem = String(readCertFile(stack, 'ca.pem'));
   const own = await issueCertificate(
     {
       commonName: 'discovery',
@@ -109,7 +109,7 @@ export async function expired(stack: Stack): Promise<Shown> {
       usages,
       ...asDiscovery,
     },
-    { certificatePem: caPem, keyPem: String(trusted(stack, 'ca-key.pem')) },
+    { certificatePem: caPem, keyPem: String(readCertFile(stack, 'ca-key.pem')) },
   );
   return chain(own, caPem);
 }

@@ -11,19 +11,19 @@ import { quoteWord } from '../../../cli/launch/quote.js';
 import { launch } from '../../../cli/launch/service-process.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.js';
-import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
-import { untilLine } from '../../support/e2e/strangers/log.js';
+import { untilLine } from '../../support/e2e/json-log.js';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import {
+  DiscoveryObserver,
   fleetToken,
   newSigner,
-  Onlooker,
+  type Reporter,
   type ReportType,
   registryAt,
   reportTypes,
   type SeenNode,
-  say,
-  type Voice,
-} from '../../support/e2e/strangers/reports.js';
+  submitReport,
+} from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { introduction, obedient, startAgent } from './agents.js';
@@ -84,14 +84,14 @@ async function startAndSee(stack: Stack): Promise<ReadonlyMap<string, SeenNode>>
   await stack.startAll();
   const known = async () => (await stack.metrics('provisioner'))?.sum('slipway_provisioner_hosts');
   await expect.poll(known, { timeout: 30_000 }).toBe(names.length);
-  return new Onlooker(stack).nodes();
+  return new DiscoveryObserver(stack).nodes();
 }
 
 /** Each has been, once, and where it was. */
 async function areProvisioned(stack: Stack): Promise<void> {
   await untilConfigured(stack, names.length, 60_000);
   const states = await nodesOnDisk(stack);
-  expect(notWhole(states)).toEqual([]);
+  expect(stateProblems(states)).toEqual([]);
   expect([...states.values()].map(({ configurations }) => configurations)).toEqual([1, 1, 1]);
   const runs = async () =>
     (await stack.metrics('provisioner'))?.sumBy('outcome', 'slipway_provisioner_runs_total');
@@ -102,9 +102,9 @@ async function areProvisioned(stack: Stack): Promise<void> {
 class Impostor {
   readonly agent: StrangersServer;
   readonly #stack: Stack;
-  readonly #voice: Omit<Voice, 'identity' | 'bootId'>;
+  readonly #voice: Omit<Reporter, 'identity' | 'bootId'>;
 
-  private constructor(stack: Stack, agent: StrangersServer, voice: Omit<Voice, 'identity' | 'bootId'>) {
+  private constructor(stack: Stack, agent: StrangersServer, voice: Omit<Reporter, 'identity' | 'bootId'>) {
     this.#stack = stack;
     this.agent = agent;
     this.#voice = voice;
@@ -121,7 +121,7 @@ class Impostor {
   }
 
   async says(identity: string, types: readonly ReportType[], bootId: string = randomUUID()): Promise<void> {
-    for (const type of types) await say({ ...this.#voice, identity, bootId }, type);
+    for (const type of types) await submitReport({ ...this.#voice, identity, bootId }, type);
   }
 
   /** Resolves when the provisioner has told of the conflict. */

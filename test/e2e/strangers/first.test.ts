@@ -6,11 +6,17 @@ import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
 import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../../support/e2e/confirmed.js';
+import { linesOf, untilLine, untilRunEnded } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';
 import { NodeFiles } from '../../support/e2e/node-files.js';
-import { linesOf, untilLine, untilRunEnded } from '../../support/e2e/strangers/log.js';
-import { fleetToken, newSigner, Onlooker, registryAt, say } from '../../support/e2e/strangers/reports.js';
-import { decode } from '../../support/e2e/strangers/wire.js';
+import { decode } from '../../support/e2e/raw-grpc.js';
+import {
+  DiscoveryObserver,
+  fleetToken,
+  newSigner,
+  registryAt,
+  submitReport,
+} from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { introduction, obedient, startAgent } from './agents.js';
 
@@ -34,13 +40,13 @@ test('who takes the name of a node that is not there is named when it comes, and
   const registry = registryAt(stack, discovery);
   const [host = '', agentPort = ''] = agent.address.split(':');
   const voice = { registry, identity, host, port: Number(agentPort), bootId, signer, token };
-  await say(voice, 'STARTUP');
+  await submitReport(voice, 'STARTUP');
   expect(await untilRunEnded(stack, identity)).toMatchObject({ outcome: 'PROVISIONED' });
   const configure = agent.calls.find(({ path }) => path.endsWith('/Configure'));
   const { server_jwt } = decode('slipway.node.v1.ConfigureRequest', configure?.request ?? Buffer.of());
   expect(openCompactToken(String(server_jwt)).claims.identity).toBe(identity);
 
-  const onlooker = new Onlooker(stack);
+  const onlooker = new DiscoveryObserver(stack);
   await launchNode(stack, { identity, port, discovery });
   await onlooker.untilConflict(identity, agent.address, `127.0.0.1:${port}`);
   expect(linesOf(stack.logFile('discovery'))).toContainEqual(

@@ -8,24 +8,24 @@ import { freePorts } from '../../../cli/launch/ports.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
 import { untilConfirmed } from '../../support/e2e/confirmed.js';
+import { linesOf } from '../../support/e2e/json-log.js';
 import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
 import { filesOfNodes } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
-import { linesOf } from '../../support/e2e/strangers/log.js';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
+import { RefusedCall } from '../../support/e2e/raw-grpc.js';
 import {
+  DiscoveryObserver,
   deliver,
   fleetToken,
   newSigner,
-  Onlooker,
+  type Reporter,
   registryAt,
   reportBytes,
   reportTypes,
   type SeenNode,
-  say,
-  sealed,
-  type Voice,
-} from '../../support/e2e/strangers/reports.js';
-import { RefusedCall } from '../../support/e2e/strangers/wire.js';
+  signEnvelope,
+  submitReport,
+} from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { agentPaths, passOn, StrangersServer } from './servers.js';
 import { ReportTap } from './tap.js';
@@ -52,7 +52,7 @@ test('an impostor with a token of the fleet moves, supersedes and removes no nod
   await stack.start('discovery');
   const tap = await ReportTap.start(stack, port);
   await stack.start('mock-node');
-  const onlooker = new Onlooker(stack);
+  const onlooker = new DiscoveryObserver(stack);
   await expect.poll(async () => (await onlooker.nodes()).size, { timeout: 30_000 }).toBe(names.length);
   const nodes = await onlooker.nodes();
   const impostor = await Impostor.start(stack, nodes);
@@ -83,7 +83,7 @@ test('an impostor with a token of the fleet moves, supersedes and removes no nod
   expect(impostor.connections).toBe(0);
   expect(onlooker.events.filter(({ node }) => node.address.startsWith(elsewhere))).toEqual([]);
   const states = await nodesOnDisk(stack);
-  expect(notWhole(states)).toEqual([]);
+  expect(stateProblems(states)).toEqual([]);
   expect([...states.values()].map(({ configurations }) => configurations)).toEqual([1, 1, 1]);
   for (const node of filesOfNodes(stack)) {
     const { claims } = openCompactToken(node.read('server.jwt'));
@@ -116,12 +116,12 @@ function placesOf(nodes: ReadonlyMap<string, SeenNode>): string[][] {
 class Impostor {
   readonly #nodes: ReadonlyMap<string, SeenNode>;
   readonly #agent: StrangersServer;
-  readonly #voice: Omit<Voice, 'identity'>;
+  readonly #voice: Omit<Reporter, 'identity'>;
 
   private constructor(
     nodes: ReadonlyMap<string, SeenNode>,
     agent: StrangersServer,
-    voice: Omit<Voice, 'identity'>,
+    voice: Omit<Reporter, 'identity'>,
   ) {
     this.#nodes = nodes;
     this.#agent = agent;
@@ -148,13 +148,13 @@ class Impostor {
   }
 
   async speaksAsAnotherBoot(identity: string): Promise<void> {
-    for (const type of reportTypes) await say({ ...this.#voice, identity }, type);
+    for (const type of reportTypes) await submitReport({ ...this.#voice, identity }, type);
   }
 
   async speaksAsItsBoot(identity: string): Promise<void> {
     const voice = { ...this.#voice, identity, bootId: this.#node(identity).boot_id };
     for (const type of reportTypes) {
-      await expect(say(voice, type)).rejects.toMatchObject({ reason: 'CERTIFICATE_MISMATCH' });
+      await expect(submitReport(voice, type)).rejects.toMatchObject({ reason: 'CERTIFICATE_MISMATCH' });
     }
   }
 
@@ -166,7 +166,7 @@ class Impostor {
     await deliver(voice, second);
     await expect(deliver(voice, first)).rejects.toMatchObject({ reason: 'SEQUENCE_STALE' });
     const forged = reportBytes(voice, 'ALIVE');
-    const own = sealed(forged, voice.signer);
+    const own = signEnvelope(forged, voice.signer);
     const refused = [
       { ...own, certificate: first.certificate },
       { ...first, report: forged },
@@ -199,7 +199,7 @@ class Impostor {
     try {
       for await (const _ of every(50, undefined, { signal })) {
         const said = words.map(({ identity, type, which }) =>
-          say({ ...this.#voice, identity, bootId: boots(identity)[which] ?? '' }, type),
+          submitReport({ ...this.#voice, identity, bootId: boots(identity)[which] ?? '' }, type),
         );
         for (const word of await Promise.allSettled(said)) {
           if (word.status === 'rejected' && !(word.reason instanceof RefusedCall)) throw word.reason;

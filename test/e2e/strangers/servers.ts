@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Server as NetServer, type
 import { Server, ServerCredentials, type ServerUnaryCall, status } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
 import type { TestCertificate } from '../../support/certificates.js';
-import { asItIs, type MetadataEntries, RefusedCall } from '../../support/e2e/strangers/wire.js';
+import { type MetadataEntries, passThrough, RefusedCall } from '../../support/e2e/raw-grpc.js';
 
 /** A call as it came. */
 export interface HeardCall {
@@ -98,10 +98,10 @@ export class StrangersServer {
       path,
       requestStream: false,
       responseStream: false,
-      requestSerialize: asItIs,
-      requestDeserialize: asItIs,
-      responseSerialize: asItIs,
-      responseDeserialize: asItIs,
+      requestSerialize: passThrough,
+      requestDeserialize: passThrough,
+      responseSerialize: passThrough,
+      responseDeserialize: passThrough,
     }));
     const take = (path: string) => {
       return (
@@ -137,7 +137,7 @@ export function methodOf(path: string): string {
 
 function inTurn(error: unknown): object {
   if (!(error instanceof RefusedCall)) return { code: status.INTERNAL, details: String(error) };
-  const { code, details, metadata } = error.asItCame;
+  const { code, details, metadata } = error.original;
   return { code, details, metadata };
 }
 

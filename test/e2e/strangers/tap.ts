@@ -3,8 +3,8 @@
 
 import { expect } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
-import { type Envelope, registryAt, trusted } from '../../support/e2e/strangers/reports.js';
-import { decode } from '../../support/e2e/strangers/wire.js';
+import { decode } from '../../support/e2e/raw-grpc.js';
+import { type Envelope, readCertFile, registryAt } from '../../support/e2e/raw-reports.js';
 import { type HeardCall, StrangersServer } from './servers.js';
 
 const path = '/slipway.discovery.v1.NodeRegistryService/Report';
@@ -19,8 +19,8 @@ export class ReportTap {
     const tap = new ReportTap();
     const registry = registryAt(stack, `127.0.0.1:${stack.ports.nodes}`);
     const certificate = {
-      certificatePem: `${trusted(stack, 'discovery.pem')}${trusted(stack, 'ca.pem')}`,
-      keyPem: String(trusted(stack, 'discovery-key.pem')),
+      certificatePem: `${readCertFile(stack, 'discovery.pem')}${readCertFile(stack, 'ca.pem')}`,
+      keyPem: String(readCertFile(stack, 'discovery-key.pem')),
     };
     await StrangersServer.start({ host: '127.0.0.1', port }, certificate, [path], async (call) => {
       await tap.#keep(call);

@@ -4,7 +4,7 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LogLine, untilLine } from '../../support/e2e/strangers/log.js';
+import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
 import type { FaultName, FaultStep } from '../table.js';
 import { type Form, intervalFor, type ProgramFault } from './forms.js';
 import { Gate } from './gate.js';
@@ -104,7 +104,9 @@ async function runFault(fault: FaultName, scene: Scene, signing: SigningFile): P
       scene.helperDoes('HELPER', 1, 'exit 1');
       signing.remove();
       await scene.startNodes();
-      await untilSaid(scene, 'CREDENTIALS', ({ msg }) => msg.startsWith('waiting for signing credentials'));
+      await untilLoggedBy(scene, 'CREDENTIALS', ({ msg }) =>
+        msg.startsWith('waiting for signing credentials'),
+      );
       signing.mend();
       return;
     case 'lost reply': {
@@ -112,7 +114,7 @@ async function runFault(fault: FaultName, scene: Scene, signing: SigningFile): P
       const nextRun = scene.helperWaits('CREDENTIALS', 2);
       signing.damage();
       await scene.startNodes();
-      await untilSaid(scene, 'CREDENTIALS', isEnd);
+      await untilLoggedBy(scene, 'CREDENTIALS', isEnd);
       signing.mend();
       for (const gate of [nextRun, helper]) {
         await gate.untilHeld();
@@ -137,7 +139,7 @@ async function runFault(fault: FaultName, scene: Scene, signing: SigningFile): P
       await untilSigning(scene, signing);
       signing.mend();
       // The disk answers later than any node may.
-      await untilSaid(scene, 'HELPER', isEnd);
+      await untilLoggedBy(scene, 'HELPER', isEnd);
       signing.answer();
       helper.open();
       return;
@@ -149,11 +151,11 @@ async function runFault(fault: FaultName, scene: Scene, signing: SigningFile): P
 
 /** Resolves when the run of CREDENTIALS waits for the disk. */
 async function untilSigning(scene: Scene, signing: SigningFile): Promise<void> {
-  await untilSaid(scene, 'CREDENTIALS', ({ msg, step }) => msg === 'step completed' && step === 'HELPER');
+  await untilLoggedBy(scene, 'CREDENTIALS', ({ msg, step }) => msg === 'step completed' && step === 'HELPER');
   await signing.untilHeld();
 }
 
-async function untilSaid(scene: Scene, step: FaultStep, fits: (line: LogLine) => boolean): Promise<void> {
+async function untilLoggedBy(scene: Scene, step: FaultStep, fits: (line: LogLine) => boolean): Promise<void> {
   const identity = scene.identity(step);
   const ofNode = (line: LogLine) => line.identity === identity && fits(line);
   await untilLine(scene.stack.logFile('provisioner'), ofNode, patienceMs);

@@ -9,7 +9,7 @@ import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
 import { identityOf } from '../../../services/mock-node/swarm/names.js';
-import { linesOf } from '../../support/e2e/strangers/log.js';
+import { linesOf } from '../../support/e2e/json-log.js';
 import { prepareStack } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import type { FaultStep } from '../table.js';

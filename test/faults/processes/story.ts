@@ -2,7 +2,7 @@
 // that struck.
 
 import type { Stack } from '../../../cli/launch/stack.js';
-import { type LogLine, linesOf } from '../../support/e2e/strangers/log.js';
+import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
 import type { FirstOutcome } from '../table.js';
 
 export interface NodeStory {

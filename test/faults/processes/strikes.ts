@@ -1,6 +1,6 @@
 // What a test does to the processes of a scene while its nodes are held.
 
-import { linesOf } from '../../support/e2e/strangers/log.js';
+import { linesOf } from '../../support/e2e/json-log.js';
 import type { Strike } from './forms.js';
 import { pause, resume } from './operator.js';
 import type { Scene } from './scene.js';

@@ -6,9 +6,9 @@ import { freePorts } from '../../../cli/launch/ports.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import { type NodeOnDisk, readNodeState } from '../../../services/mock-node/state/read-node-state.js';
+import { type LogLine, linesOf, untilLine } from '../../support/e2e/json-log.js';
 import { launchNode } from '../../support/e2e/lone-node.js';
 import { NodeFiles } from '../../support/e2e/node-files.js';
-import { type LogLine, linesOf, untilLine } from '../../support/e2e/strangers/log.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import type { FaultProxy } from '../../support/fault-proxy.js';
 import { startProxy } from './proxy.js';
@@ -67,7 +67,7 @@ async function untilStage({ state }: FarNode, stage: NodeOnDisk['stage']): Promi
 }
 
 /** Resolves with the first line of that kind about the node, after those that are known. */
-function untilSaid({ stack }: FarNode, msg: string, but: readonly LogLine[] = []): Promise<LogLine> {
+function untilLoggedBy({ stack }: FarNode, msg: string, but: readonly LogLine[] = []): Promise<LogLine> {
   const known = new Set(but.map(({ run_id }) => run_id));
   const fits = (line: LogLine) =>
     line.identity === identity && line.msg.startsWith(msg) && !known.has(line.run_id);
@@ -77,9 +77,9 @@ function untilSaid({ stack }: FarNode, msg: string, but: readonly LogLine[] = []
 /** The line is good again: a later run does what is to be done, and names the one before it. */
 async function expectMended(node: FarNode, cutOff: LogLine, how: string): Promise<void> {
   node.line.set({ kind: 'PASS' });
-  const mended = await untilSaid(node, 'run finished: PROVISIONED', [cutOff]);
+  const mended = await untilLoggedBy(node, 'run finished: PROVISIONED', [cutOff]);
   expect(mended.message).toBe(`run ${cutOff.run_id} had ${how} it and could not restart it`);
-  const confirmed = await untilSaid(node, 'node came up with its configuration');
+  const confirmed = await untilLoggedBy(node, 'node came up with its configuration');
   expect(confirmed.run_id).toBe(mended.run_id);
   const state = await node.state();
   expect(state).toMatchObject({ confirmed: true, runId: mended.run_id, problems: [] });
@@ -94,7 +94,7 @@ test('cut off before Configure is answered: the run fails and says how it left t
   const node = await startFarNode({ toNode: 0, fromNode: 300 });
   await untilStage(node, 'CONFIGURED');
   node.line.set({ kind: 'RESET' });
-  const cutOff = await untilSaid(node, 'run finished: FAILED');
+  const cutOff = await untilLoggedBy(node, 'run finished: FAILED');
   expect(cutOff).toMatchObject({ reason: 'RPC_FAILED' });
   expect(cutOff.message).toMatch(/^perhaps configured, and not restarted: /);
   const { status, runId } = await node.state();
@@ -106,12 +106,12 @@ test('cut off after Configure is answered: where Restart has gone nobody can say
   const node = await startFarNode({ toNode: 300, fromNode: 0 });
   await untilStage(node, 'CONFIGURED');
   node.line.set({ kind: 'BLACK_HOLE' });
-  const cutOff = await untilSaid(node, 'run finished');
+  const cutOff = await untilLoggedBy(node, 'run finished');
   expect(cutOff).toMatchObject({
     outcome: 'PROVISIONED',
     message: expect.stringContaining('the restart is not settled'),
   });
-  const missed = await untilSaid(node, 'node did not say that it came up with its configuration');
+  const missed = await untilLoggedBy(node, 'node did not say that it came up with its configuration');
   expect(missed.run_id).toBe(cutOff.run_id);
   expect((await node.state()).status).toBe('COMMITTED');
   await expectMended(node, cutOff, 'configured');

@@ -8,7 +8,7 @@ import { until } from '../../../cli/launch/until.js';
 import { startAnotherSwarm } from '../../support/e2e/another-swarm.js';
 import { untilCommitted, untilConfirmed } from '../../support/e2e/confirmed.js';
 import { LogLines } from '../../support/e2e/log-lines.js';
-import { mixedStamps, nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { mixedStamps, nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import type { FaultProxy, ProxyMode } from '../../support/fault-proxy.js';
 import { startProxy } from './proxy.js';
@@ -103,7 +103,7 @@ for (const { what, mode, whileMs, noticedWithinMs } of [
     await untilConfirmed(stack, 2 * nodes, 60_000);
     for (const swarm of swarms) {
       const states = await nodesOnDisk(swarm);
-      expect(notWhole(states)).toEqual([]);
+      expect(stateProblems(states)).toEqual([]);
       expect([...states].filter(([, { configurations }]) => configurations !== 1)).toEqual([]);
       expect(await mixedStamps(swarm, states)).toEqual([]);
     }

@@ -11,9 +11,9 @@ import { startAnotherProvisioner } from '../../support/e2e/another-provisioner.j
 import { openCompactToken } from '../../support/e2e/compact-tokens.js';
 import { untilCommitted, untilConfigured } from '../../support/e2e/confirmed.js';
 import { needsOpenssl } from '../../support/e2e/credentials/openssl.js';
-import { withoutCredentials } from '../../support/e2e/credentials-on-disk.js';
+import { credentialProblems } from '../../support/e2e/credentials-on-disk.js';
 import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
-import { mixedStamps, nodesOnDisk, notWhole } from '../../support/e2e/nodes-on-disk.js';
+import { mixedStamps, nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { DiskWatch } from './disk-watch.js';
@@ -64,7 +64,7 @@ class TwoProvisioners {
     expect(watched.configured).toBeGreaterThan(0);
     const states = await nodesOnDisk(stack);
     expect(states.size).toBe(nodes);
-    expect(notWhole(states)).toEqual([]);
+    expect(stateProblems(states)).toEqual([]);
     expect(await mixedStamps(stack, states)).toEqual([]);
     expect(mostOfOneNode).toBeLessThanOrEqual(mostRunsOfANode);
   }
@@ -115,7 +115,7 @@ for (const { what, second, killed } of [
       await stack.start('provisioner');
     }
     await two.expectWhole(nodes, what);
-    expect(withoutCredentials(stack)).toEqual([]);
+    expect(credentialProblems(stack)).toEqual([]);
     expect(withForeignParts(stack)).toEqual([]);
   });
 }

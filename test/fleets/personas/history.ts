@@ -2,7 +2,7 @@
 // matter.
 
 import type { Stack } from '../../../cli/launch/stack.js';
-import { type LogLine, linesOf } from '../../support/e2e/strangers/log.js';
+import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
 
 /** A run that has ended; times are Unix milliseconds. */
 export interface FinishedRun {

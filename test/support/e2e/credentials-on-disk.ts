@@ -39,7 +39,7 @@ export function credentialsOf(stack: Stack): NodeCredentials[] {
 }
 
 /** @returns what is wrong with nodes that should all have key and token, each its own; empty where nothing is */
-export function withoutCredentials(stack: Stack): string[] {
+export function credentialProblems(stack: Stack): string[] {
   const credentials = credentialsOf(stack);
   const shared = (value: 'seed' | 'jti') =>
     new Set(credentials.map((each) => each[value])).size < credentials.length

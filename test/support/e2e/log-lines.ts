@@ -19,7 +19,7 @@ export class LogLines {
   }
 
   /** Resolves once it has said the text. */
-  async said(text: string): Promise<void> {
+  async untilLogged(text: string): Promise<void> {
     await until(() => this.count(text) > 0, { what: `${this.#file} says: ${text}`, timeoutMs: patienceMs });
   }
 
@@ -28,7 +28,7 @@ export class LogLines {
    *
    * @returns a promise that resolves once it was said again
    */
-  async untilSaid(text: string, act: () => unknown): Promise<void> {
+  async untilLoggedBy(text: string, act: () => unknown): Promise<void> {
     const before = this.count(text);
     await act();
     await until(() => this.count(text) > before, {

@@ -14,7 +14,7 @@ export async function nodesOnDisk(stack: Pick<Stack, 'nodesDirectory'>): Promise
 }
 
 /** @returns what is wrong with nodes that should all be up with one whole configuration; empty where nothing is */
-export function notWhole(nodes: ReadonlyMap<string, NodeOnDisk>): string[] {
+export function stateProblems(nodes: ReadonlyMap<string, NodeOnDisk>): string[] {
   return [...nodes].flatMap(([name, node]) => [
     ...(node.confirmed ? [] : [`${name} is not confirmed: ${node.status}, ${node.stage}`]),
     ...node.problems.map((problem) => `${name}: ${problem}`),

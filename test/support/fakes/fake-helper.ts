@@ -8,7 +8,7 @@ import type {
 } from '../../../services/provisioner/model/helper.js';
 
 export class FakeHelper implements Helper {
-  readonly asked: HelperInput[] = [];
+  readonly inputs: HelperInput[] = [];
   /** What it answers; or how it fails, or waits. */
   answer: (signal: AbortSignal, options: AskOptions) => Promise<HelperReply> = async (_signal, options) => {
     options.onStart?.();
@@ -16,7 +16,7 @@ export class FakeHelper implements Helper {
   };
 
   ask(input: HelperInput, signal: AbortSignal, options: AskOptions = {}): Promise<HelperReply> {
-    this.asked.push(input);
+    this.inputs.push(input);
     return this.answer(signal, options);
   }
 

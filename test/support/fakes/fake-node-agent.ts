@@ -98,7 +98,7 @@ export class FakeNode {
   /** Releases that it changed to, in order. */
   readonly upgrades: Release[] = [];
   /** Upgrades take long: those that were begun are still going on. */
-  upgradeGoesOn = false;
+  upgradeInProgress = false;
   readonly calls: RecordedCall[] = [];
   /** Called before each call is looked at. */
   onCall: ((call: RecordedCall) => void) | undefined;
@@ -231,7 +231,7 @@ export class FakeNode {
 
   #hang({ timeoutMs, signal }: CallLimits): Promise<never> {
     return new Promise((_, reject) => {
-      const timer = this.#clock.setTimer(timeoutMs, () => reject(new NodeCallError(tooLate)));
+      const timer = this.#clock.setTimer(timeoutMs, () => reject(new NodeCallError(timedOut)));
       signal.addEventListener('abort', () => {
         timer.cancel();
         reject(signal.reason);
@@ -288,7 +288,7 @@ export class FakeNode {
       this.inventory = { ...this.inventory, version: release.version };
       this.#pending = { rpc: 'updateRelease', runId };
     }
-    this.#record(runId).stage = this.upgradeGoesOn ? 'UPGRADING' : 'UPGRADED';
+    this.#record(runId).stage = this.upgradeInProgress ? 'UPGRADING' : 'UPGRADED';
   }
 
   #restart({ runId }: Caller): void {
@@ -323,7 +323,7 @@ export const refused: CallFailure = {
 export const dropped: CallFailure = status('UNAVAILABLE', { message: 'Connection dropped' });
 
 /** Nobody answered in time. */
-export const tooLate: CallFailure = status('DEADLINE_EXCEEDED', { message: 'Deadline exceeded' });
+export const timedOut: CallFailure = status('DEADLINE_EXCEEDED', { message: 'Deadline exceeded' });
 
 /** A status as a node, or somebody on the way, answers it. */
 export function status(

@@ -19,7 +19,7 @@ export class FakeProber implements Prober {
   #holding = false;
   #waiting = 0;
   /** The most probes that were under way at once. */
-  mostAtOnce = 0;
+  maxConcurrent = 0;
 
   /** Who answers at an address from now on; nobody where undefined. */
   place(address: string, agent: FakeAgent | undefined): void {
@@ -44,7 +44,7 @@ export class FakeProber implements Prober {
     signal: AbortSignal,
   ): Promise<ProbeResult> {
     this.probed.push(address);
-    this.mostAtOnce = Math.max(this.mostAtOnce, ++this.#waiting);
+    this.maxConcurrent = Math.max(this.maxConcurrent, ++this.#waiting);
     if (this.#holding) await new Promise<void>((resolve) => this.#held.push(resolve));
     this.#waiting--;
     signal.throwIfAborted();

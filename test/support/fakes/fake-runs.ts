@@ -20,7 +20,7 @@ export class FakeRun implements RunInProgress {
   readonly finished: Promise<RunResult>;
   readonly interruptions: Interruption[] = [];
   settled = false;
-  hurriedMs: number | undefined;
+  graceMs: number | undefined;
   bootId: BootId | undefined;
   ended = false;
   #end: (result: RunResult) => void = () => {};
@@ -41,7 +41,7 @@ export class FakeRun implements RunInProgress {
   }
 
   shortenDeadlines(graceMs: number): void {
-    this.hurriedMs = graceMs;
+    this.graceMs = graceMs;
   }
 
   /** Ends the run. Its effects are there once promises have settled. */

@@ -29,7 +29,7 @@ export interface Run {
   readonly fence: bigint;
 }
 
-export class AgentBench {
+export class AgentHarness {
   readonly identity = parseIdentity('web-1') as Identity;
   readonly directory = '/nodes/web-1';
   readonly clock = new FakeClock();

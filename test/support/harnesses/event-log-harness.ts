@@ -17,9 +17,9 @@ import { event } from '../provisioning-events.js';
 class Disk implements LogStore {
   isFull = false;
   /** Records that are written or removed at once, at most. */
-  room = Number.POSITIVE_INFINITY;
+  maxRecordsPerWrite = Number.POSITIVE_INFINITY;
   /** Whether nothing can be read until something is written, as where the file could not be opened again. */
-  isShut = false;
+  isClosed = false;
   /** Told when a write is prepared. */
   preparing: () => void = () => {};
   /** Told of each write. */
@@ -44,7 +44,7 @@ class Disk implements LogStore {
   }
 
   read(from: number, max: number) {
-    if (this.isShut) throw new StoreError('not open');
+    if (this.isClosed) throw new StoreError('not open');
     return this.#store.read(from, max);
   }
 
@@ -75,9 +75,13 @@ class Disk implements LogStore {
   async write(change: Change) {
     this.writing(change);
     await this.#held;
-    if (this.isFull || change.added.length > this.room || change.removed.length > this.room)
+    if (
+      this.isFull ||
+      change.added.length > this.maxRecordsPerWrite ||
+      change.removed.length > this.maxRecordsPerWrite
+    )
       throw new StoreError('no space is left');
-    this.isShut = false;
+    this.isClosed = false;
     await this.#store.write(change);
   }
 

@@ -13,11 +13,11 @@ import { RecordingSink } from '../fakes/recording-sink.js';
 
 export const intervalMs = 60_000;
 
-export class FleetBench {
+export class FleetHarness {
   readonly clock = new FakeClock();
   readonly runs = new FakeRuns();
   readonly sink = new RecordingSink();
-  readonly freshness = new StalenessPolicy(this.clock, intervalMs);
+  readonly staleness = new StalenessPolicy(this.clock, intervalMs);
   /** Incumbents that answer when they are asked. */
   readonly stillThere: SightedNode[] = [];
   readonly breaker: Breaker;
@@ -26,7 +26,7 @@ export class FleetBench {
   /** @param breakerLimit failures of the helper in a row that stop all runs */
   constructor(over: Partial<FleetOptions> = {}, breakerLimit = 20) {
     const { clock, sink } = this;
-    this.freshness.synced('discovery-1:7412', intervalMs);
+    this.staleness.synced('discovery-1:7412', intervalMs);
     // In the middle: no jitter.
     const random = () => 0.5;
     this.breaker = new Breaker({ limit: breakerLimit, clock, random, sink });
@@ -37,7 +37,7 @@ export class FleetBench {
       backoffMaxMs: 1_800_000,
       clock,
       random,
-      staleness: this.freshness,
+      staleness: this.staleness,
       breaker: this.breaker,
       startRun: this.runs.start,
       isStillThere: (incumbent) => Promise.resolve(this.stillThere.includes(incumbent)),

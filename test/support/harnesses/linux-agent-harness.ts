@@ -18,7 +18,7 @@ import { agentConfiguration } from '../agent-configurations.js';
 import { snapshot } from '../directory-snapshot.js';
 import { temporaryDirectory } from '../temporary-directory.js';
 
-export class LinuxAgentBench {
+export class LinuxAgentHarness {
   readonly root = temporaryDirectory();
   /** Stands for the machine's /etc. It contains config_dir and the one allowed path. */
   readonly etc = join(this.root, 'etc');

@@ -15,7 +15,7 @@ import { CrashingFiles } from '../fakes/crashing-files.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { FakeRegistry } from '../fakes/fake-registry.js';
 
-export class NodeBench {
+export class NodeHarness {
   readonly identity = parseIdentity('web-1') as Identity;
   readonly directory = '/nodes/web-1';
   readonly clock = new FakeClock();

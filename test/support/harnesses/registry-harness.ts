@@ -1,4 +1,4 @@
-// A registry of nodes on a bench: a clock that a test moves, agents that a test places, events that it reads.
+// A registry of nodes on a harness: a clock that a test moves, agents that a test places, events that it reads.
 
 import type { Announcement, Outcome } from '../../../services/discovery/model/announcement.js';
 import type { NodeEvent } from '../../../services/discovery/model/node-event.js';
@@ -16,14 +16,14 @@ import {
 import { FakeClock, settle } from '../fakes/fake-clock.js';
 import { FakeProber } from '../fakes/fake-prober.js';
 
-export interface BenchOptions {
+export interface RegistryHarnessOptions {
   readonly maxNodes?: number;
   readonly maxNodesPerSource?: number;
   readonly provisionedRetentionMs?: number;
   readonly slots?: number;
-  /** Told of events instead of the bench. */
-  readonly tell?: (event: NodeEvent) => void;
-  readonly passed?: ConflictResolverOptions['onTakeover'];
+  /** Told of events instead of the harness. */
+  readonly emit?: (event: NodeEvent) => void;
+  readonly onTakeover?: ConflictResolverOptions['onTakeover'];
 }
 
 /** One boot of one machine, which reports. */
@@ -38,14 +38,14 @@ export interface Boot {
 
 export const leaseMs = 30_000;
 
-export class RegistryBench {
+export class RegistryHarness {
   readonly clock = new FakeClock();
   readonly prober = new FakeProber();
   readonly events: NodeEvent[] = [];
   readonly registry: Registry;
   readonly stop = new AbortController();
 
-  constructor(options: BenchOptions = {}) {
+  constructor(options: RegistryHarnessOptions = {}) {
     this.registry = new Registry({
       clock: this.clock,
       maxNodes: options.maxNodes ?? 10_000,
@@ -56,20 +56,20 @@ export class RegistryBench {
       limiter: new Semaphore(4),
       conflictIntervalMs: 60_000,
       signal: this.stop.signal,
-      emit: options.tell ?? ((event) => this.events.push(event)),
-      ...(options.passed && { onTakeover: options.passed }),
+      emit: options.emit ?? ((event) => this.events.push(event)),
+      ...(options.onTakeover && { onTakeover: options.onTakeover }),
     });
   }
 
   /** A boot whose agent answers probes at its address. */
   boot(name: string, address?: string, certificateSha256?: string): Boot {
-    const boot = this.deafBoot(name, address, certificateSha256);
+    const boot = this.unreachableBoot(name, address, certificateSha256);
     this.prober.place(boot.address, boot);
     return boot;
   }
 
   /** A boot whose agent does not answer probes. */
-  deafBoot(name: string, address = '10.0.0.1:7430', certificateSha256 = ''): Boot {
+  unreachableBoot(name: string, address = '10.0.0.1:7430', certificateSha256 = ''): Boot {
     const identity = parseIdentity(name);
     if (identity === undefined) throw new Error(`${name} is no identity`);
     return { identity, bootId: newBootId(), certificateSha256, address, sequence: 0n };
@@ -82,14 +82,14 @@ export class RegistryBench {
   }
 
   /** What happened since this was last asked: types, and addresses. */
-  told(): string[] {
+  takeEvents(): string[] {
     return this.events
       .splice(0)
       .map(({ type, node }) => `${type} ${node.identity} at ${node.address.split(':')[0]}`);
   }
 
   /** Lets time pass, second by second, as the service's ticker does. */
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 1000) {
       await this.clock.advance(Math.min(1000, ms - passed));
       this.registry.tick();

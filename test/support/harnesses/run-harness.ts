@@ -20,7 +20,7 @@ import { FakeHelper } from '../fakes/fake-helper.js';
 import { FakeNode, type FakeRpc } from '../fakes/fake-node-agent.js';
 import { RecordingSink } from '../fakes/recording-sink.js';
 
-const benchSettings = {
+const defaultSettings = {
   identifyTimeoutMs: 2_000,
   rpcTimeoutMs: 10_000,
   runTimeoutMs: 600_000,
@@ -31,7 +31,7 @@ const benchSettings = {
 
 const intervalMs = 60_000;
 
-export interface RunBenchOptions {
+export interface RunHarnessOptions {
   readonly tokens?: readonly string[];
   readonly runTimeoutMs?: number;
   /** Failures of the helper in a row that stop all runs. Default 20. */
@@ -41,7 +41,7 @@ export interface RunBenchOptions {
   readonly enrolment?: Partial<Enrolment>;
 }
 
-export class RunBench {
+export class RunHarness {
   readonly clock = new FakeClock();
   readonly node = new FakeNode(this.clock);
   readonly helper = new FakeHelper();
@@ -59,7 +59,7 @@ export class RunBench {
   readonly startRun: StartRun;
   #working = 0;
 
-  constructor(options: RunBenchOptions = {}) {
+  constructor(options: RunHarnessOptions = {}) {
     const { clock, sink } = this;
     // In the middle: no jitter.
     const random = () => 0.5;
@@ -82,10 +82,10 @@ export class RunBench {
       confirmations: this.confirmations,
       tokens: () => (options.tokens ?? ['s3cret']).map((token) => new Secret(token)),
       settings: {
-        ...benchSettings,
-        runTimeoutMs: options.runTimeoutMs ?? benchSettings.runTimeoutMs,
-        features: { ...benchSettings.features, ...options.features },
-        upgrades: { ...benchSettings.upgrades, ...options.upgrades },
+        ...defaultSettings,
+        runTimeoutMs: options.runTimeoutMs ?? defaultSettings.runTimeoutMs,
+        features: { ...defaultSettings.features, ...options.features },
+        upgrades: { ...defaultSettings.upgrades, ...options.upgrades },
       },
       enrolment: {
         denyList: parseDenyList(defaultDenyPatterns),
@@ -168,7 +168,7 @@ export class RunBench {
   }
 
   /** Steps that were completed, and failed attempts as `STEP code reason`. */
-  get story(): string[] {
+  get steps(): string[] {
     return this.sink.events.flatMap((event) => {
       if (event.type === 'STEP_COMPLETED') return [event.step];
       if (event.type !== 'STEP_FAILED') return [];
@@ -178,9 +178,9 @@ export class RunBench {
 }
 
 /** A node at 1.0.0 whose helper wants 2.0.0. */
-export function upgradeBench(options: RunBenchOptions = {}, upgrade = '2.0.0'): RunBench {
-  const bench = new RunBench({ ...options, features: { upgrades: true, ...options.features } });
-  bench.node.inventory = { ...bench.node.inventory, upgradable: true };
-  bench.helper.replies({ upgrade });
-  return bench;
+export function upgradeHarness(options: RunHarnessOptions = {}, upgrade = '2.0.0'): RunHarness {
+  const harness = new RunHarness({ ...options, features: { upgrades: true, ...options.features } });
+  harness.node.inventory = { ...harness.node.inventory, upgradable: true };
+  harness.helper.replies({ upgrade });
+  return harness;
 }

@@ -104,4 +104,4 @@ export function waits({ standing, runs = [], past, subject, under }: Case): Wait
 }
 
 export const causes = (all: readonly Wait[]) => all.map(({ cause }) => cause);
-export const said = (all: readonly Wait[]) => all.map(({ message }) => message).join(' | ');
+export const messages = (all: readonly Wait[]) => all.map(({ message }) => message).join(' | ');

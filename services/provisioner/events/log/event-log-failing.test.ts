@@ -83,7 +83,7 @@ describe('an event log that cannot be written', () => {
     publish(3);
     await committed(3);
     disk.isFull = true;
-    disk.isShut = true;
+    disk.isClosed = true;
     publish(1);
     await clock.advance(240_000);
     expect(events.status).toMatchObject({ last: 3, failing: true });
@@ -137,7 +137,7 @@ describe('an event log that cannot be written', () => {
     });
     publish(1_500);
     await committed(1_500);
-    disk.room = 40;
+    disk.maxRecordsPerWrite = 40;
     publish(2_000);
     await committed(3_500);
     await untilCommitted(events, () => events.first === 3_401);

@@ -3,7 +3,7 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EventReader, sequenceOf, Watching } from '../../../../test/support/event-reader.js';
+import { EventReader, sequenceOf, WatchHarness } from '../../../../test/support/event-reader.js';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog } from '../../../../test/support/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
@@ -85,7 +85,7 @@ test.each([
   await fc.assert(
     fc.asyncProperty(fc.array(move, { maxLength: maxMoves }), async (moves) => {
       const log = new FakeEventLog();
-      const watching = new Watching(log);
+      const watching = new WatchHarness(log);
       watching.clock.settled = settled;
       const ledger = new Ledger();
       const wanted: number[] = [];
@@ -122,7 +122,7 @@ test.each([
             reader.stall();
             break;
           case 'GO_ON':
-            reader.goOn();
+            reader.resume();
             break;
           case 'RECONNECT':
             reconnect();
@@ -131,7 +131,7 @@ test.each([
             await settled();
         }
       }
-      reader.goOn();
+      reader.resume();
       await watching.clock.advance(10_000);
       collect();
       reader.stop();

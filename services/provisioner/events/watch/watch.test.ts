@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { EventReader, Watching } from '../../../../test/support/event-reader.js';
+import { EventReader, WatchHarness } from '../../../../test/support/event-reader.js';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
 import { everyEvent } from './filter.js';
@@ -18,7 +18,7 @@ afterEach(() => {
 function setUp(events = 0) {
   const log = new FakeEventLog();
   log.append(plain(events));
-  const watching = new Watching(log);
+  const watching = new WatchHarness(log);
   const read = (...args: [Start, ConstructorParameters<typeof EventReader>[2]?]) => {
     const reader = new EventReader(watching, ...args);
     readers.push(reader);
@@ -42,17 +42,17 @@ describe('the start of a watch', () => {
     log.removeUpTo(2);
     const reader = read(earliest);
     await settled();
-    expect(reader.heard()).toEqual(['=2', '3 4 5']);
+    expect(reader.takeReceived()).toEqual(['=2', '3 4 5']);
   });
 
   it('can be the next new event', async () => {
     const { read, log } = setUp(5);
     const reader = read(now);
     await settled();
-    expect(reader.heard()).toEqual(['=5']);
+    expect(reader.takeReceived()).toEqual(['=5']);
     log.append(plain(2));
     await settled();
-    expect(reader.heard()).toEqual(['6 7']);
+    expect(reader.takeReceived()).toEqual(['6 7']);
   });
 
   it('can be in an empty log', async () => {
@@ -61,14 +61,14 @@ describe('the start of a watch', () => {
     await settled();
     log.append(plain(1));
     await settled();
-    for (const reader of [one, other]) expect(reader.heard()).toEqual(['=0', '1']);
+    for (const reader of [one, other]) expect(reader.takeReceived()).toEqual(['=0', '1']);
   });
 
   it('can be after a given event', async () => {
     const { read, since } = setUp(5);
     const reader = read(since(3));
     await settled();
-    expect(reader.heard()).toEqual(['=3', '4 5']);
+    expect(reader.takeReceived()).toEqual(['=3', '4 5']);
   });
 
   it('is a gap if the following events were removed', async () => {
@@ -76,7 +76,7 @@ describe('the start of a watch', () => {
     log.removeUpTo(6);
     const reader = read(since(3));
     await settled();
-    expect(reader.heard()).toEqual(['=3', 'RETENTION 4-6', '7 8 9']);
+    expect(reader.takeReceived()).toEqual(['=3', 'RETENTION 4-6', '7 8 9']);
     expect(reader.position).toEqual({ logId: log.logId, sequence: 9 });
   });
 
@@ -86,9 +86,9 @@ describe('the start of a watch', () => {
     const reader = read(since(30, 'another'), { stalled: true });
     await settled();
     expect(reader.position).toEqual({ logId: 'another', sequence: 30 });
-    reader.goOn();
+    reader.resume();
     await settled();
-    expect(reader.heard()).toEqual(['=30', 'LOG_REPLACED 31-0', '=0', 'RETENTION 1-6', '7 8 9']);
+    expect(reader.takeReceived()).toEqual(['=30', 'LOG_REPLACED 31-0', '=0', 'RETENTION 1-6', '7 8 9']);
   });
 
   it('is rejected if it is beyond the end of the log', () => {
@@ -105,7 +105,7 @@ describe('a watch', () => {
     log.append(plain(2));
     const reader = read(earliest);
     await settled();
-    expect(reader.heard()).toEqual(['=0', '1 2', 'WRITE_FAILED 3-12', '13 14']);
+    expect(reader.takeReceived()).toEqual(['=0', '1 2', 'WRITE_FAILED 3-12', '13 14']);
   });
 
   it('receives the rest of a gap if it resumes inside it', async () => {
@@ -113,7 +113,7 @@ describe('a watch', () => {
     log.lose(10);
     const reader = read(since(7));
     await settled();
-    expect(reader.heard()).toEqual(['=7', 'WRITE_FAILED 8-12']);
+    expect(reader.takeReceived()).toEqual(['=7', 'WRITE_FAILED 8-12']);
   });
 
   it('receives batches of at most 256 events, limited in bytes', async () => {
@@ -158,7 +158,7 @@ describe('a watch', () => {
     log.append([{ identity: 'b' }, { identity: 'a' }]);
     const reader = read(earliest, { filter: { ...everyEvent, identity: 'a' } });
     await settled();
-    expect(reader.heard()).toEqual(['=0', '1 3', 'WRITE_FAILED 4-4', '6']);
+    expect(reader.takeReceived()).toEqual(['=0', '1 3', 'WRITE_FAILED 4-4', '6']);
   });
 
   it('receives a gap and continues if retention overtakes it', async () => {
@@ -168,10 +168,13 @@ describe('a watch', () => {
     log.append(plain(1000));
     log.removeUpTo(900);
     await settled();
-    expect(reader.heard()).toEqual(['=0']);
-    reader.goOn();
+    expect(reader.takeReceived()).toEqual(['=0']);
+    reader.resume();
     await settled();
-    expect(reader.heard().slice(0, 2)).toEqual(['RETENTION 1-900', expect.stringMatching(/^901 .* 1010$/)]);
+    expect(reader.takeReceived().slice(0, 2)).toEqual([
+      'RETENTION 1-900',
+      expect.stringMatching(/^901 .* 1010$/),
+    ]);
   });
 
   it('does not read the log while its subscriber is stalled', async () => {
@@ -209,16 +212,16 @@ describe('a bookmark', () => {
     const { read, log, clock } = setUp(3);
     const reader = read(now);
     await settled();
-    reader.heard();
+    reader.takeReceived();
     for (let times = 0; times < 3; times++) {
       await clock.advance(10_000);
       await settled();
-      expect(reader.heard()).toEqual(['=3']);
+      expect(reader.takeReceived()).toEqual(['=3']);
     }
     log.append(plain(2));
     await clock.advance(10_000);
     await settled();
-    expect(reader.heard()).toEqual(['4 5', '=5']);
+    expect(reader.takeReceived()).toEqual(['4 5', '=5']);
   });
 
   it('is sent on time after the subscriber stalled on the previous one', async () => {
@@ -228,12 +231,12 @@ describe('a bookmark', () => {
     reader.stall();
     await clock.advance(9_000);
     await clock.advance(10_000);
-    reader.goOn();
+    reader.resume();
     await settled();
-    reader.heard();
+    reader.takeReceived();
     await clock.advance(10_000);
     await settled();
-    expect(reader.heard()).toEqual(['=3']);
+    expect(reader.takeReceived()).toEqual(['=3']);
   });
 
   it('advances past events that the filter excluded', async () => {
@@ -241,10 +244,10 @@ describe('a bookmark', () => {
     const reader = read(now, { filter: { ...everyEvent, identity: 'a' } });
     log.append([{ identity: 'a' }, { identity: 'b' }, { identity: 'b' }]);
     await settled();
-    expect(reader.heard()).toEqual(['=0', '1']);
+    expect(reader.takeReceived()).toEqual(['=0', '1']);
     await clock.advance(10_000);
     await settled();
-    expect(reader.heard()).toEqual(['=3']);
+    expect(reader.takeReceived()).toEqual(['=3']);
   });
 
   it('is sent on time while no event matches', async () => {
@@ -254,7 +257,7 @@ describe('a bookmark', () => {
       log.append(plain(10));
       await clock.advance(1000);
     }
-    const heard = reader.heard();
+    const heard = reader.takeReceived();
     expect(heard.length).toBe(3);
     expect(heard.every((word) => word.startsWith('='))).toBe(true);
   });
@@ -270,7 +273,7 @@ describe('watches that keep up', () => {
     await settled();
     const batches = new Set(group.map(({ items }) => items.at(-1)));
     expect(batches.size).toBe(1);
-    expect(filtered.heard()).toEqual(['=3', '4']);
+    expect(filtered.takeReceived()).toEqual(['=3', '4']);
     // One read found nothing yet, before the commit.
     expect(log.reads).toBeLessThan(60);
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { dropped, refused, status, tooLate } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunBench } from '../../../../test/support/harnesses/run-harness.js';
+import { dropped, refused, status, timedOut } from '../../../../test/support/fakes/fake-node-agent.js';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
 import type { CallFailure } from '../../model/node-agent.js';
 
 const fail = (failure: CallFailure) => ({ kind: 'FAIL', failure }) as const;
@@ -11,20 +11,20 @@ describe('a failed call', () => {
   it.each([
     ['UNAVAILABLE', dropped],
     ['a connection that was never made', refused],
-    ['DEADLINE_EXCEEDED', tooLate],
+    ['DEADLINE_EXCEEDED', timedOut],
     ['UNKNOWN', status('UNKNOWN')],
     ['INTERNAL', status('INTERNAL')],
     ['RESOURCE_EXHAUSTED with RetryInfo', status('RESOURCE_EXHAUSTED', { retryAfterMs: 100 })],
     ['ABORTED · LOCKED', locked()],
   ])('is retried after %s', async (_name, failure) => {
-    const bench = new RunBench();
-    bench.node.fault('getInventory', fail(failure));
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.node.count('getInventory')).toBe(2);
-    expect(bench.sink.of('STEP_FAILED')).toMatchObject([
+    const harness = new RunHarness();
+    harness.node.fault('getInventory', fail(failure));
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
+    expect(harness.node.count('getInventory')).toBe(2);
+    expect(harness.sink.of('STEP_FAILED')).toMatchObject([
       { step: 'GET_INVENTORY', attempt: 1, willRetry: true },
     ]);
-    expect(bench.sink.of('STEP_COMPLETED')).toContainEqual(
+    expect(harness.sink.of('STEP_COMPLETED')).toContainEqual(
       expect.objectContaining({ step: 'GET_INVENTORY', tries: 2 }),
     );
   });
@@ -50,32 +50,32 @@ describe('a failed call', () => {
   ] satisfies [string, CallFailure, string][])(
     'ends the run immediately after %s',
     async (_name, failure, reason) => {
-      const bench = new RunBench();
-      bench.node.fault('getInventory', fail(failure));
-      expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason });
-      expect(bench.node.count('getInventory')).toBe(1);
-      expect(bench.sink.of('STEP_FAILED')).toMatchObject([{ attempt: 1, willRetry: false }]);
+      const harness = new RunHarness();
+      harness.node.fault('getInventory', fail(failure));
+      expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason });
+      expect(harness.node.count('getInventory')).toBe(1);
+      expect(harness.sink.of('STEP_FAILED')).toMatchObject([{ attempt: 1, willRetry: false }]);
     },
   );
 
   it('backs off exponentially from 0.5 s, up to 5 s', async () => {
-    const bench = new RunBench();
+    const harness = new RunHarness();
     const at: number[] = [];
-    bench.node.onCall = ({ rpc }) => {
-      if (rpc === 'getInventory') at.push(bench.clock.monotonic());
+    harness.node.onCall = ({ rpc }) => {
+      if (rpc === 'getInventory') at.push(harness.clock.monotonic());
     };
-    bench.node.fault('getInventory', ...Array.from({ length: 5 }, () => fail(dropped)));
-    await bench.run();
+    harness.node.fault('getInventory', ...Array.from({ length: 5 }, () => fail(dropped)));
+    await harness.run();
     expect(at.map((time) => time - (at[0] ?? 0))).toEqual([0, 500, 1_500, 3_500, 7_000]);
   });
 
   it('reports the last error', async () => {
-    const bench = new RunBench();
-    const failures = [dropped, dropped, tooLate, dropped, status('INTERNAL', { message: 'disk full' })];
-    bench.node.fault('getInventory', ...failures.map(fail));
-    const { outcome } = await bench.run();
+    const harness = new RunHarness();
+    const failures = [dropped, dropped, timedOut, dropped, status('INTERNAL', { message: 'disk full' })];
+    harness.node.fault('getInventory', ...failures.map(fail));
+    const { outcome } = await harness.run();
     expect(outcome).toEqual({ kind: 'FAILED', reason: 'RPC_FAILED', message: 'INTERNAL: disk full' });
-    expect(bench.sink.of('STEP_FAILED').map((event) => event.willRetry)).toEqual([
+    expect(harness.sink.of('STEP_FAILED').map((event) => event.willRetry)).toEqual([
       true,
       true,
       true,
@@ -85,12 +85,12 @@ describe('a failed call', () => {
   });
 
   it('gives each attempt rpc_timeout', async () => {
-    const bench = new RunBench();
-    bench.node.fault('getInventory', ...Array.from({ length: 5 }, () => ({ kind: 'HANG' }) as const));
-    const { outcome, durationMs } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.fault('getInventory', ...Array.from({ length: 5 }, () => ({ kind: 'HANG' }) as const));
+    const { outcome, durationMs } = await harness.run();
     expect(outcome).toMatchObject({ reason: 'RPC_FAILED', message: expect.stringContaining('DEADLINE') });
     expect(durationMs).toBe(5 * 10_000 + 7_000);
-    expect(bench.sink.of('STEP_FAILED').map((event) => event.durationMs)).toEqual(
+    expect(harness.sink.of('STEP_FAILED').map((event) => event.durationMs)).toEqual(
       Array.from({ length: 5 }, () => 10_000),
     );
   });
@@ -98,58 +98,58 @@ describe('a failed call', () => {
 
 describe('RetryInfo', () => {
   it('is honoured up to 5 s', async () => {
-    const bench = new RunBench();
-    bench.node.fault('getInventory', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 5_000 })));
-    const { durationMs, outcome } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.fault('getInventory', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 5_000 })));
+    const { durationMs, outcome } = await harness.run();
     expect(outcome.kind).toBe('PROVISIONED');
     expect(durationMs).toBe(5_000);
   });
 
   it('over 5 s defers the run', async () => {
-    const bench = new RunBench();
-    bench.node.fault('getInventory', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 5_001 })));
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 5_001 });
+    const harness = new RunHarness();
+    harness.node.fault('getInventory', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 5_001 })));
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 5_001 });
   });
 
   it('over 5 s defers a run at Configure after checking that nothing was committed', async () => {
-    const bench = new RunBench();
-    bench.node.fault('configure', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 60_000 })));
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 60_000 });
-    expect(bench.node.count('getRunStatus')).toBe(1);
+    const harness = new RunHarness();
+    harness.node.fault('configure', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 60_000 })));
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 60_000 });
+    expect(harness.node.count('getRunStatus')).toBe(1);
   });
 
   it('over 5 s does not defer Restart', async () => {
-    const bench = new RunBench();
-    bench.node.fault('restart', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 60_000 })));
-    const { outcome, durationMs } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.fault('restart', fail(status('RESOURCE_EXHAUSTED', { retryAfterMs: 60_000 })));
+    const { outcome, durationMs } = await harness.run();
     expect(outcome.kind).toBe('PROVISIONED');
-    expect(bench.node.restarts).toBe(1);
+    expect(harness.node.restarts).toBe(1);
     expect(durationMs).toBe(5_000);
   });
 });
 
 describe('a node locked by another site', () => {
   it('fails the run after about 5 s', async () => {
-    const bench = new RunBench();
-    bench.node.fault('getInventory', ...Array.from({ length: 9 }, () => fail(locked())));
-    const { outcome, durationMs, fetched } = await bench.run();
+    const harness = new RunHarness();
+    harness.node.fault('getInventory', ...Array.from({ length: 9 }, () => fail(locked())));
+    const { outcome, durationMs, fetched } = await harness.run();
     expect(outcome).toMatchObject({ kind: 'FAILED', reason: 'RPC_FAILED' });
     expect(durationMs).toBeLessThanOrEqual(7_500);
     expect(fetched).toBeUndefined();
   });
 
   it('defers the run for the time given in RetryInfo', async () => {
-    const bench = new RunBench();
-    bench.node.fault('getInventory', fail(locked(110_000)));
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 110_000 });
+    const harness = new RunHarness();
+    harness.node.fault('getInventory', fail(locked(110_000)));
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'DEFERRED', retryAfterMs: 110_000 });
   });
 });
 
 describe('STOPPING', () => {
   it.each(['getInventory', 'configure', 'restart'] as const)('at %s defers the run', async (rpc) => {
-    const bench = new RunBench();
-    bench.node.fault(rpc, fail(status('FAILED_PRECONDITION', { reason: 'STOPPING' })));
-    expect((await bench.run()).outcome).toMatchObject({
+    const harness = new RunHarness();
+    harness.node.fault(rpc, fail(status('FAILED_PRECONDITION', { reason: 'STOPPING' })));
+    expect((await harness.run()).outcome).toMatchObject({
       kind: 'DEFERRED',
       by: 'NODE',
       retryAfterMs: undefined,
@@ -159,10 +159,10 @@ describe('STOPPING', () => {
 
 describe('secret rotation', () => {
   it("finds the node's secret in the list and keeps using it", async () => {
-    const bench = new RunBench({ tokens: ['new', 'old', 'older'] });
-    bench.node.secret = 'old';
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
-    expect(bench.node.calls.map(({ rpc, caller }) => [rpc, caller?.secret?.reveal()])).toEqual([
+    const harness = new RunHarness({ tokens: ['new', 'old', 'older'] });
+    harness.node.secret = 'old';
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
+    expect(harness.node.calls.map(({ rpc, caller }) => [rpc, caller?.secret?.reveal()])).toEqual([
       ['identify', undefined],
       ['getInventory', 'new'],
       ['getInventory', 'old'],
@@ -172,39 +172,39 @@ describe('secret rotation', () => {
   });
 
   it('fails the run if the node accepts none of the secrets', async () => {
-    const bench = new RunBench({ tokens: ['new', 'old'] });
-    bench.node.secret = 'another';
-    expect((await bench.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'PROOF_INVALID' });
-    expect(bench.node.count('getInventory')).toBe(2);
+    const harness = new RunHarness({ tokens: ['new', 'old'] });
+    harness.node.secret = 'another';
+    expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'PROOF_INVALID' });
+    expect(harness.node.count('getInventory')).toBe(2);
   });
 
   it('also tries each secret when it reconciles a lost reply', async () => {
-    const bench = new RunBench({ tokens: ['new', 'old'] });
-    bench.node.secret = 'old';
-    const inventory = { value: bench.node.inventory, fetchedAt: bench.clock.monotonic() };
-    const fetched = { bootId: bench.node.bootId, certificateSha256: '', inventory };
-    bench.node.fault('configure', fail(dropped));
-    expect((await bench.run({ fetched })).outcome.kind).toBe('PROVISIONED');
+    const harness = new RunHarness({ tokens: ['new', 'old'] });
+    harness.node.secret = 'old';
+    const inventory = { value: harness.node.inventory, fetchedAt: harness.clock.monotonic() };
+    const fetched = { bootId: harness.node.bootId, certificateSha256: '', inventory };
+    harness.node.fault('configure', fail(dropped));
+    expect((await harness.run({ fetched })).outcome.kind).toBe('PROVISIONED');
   });
 
   it('is not needed if the site has no secret', async () => {
-    const bench = new RunBench({ tokens: [] });
-    expect((await bench.run()).outcome.kind).toBe('PROVISIONED');
+    const harness = new RunHarness({ tokens: [] });
+    expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
   });
 });
 
 describe('another boot', () => {
   it.each(['getInventory', 'configure'] as const)('at %s supersedes the run', async (rpc) => {
-    const bench = new RunBench();
-    const { outcome } = await bench.runAnd(rpc, () => bench.node.reboot());
+    const harness = new RunHarness();
+    const { outcome } = await harness.runAnd(rpc, () => harness.node.reboot());
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
-    expect(bench.node.committed).toEqual([]);
+    expect(harness.node.committed).toEqual([]);
   });
 
   it('at Shutdown supersedes the run', async () => {
-    const bench = new RunBench();
-    bench.helper.replies({ shutdown: true, msg: 'retired' });
-    const { outcome } = await bench.runAnd('shutdown', () => bench.node.reboot());
+    const harness = new RunHarness();
+    harness.helper.replies({ shutdown: true, msg: 'retired' });
+    const { outcome } = await harness.runAnd('shutdown', () => harness.node.reboot());
     expect(outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });
   });
 });

@@ -1,15 +1,14 @@
-
 import { describe, expect, it } from 'vitest';
 import {
   breaker,
   type Case,
   causes,
+  messages,
   noDiscovery,
   now,
   pause,
   released,
   run,
-  said,
   until,
   waits,
 } from '../../../../test/support/harnesses/waits-harness.js';
@@ -40,19 +39,19 @@ describe('a held host', () => {
     expect(causes(all)).toEqual(['HOLD', 'CONFIRMATION']);
     expect(all[1]?.until).toBe(until + 1);
     expect(all[1]?.message).toMatch(/answer to Restart was lost/);
-    expect(said(heldAfter('PROVISIONED', { confirmation: 'CONFIRMED' }))).toMatch(/has come up/);
-    expect(said(heldAfter('PROVISIONED', { confirmation: 'MISSED' }))).toMatch(/has not said in time/);
+    expect(messages(heldAfter('PROVISIONED', { confirmation: 'CONFIRMED' }))).toMatch(/has come up/);
+    expect(messages(heldAfter('PROVISIONED', { confirmation: 'MISSED' }))).toMatch(/has not said in time/);
   });
 
   it('reports the outcome of its last run', () => {
-    const stopped = said(heldAfter('SHUT_DOWN', { message: 'scrapped' }));
+    const stopped = messages(heldAfter('SHUT_DOWN', { message: 'scrapped' }));
     expect(stopped).toMatch(/wanted it stopped: scrapped.*What to do: Nothing, unless it is wanted again/);
-    expect(said(heldAfter('SUPERSEDED', { message: 'a higher fence' }))).toMatch(
+    expect(messages(heldAfter('SUPERSEDED', { message: 'a higher fence' }))).toMatch(
       /Another provisioner .*: a higher fence/,
     );
     const failed = heldAfter('UPGRADE_FAILED', { reason: 'UPGRADE_REFUSED', message: 'no repository' });
-    expect(said(failed)).toContain('UPGRADE_REFUSED: no repository');
-    expect(said(failed)).toContain(adviceByReason.UPGRADE_REFUSED);
+    expect(messages(failed)).toContain('UPGRADE_REFUSED: no repository');
+    expect(messages(failed)).toContain(adviceByReason.UPGRADE_REFUSED);
   });
 
   it('also waits for an open breaker, unless it was provisioned', () => {
@@ -85,8 +84,8 @@ describe('a host that is backing off', () => {
         runs: [run({ outcome: 'DEFERRED', reason: '', message: 'rack is not wired', lastStep })],
       });
     expect(causes(deferred('HELPER'))).toEqual(['DEFERRED']);
-    expect(said(deferred('HELPER'))).toMatch(/helper asked to be asked later: rack is not wired/);
-    expect(said(deferred('CONFIGURE'))).toMatch(/node asked to be released: rack is not wired/);
+    expect(messages(deferred('HELPER'))).toMatch(/helper asked to be asked later: rack is not wired/);
+    expect(messages(deferred('CONFIGURE'))).toMatch(/node asked to be released: rack is not wired/);
   });
 
   it('reports a provisioning loop', () => {
@@ -97,7 +96,7 @@ describe('a host that is backing off', () => {
       past: { loop },
     });
     expect(causes(all)).toEqual(['BACKOFF']);
-    expect(said(all)).toMatch(/3 times within 1h .* looping/);
+    expect(messages(all)).toMatch(/3 times within 1h .* looping/);
     expect(causes(waits({ standing: away, past: { loop } }))).toEqual(['BACKOFF']);
   });
 
@@ -142,21 +141,21 @@ describe('a released host', () => {
     };
     for (const [outcome, text] of Object.entries(texts)) {
       const ended = { outcome: outcome as OutcomeKind, reason: '', message: 'from 1 to 2' };
-      expect(said(releasedBy('RUN_FINISHED', ended))).toMatch(text);
+      expect(messages(releasedBy('RUN_FINISHED', ended))).toMatch(text);
     }
   });
 
   it('reports that a full queue may be dropping its sightings', () => {
-    const text = said(releasedBy('RUN_FINISHED', {}, { under: { queueIsFull: true } }));
+    const text = messages(releasedBy('RUN_FINISHED', {}, { under: { queueIsFull: true } }));
     expect(text).toContain('The queue is full (queue_limit 50000), and what is sighted besides is dropped');
     expect(text).toContain('What to do: Raise queue_limit or workers where that is too late');
   });
 
   it('gets no advice about missing sightings if it was shut down', () => {
     const silent = { subject: { lastSightedAt: now - 600_000 } };
-    expect(said(releasedBy('HOLD_OVER', {}, silent))).toContain('See that the node runs');
+    expect(messages(releasedBy('HOLD_OVER', {}, silent))).toContain('See that the node runs');
     const stopped = { outcome: 'SHUT_DOWN', reason: '', message: '' } as const;
-    expect(said(releasedBy('HOLD_OVER', stopped, silent))).not.toContain('See that the node runs');
+    expect(messages(releasedBy('HOLD_OVER', stopped, silent))).not.toContain('See that the node runs');
   });
 
   it('waits for nothing once confirmed', () => {
@@ -172,7 +171,7 @@ describe('a released host', () => {
     expect(all.map((wait) => [wait.cause, wait.until])).toEqual([['CONFIRMATION', until]]);
     const missed = releasedBy('HOLD_OVER', { ...provisioned, confirmation: 'MISSED' });
     expect(causes(missed)).toEqual(['SIGHTING']);
-    expect(said(missed)).toMatch(/has not said in time that it came up/);
+    expect(messages(missed)).toMatch(/has not said in time that it came up/);
   });
 
   it('may still confirm if it was configured but not restarted', () => {
@@ -192,10 +191,10 @@ describe('a released host', () => {
   });
 
   it('reports a release cause other than the end of a run', () => {
-    expect(said(releasedBy('GONE'))).toMatch(/stops, or was not heard of.*last sighted 5s ago/);
-    expect(said(releasedBy('NOT_SIGHTED'))).toMatch(/had not been sighted of late/);
-    expect(said(releasedBy('QUEUE_FULL'))).toMatch(/queue is full \(queue_limit 50000\)/);
-    expect(said(releasedBy('OPERATOR'))).toMatch(/An operator released it/);
+    expect(messages(releasedBy('GONE'))).toMatch(/stops, or was not heard of.*last sighted 5s ago/);
+    expect(messages(releasedBy('NOT_SIGHTED'))).toMatch(/had not been sighted of late/);
+    expect(messages(releasedBy('QUEUE_FULL'))).toMatch(/queue is full \(queue_limit 50000\)/);
+    expect(messages(releasedBy('OPERATOR'))).toMatch(/An operator released it/);
     const neverRun = waits({ standing: afterRelease, past: { released: released('GONE') } });
     expect(causes(neverRun)).toEqual(['SIGHTING']);
   });
@@ -213,18 +212,18 @@ describe('a released host', () => {
   });
 
   it('reports a provisioner restart', () => {
-    expect(said(releasedBy(undefined))).toMatch(
+    expect(messages(releasedBy(undefined))).toMatch(
       /^It has not been sighted since the provisioner was restarted\. Its last run failed at IDENTIFY/,
     );
     const neverRun = waits({ standing: afterRelease, past: { released: released(undefined) } });
-    expect(said(neverRun)).toMatch(/provisioner was restarted\. Its next sighting admits it/);
+    expect(messages(neverRun)).toMatch(/provisioner was restarted\. Its next sighting admits it/);
     const brokenOff = run({ outcome: undefined, reason: '', message: '', earlier: true });
     const during = waits({
       standing: afterRelease,
       runs: [brokenOff, run()],
       past: { released: released(undefined) },
     });
-    expect(said(during)).toMatch(/provisioner was restarted during its last run\. Its last run failed/);
+    expect(messages(during)).toMatch(/provisioner was restarted during its last run\. Its last run failed/);
   });
 
   it('waits for nothing if confirmed before a provisioner restart, unless sighted since', () => {
@@ -273,25 +272,22 @@ const outcomes: Readonly<Record<OutcomeKind, true>> = {
   CANCELLED: true,
 };
 
-it.each(Object.keys(outcomes) as OutcomeKind[])(
-  'has a message in every idle state after %s',
-  (outcome) => {
-    const runs = [run({ outcome, reason: '', message: 'so and so' })];
-    const causes = ['HOLD_OVER', 'RUN_FINISHED', 'GONE', 'NOT_SIGHTED', 'QUEUE_FULL', 'OPERATOR'] as const;
-    const states: readonly Case[] = [
-      { standing: { state: 'HELD', until }, runs },
-      { standing: { state: 'BACKING_OFF', until }, runs },
-      ...causes.map((cause) => ({
-        standing: { state: 'RELEASED' } as const,
-        runs,
-        past: { released: released(cause) },
-      })),
-      { standing: { state: 'RELEASED' }, runs },
-    ];
-    for (const state of states) {
-      const [wait] = waits(state);
-      expect(wait?.message).toMatch(/^[A-Z].{20,}[^.]$/);
-      expect(wait?.message).not.toContain('undefined');
-    }
-  },
-);
+it.each(Object.keys(outcomes) as OutcomeKind[])('has a message in every idle state after %s', (outcome) => {
+  const runs = [run({ outcome, reason: '', message: 'so and so' })];
+  const causes = ['HOLD_OVER', 'RUN_FINISHED', 'GONE', 'NOT_SIGHTED', 'QUEUE_FULL', 'OPERATOR'] as const;
+  const states: readonly Case[] = [
+    { standing: { state: 'HELD', until }, runs },
+    { standing: { state: 'BACKING_OFF', until }, runs },
+    ...causes.map((cause) => ({
+      standing: { state: 'RELEASED' } as const,
+      runs,
+      past: { released: released(cause) },
+    })),
+    { standing: { state: 'RELEASED' }, runs },
+  ];
+  for (const state of states) {
+    const [wait] = waits(state);
+    expect(wait?.message).toMatch(/^[A-Z].{20,}[^.]$/);
+    expect(wait?.message).not.toContain('undefined');
+  }
+});

@@ -1,11 +1,10 @@
-
 import { describe, expect, it } from 'vitest';
 import {
   breaker,
   causes,
+  messages,
   now,
   pause,
-  said,
   waits,
 } from '../../../../test/support/harnesses/waits-harness.js';
 import { adviceByReason } from './remediation.js';
@@ -26,11 +25,11 @@ describe('a queued host', () => {
   });
 
   it('reports that it is next', () => {
-    expect(said(waits({ standing: { state: 'QUEUED', place: 1 } }))).toBe(
+    expect(messages(waits({ standing: { state: 'QUEUED', place: 1 } }))).toBe(
       'It is the next in the queue; 3 of 64 workers are busy',
     );
     const one = { workers: { busy: 1, total: 1 } };
-    expect(said(waits({ standing: { state: 'QUEUED', place: 1 }, under: one }))).toMatch(
+    expect(messages(waits({ standing: { state: 'QUEUED', place: 1 }, under: one }))).toMatch(
       /; the only worker is busy$/,
     );
   });
@@ -38,8 +37,8 @@ describe('a queued host', () => {
   it('waits for a pause to end first', () => {
     const all = waits({ standing: second, under: { pause, runsPerSecond: 0.5 } });
     expect(causes(all)).toEqual(['PAUSED', 'TURN']);
-    expect(said(all)).not.toContain('At the pace');
-    expect(said(all)).toContain('paused since 2029-12-31T23:59:00Z by ops: new switch');
+    expect(messages(all)).not.toContain('At the pace');
+    expect(messages(all)).toContain('paused since 2029-12-31T23:59:00Z by ops: new switch');
   });
 
   it('waits for an open breaker, with the last failure and the time of the next probe', () => {
@@ -70,7 +69,7 @@ describe('a queued host', () => {
   it('warns that it will be skipped if it is stale', () => {
     const all = waits({ standing: second, subject: { isStale: true, lastSightedAt: now - 300_000 } });
     expect(causes(all)).toEqual(['TURN', 'SIGHTING']);
-    expect(said(all)).toMatch(/last sighted 5m ago.*SKIPPED_STALE/);
+    expect(messages(all)).toMatch(/last sighted 5m ago.*SKIPPED_STALE/);
   });
 });
 
@@ -109,7 +108,7 @@ describe('a running host', () => {
 
   it('gets the advice for the reason that the node returned', () => {
     const stubborn = { code: 'UNAUTHENTICATED', reason: 'PROOF_INVALID', message: 'proof does not match' };
-    expect(said(running({ step: 'GET_JWT', wait: call, lastError: stubborn }))).toContain(
+    expect(messages(running({ step: 'GET_JWT', wait: call, lastError: stubborn }))).toContain(
       adviceByReason.PROOF_INVALID,
     );
   });
@@ -156,7 +155,7 @@ describe('a running host', () => {
 it('reports an identity conflict in any state', () => {
   const conflict = { at: now - 60_000, address: '192.0.2.1:1', newcomerAddress: '192.0.2.2:1' };
   for (const standing of [{ state: 'RELEASED' }, { state: 'QUEUED', place: 1 }] as const) {
-    expect(said(waits({ standing, past: { conflict } }))).toMatch(
+    expect(messages(waits({ standing, past: { conflict } }))).toMatch(
       /Two machines speak in its name: 192\.0\.2\.1:1 and 192\.0\.2\.2:1/,
     );
   }

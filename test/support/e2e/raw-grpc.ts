@@ -12,7 +12,7 @@ import {
 } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { onTestFinished } from 'vitest';
-import { projectRoot } from '../../../../cli/launch/project.js';
+import { projectRoot } from '../../../cli/launch/project.js';
 
 export type Message = Readonly<Record<string, unknown>>;
 
@@ -53,12 +53,12 @@ export class RefusedCall extends Error {
   /** The reason in the google.rpc.ErrorInfo that came with it; empty without one. */
   readonly reason: string;
   /** As it came, to be passed on. */
-  readonly asItCame: ServiceError;
+  readonly original: ServiceError;
 
   constructor(error: ServiceError) {
     super(error.details);
     this.code = error.code;
-    this.asItCame = error;
+    this.original = error;
     const [details = ''] = error.metadata.get('grpc-status-details-bin');
     const text = Buffer.from(details).toString('latin1');
     // Between the two stand the numbers and lengths of fields.
@@ -67,7 +67,7 @@ export class RefusedCall extends Error {
 }
 
 /** A channel of a stranger's to one address, closed after the test. */
-export class StrangersChannel {
+export class RawChannel {
   readonly #client: Client;
 
   /** @param address host:port */
@@ -90,8 +90,8 @@ export class StrangersChannel {
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest<Buffer, Buffer>(
         path,
-        asItIs,
-        asItIs,
+        passThrough,
+        passThrough,
         request,
         metadataOf(entries),
         { deadline: Date.now() + 20_000 },
@@ -118,8 +118,8 @@ export class StrangersChannel {
   follow(path: string, request: Buffer): ClientReadableStream<Buffer> {
     return this.#client.makeServerStreamRequest<Buffer, Buffer>(
       path,
-      asItIs,
-      asItIs,
+      passThrough,
+      passThrough,
       request,
       new Metadata(),
     );
@@ -130,7 +130,7 @@ function refused(error: ServiceError | null): Error {
   return error === null ? new Error('neither a reply nor an error') : new RefusedCall(error);
 }
 
-export function asItIs(bytes: Buffer): Buffer {
+export function passThrough(bytes: Buffer): Buffer {
   return bytes;
 }
 

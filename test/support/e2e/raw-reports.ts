@@ -6,9 +6,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { expect } from 'vitest';
-import type { Stack } from '../../../../cli/launch/stack.js';
-import { makeCertificate, type TestCertificate } from '../../certificates.js';
-import { decode, encode, type Message, StrangersChannel } from './wire.js';
+import type { Stack } from '../../../cli/launch/stack.js';
+import { makeCertificate, type TestCertificate } from '../certificates.js';
+import { decode, encode, type Message, RawChannel } from './raw-grpc.js';
 
 export const reportTypes = ['STARTUP', 'ALIVE', 'PROVISIONED', 'UPGRADED', 'SHUTDOWN'] as const;
 
@@ -30,7 +30,7 @@ export function newSigner(): Promise<Signer> {
 }
 
 /** @returns what a stack's trust holds under that name in its folder of certificates, PEM */
-export function trusted(stack: Stack, name: string): Buffer {
+export function readCertFile(stack: Stack, name: string): Buffer {
   return readFileSync(join(stack.trust?.certificates ?? '', name));
 }
 
@@ -43,13 +43,13 @@ export function fleetToken(stack: Stack): string {
 const asDiscovery = { 'grpc.ssl_target_name_override': 'localhost' };
 
 /** @param address of a listener that leads to discovery's for nodes */
-export function registryAt(stack: Stack, address: string): StrangersChannel {
-  return new StrangersChannel(address, credentials.createSsl(trusted(stack, 'ca.pem')), asDiscovery);
+export function registryAt(stack: Stack, address: string): RawChannel {
+  return new RawChannel(address, credentials.createSsl(readCertFile(stack, 'ca.pem')), asDiscovery);
 }
 
 /** Someone who reports. */
-export interface Voice {
-  readonly registry: StrangersChannel;
+export interface Reporter {
+  readonly registry: RawChannel;
   readonly identity: string;
   /** The address that the report comes from where it is undefined. */
   readonly host?: string;
@@ -63,7 +63,10 @@ export interface Voice {
 let sequence = 2n ** 63n;
 
 /** @returns the bytes of a report with a sequence that nobody has reached */
-export function reportBytes(voice: Omit<Voice, 'registry' | 'signer' | 'token'>, type: ReportType): Buffer {
+export function reportBytes(
+  voice: Omit<Reporter, 'registry' | 'signer' | 'token'>,
+  type: ReportType,
+): Buffer {
   const { identity, host = '', port, bootId } = voice;
   return encode('slipway.discovery.v1.NodeReport', {
     event_id: randomUUID(),
@@ -78,7 +81,7 @@ export function reportBytes(voice: Omit<Voice, 'registry' | 'signer' | 'token'>,
   });
 }
 
-export function sealed(report: Buffer, { certificatePem, keyPem }: Signer): Envelope {
+export function signEnvelope(report: Buffer, { certificatePem, keyPem }: Signer): Envelope {
   const signed = Buffer.concat([Buffer.from('slipway/v1/report\n'), report]);
   const { raw } = new X509Certificate(certificatePem);
   return {
@@ -89,12 +92,12 @@ export function sealed(report: Buffer, { certificatePem, keyPem }: Signer): Enve
 }
 
 /** @throws RefusedCall */
-export function say(voice: Voice, type: ReportType): Promise<Message> {
-  return deliver(voice, sealed(reportBytes(voice, type), voice.signer));
+export function submitReport(voice: Reporter, type: ReportType): Promise<Message> {
+  return deliver(voice, signEnvelope(reportBytes(voice, type), voice.signer));
 }
 
 /** @throws RefusedCall */
-export function deliver({ registry, token }: Pick<Voice, 'registry' | 'token'>, envelope: Envelope) {
+export function deliver({ registry, token }: Pick<Reporter, 'registry' | 'token'>, envelope: Envelope) {
   const bearer = token === undefined ? undefined : { authorization: `Bearer ${token}` };
   return registry.call('discovery.v1.NodeRegistryService/Report', { ...envelope }, bearer);
 }
@@ -114,14 +117,14 @@ export interface SeenEvent {
 }
 
 /** An operator who looks at discovery. */
-export class Onlooker {
+export class DiscoveryObserver {
   readonly events: SeenEvent[] = [];
-  readonly #channel: StrangersChannel;
+  readonly #channel: RawChannel;
 
   constructor(stack: Stack) {
-    const pem = (name: string) => trusted(stack, name);
+    const pem = (name: string) => readCertFile(stack, name);
     const known = credentials.createSsl(pem('ca.pem'), pem('operator-key.pem'), pem('operator.pem'));
-    this.#channel = new StrangersChannel(`127.0.0.1:${stack.ports.consumers}`, known, asDiscovery);
+    this.#channel = new RawChannel(`127.0.0.1:${stack.ports.consumers}`, known, asDiscovery);
     const stream = this.#channel.follow('/slipway.discovery.v1.NodeDiscoveryService/WatchNodes', Buffer.of());
     stream.on('data', (bytes: Buffer) => {
       const { event } = decode('slipway.discovery.v1.WatchNodesResponse', bytes) as { event?: SeenEvent };
