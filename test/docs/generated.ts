@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { reasonMeanings } from '../../cli/describe/reasons.js';
 import { projectRoot } from '../../cli/launch/project.js';
 import { adviceByReason, type Reason } from '../../services/provisioner/status/waits/remediation.js';
-import { forms, realCellText } from '../faults/processes/forms.js';
-import { cellText, faults, meanings, otherMeanings, steps, table } from '../faults/table.js';
+import { processCellText, variants } from '../faults/processes/variants.js';
+import { cellText, faults, localStepMeanings, meanings, steps, table } from '../faults/table.js';
 
 /** A header row followed by the body rows. */
 type Table = readonly (readonly string[])[];
@@ -32,14 +32,14 @@ const pages: Readonly<Record<string, Readonly<Record<string, Table>>>> = {
     faults: [['Fault', 'Meaning'], ...faults.map((fault) => [fault, meanings[fault]].map(capitalise))],
     'local-faults': [
       ['Step', 'Fault', 'Meaning'],
-      ...Object.entries(otherMeanings).flatMap(([step, byFault]) =>
+      ...Object.entries(localStepMeanings).flatMap(([step, byFault]) =>
         Object.entries(byFault).map((cells) => [step, ...cells].map(capitalise)),
       ),
     ],
     variants: [
       ['Fault', 'Variant', 'Cells'],
-      ...forms.flatMap(({ fault, name, differs = {} }) => {
-        const cells = Object.entries(differs).map(([step, cell]) => `\`${step}\` ${realCellText(cell)}`);
+      ...variants.flatMap(({ fault, name, overrides = {} }) => {
+        const cells = Object.entries(overrides).map(([step, cell]) => `\`${step}\` ${processCellText(cell)}`);
         return cells.length === 0 ? [] : [[fault, name || 'default', cells.join('; ')].map(capitalise)];
       }),
     ],

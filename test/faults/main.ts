@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { missingCells, printTable, readVerdicts } from './verdicts.js';
+import { formatTable, missingCells, readResults } from './results.js';
 
 const reportOption = '--outputFile.json=';
 
@@ -14,9 +14,9 @@ function run(options: readonly string[], report: string): boolean {
   const { status } = spawnSync('npx', ['vitest', 'run', ...projects, ...options], {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
-  const verdicts = readVerdicts(readFileSync(report, 'utf8'));
-  process.stdout.write(`\n${printTable(verdicts)}\n`);
-  const missing = missingCells(verdicts.matrix);
+  const results = readResults(readFileSync(report, 'utf8'));
+  process.stdout.write(`\n${formatTable(results)}\n`);
+  const missing = missingCells(results.matrix);
   if (missing.length > 0) process.stdout.write(`\nno test was run for: ${missing.join('; ')}\n`);
   return status === 0 && missing.length === 0;
 }

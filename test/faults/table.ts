@@ -69,7 +69,7 @@ export const meanings: Readonly<Record<FaultName, string>> = {
 };
 
 /** What a fault is at the two steps that call no node. Where nothing is said: the same, while the step goes on. */
-export const otherMeanings: Readonly<
+export const localStepMeanings: Readonly<
   Record<'HELPER' | 'CREDENTIALS', Readonly<Partial<Record<FaultName, string>>>>
 > = {
   HELPER: {
@@ -90,95 +90,95 @@ export const otherMeanings: Readonly<
 const confirmed = { end: 'CONFIRMED', commits: 1 } as const;
 
 /** The run that meets the fault goes on and provisions the node. */
-const goesOn: Cell = { ...confirmed, first: 'PROVISIONED', runs: 1 };
+const unaffected: Cell = { ...confirmed, first: 'PROVISIONED', runs: 1 };
 
 /** It ends so, and the next one provisions the node. */
-function again(first: FirstOutcome): Cell {
+function retried(first: FirstOutcome): Cell {
   return { ...confirmed, first, runs: 2 };
 }
 
-const isShutDown: Cell = { first: 'SHUT_DOWN', end: 'SHUT_DOWN', runs: 1, commits: 0 };
+const shutDown: Cell = { first: 'SHUT_DOWN', end: 'SHUT_DOWN', runs: 1, commits: 0 };
 
 /** Of a step before the point of no return whose call is tried again. */
 const beforeCommit: Readonly<Record<FaultName, Cell>> = {
-  'crash of the provisioner': again('LOST'),
-  'crash of the node': again('SUPERSEDED'),
-  'crash of discovery': goesOn,
-  'lost request': goesOn,
-  'lost reply': goesOn,
-  duplicate: goesOn,
-  hang: goesOn,
-  pause: again('CANCELLED'),
-  'reboot of the node': again('SUPERSEDED'),
+  'crash of the provisioner': retried('LOST'),
+  'crash of the node': retried('SUPERSEDED'),
+  'crash of discovery': unaffected,
+  'lost request': unaffected,
+  'lost reply': unaffected,
+  duplicate: unaffected,
+  hang: unaffected,
+  pause: retried('CANCELLED'),
+  'reboot of the node': retried('SUPERSEDED'),
 };
 
 /** The table. A cell that is missing does not compile. */
 export const table: Readonly<Record<FaultStep, Readonly<Record<FaultName, Cell>>>> = {
   IDENTIFY: {
     ...beforeCommit,
-    'crash of the node': again('FAILED UNREACHABLE'),
-    'lost request': again('FAILED UNREACHABLE'),
-    'lost reply': again('FAILED UNREACHABLE'),
-    hang: again('FAILED UNREACHABLE'),
+    'crash of the node': retried('FAILED UNREACHABLE'),
+    'lost request': retried('FAILED UNREACHABLE'),
+    'lost reply': retried('FAILED UNREACHABLE'),
+    hang: retried('FAILED UNREACHABLE'),
   },
   GET_JWT: beforeCommit,
   GENERATE_KEY: beforeCommit,
   GET_INVENTORY: beforeCommit,
   GENERATE_CSR: {
     ...beforeCommit,
-    'crash of the node': again('FAILED RPC_FAILED'),
-    'lost request': again('FAILED RPC_FAILED'),
-    'lost reply': again('FAILED RPC_FAILED'),
-    hang: again('FAILED RPC_FAILED'),
+    'crash of the node': retried('FAILED RPC_FAILED'),
+    'lost request': retried('FAILED RPC_FAILED'),
+    'lost reply': retried('FAILED RPC_FAILED'),
+    hang: retried('FAILED RPC_FAILED'),
   },
   HELPER: {
     ...beforeCommit,
-    'lost request': again('FAILED HELPER_EXIT'),
-    'lost reply': again('FAILED HELPER_EMPTY'),
-    duplicate: again('FAILED HELPER_INVALID'),
-    hang: again('FAILED HELPER_TIMEOUT'),
+    'lost request': retried('FAILED HELPER_EXIT'),
+    'lost reply': retried('FAILED HELPER_EMPTY'),
+    duplicate: retried('FAILED HELPER_INVALID'),
+    hang: retried('FAILED HELPER_TIMEOUT'),
   },
   CREDENTIALS: {
     ...beforeCommit,
-    'lost reply': again('FAILED SIGNING_FAILED'),
+    'lost reply': retried('FAILED SIGNING_FAILED'),
   },
   UPDATE_RELEASE: {
-    'crash of the provisioner': again('LOST'),
-    'crash of the node': again('UPGRADED'),
-    'crash of discovery': again('UPGRADED'),
-    'lost request': again('UPGRADED'),
-    'lost reply': again('UPGRADED'),
-    duplicate: again('UPGRADED'),
-    hang: again('UPGRADED'),
-    pause: again('UPGRADED'),
-    'reboot of the node': again('UPGRADED'),
+    'crash of the provisioner': retried('LOST'),
+    'crash of the node': retried('UPGRADED'),
+    'crash of discovery': retried('UPGRADED'),
+    'lost request': retried('UPGRADED'),
+    'lost reply': retried('UPGRADED'),
+    duplicate: retried('UPGRADED'),
+    hang: retried('UPGRADED'),
+    pause: retried('UPGRADED'),
+    'reboot of the node': retried('UPGRADED'),
   },
   CONFIGURE: {
     ...beforeCommit,
     // The run after it makes the node another key, which withdraws what was committed for the one before.
-    'crash of the provisioner': { ...again('LOST'), commits: 2 },
+    'crash of the provisioner': { ...retried('LOST'), commits: 2 },
     // What was committed is what the node boots with.
     'crash of the node': { ...confirmed, first: 'SUPERSEDED', runs: 1 },
-    pause: goesOn,
+    pause: unaffected,
     'reboot of the node': { ...confirmed, first: 'SUPERSEDED', runs: 1 },
   },
   RESTART: {
     ...beforeCommit,
     'crash of the provisioner': { ...confirmed, first: 'LOST', runs: 1 },
-    'crash of the node': goesOn,
-    pause: goesOn,
-    'reboot of the node': goesOn,
+    'crash of the node': unaffected,
+    pause: unaffected,
+    'reboot of the node': unaffected,
   },
   SHUTDOWN: {
-    'crash of the provisioner': { ...isShutDown, first: 'LOST' },
-    'crash of the node': { ...isShutDown, first: 'SUPERSEDED', runs: 2 },
-    'crash of discovery': isShutDown,
-    'lost request': isShutDown,
-    'lost reply': isShutDown,
-    duplicate: isShutDown,
-    hang: isShutDown,
-    pause: isShutDown,
-    'reboot of the node': { ...isShutDown, runs: 2 },
+    'crash of the provisioner': { ...shutDown, first: 'LOST' },
+    'crash of the node': { ...shutDown, first: 'SUPERSEDED', runs: 2 },
+    'crash of discovery': shutDown,
+    'lost request': shutDown,
+    'lost reply': shutDown,
+    duplicate: shutDown,
+    hang: shutDown,
+    pause: shutDown,
+    'reboot of the node': { ...shutDown, runs: 2 },
   },
 };
 

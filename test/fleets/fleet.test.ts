@@ -6,24 +6,24 @@ import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
 /** A tenth of it on a quiet machine with two cores. */
-const patienceMs = 360_000;
+const timeoutMs = 360_000;
 
 /** A node is not lost because one process plays two thousand of them and others want its core. */
-const patient = { identify_timeout: '10s' };
+const longTimeouts = { identify_timeout: '10s' };
 
 test('nodes that start within a second are all confirmed, each configured exactly once', {
-  timeout: patienceMs + 60_000,
+  timeout: timeoutMs + 60_000,
 }, async () => {
   const nodes = size('FLEET_NODES', 2_000);
   const stack = await prepareStack({
     nodes,
     helper: testHelper('stamped.sh'),
     tls: 'required',
-    provisioner: patient,
+    provisioner: longTimeouts,
   });
   await stack.startAll();
   const started = performance.now();
-  await untilConfirmed(stack, nodes, patienceMs);
+  await untilConfirmed(stack, nodes, timeoutMs);
   const seconds = (performance.now() - started) / 1000;
   process.stdout.write(`${nodes} nodes: ${seconds.toFixed(1)} s after the swarm was up\n`);
 
@@ -39,7 +39,7 @@ test('nodes that start within a second are all confirmed, each configured exactl
 });
 
 test('a queue limit of 100 with 1,000 nodes: every node is provisioned in the end, drops are counted', {
-  timeout: patienceMs + 60_000,
+  timeout: timeoutMs + 60_000,
 }, async () => {
   const nodes = 1_000;
   const stack = await prepareStack({
@@ -47,10 +47,10 @@ test('a queue limit of 100 with 1,000 nodes: every node is provisioned in the en
     helper: testHelper('stamped.sh'),
     tls: 'required',
     discovery: { interval: '2s' },
-    provisioner: { ...patient, queue_limit: 100, interval: '2s', workers: 8, confirm_timeout: '60s' },
+    provisioner: { ...longTimeouts, queue_limit: 100, interval: '2s', workers: 8, confirm_timeout: '60s' },
   });
   await stack.startAll();
-  await untilConfirmed(stack, nodes, patienceMs);
+  await untilConfirmed(stack, nodes, timeoutMs);
 
   const states = await nodesOnDisk(stack);
   expect(stateProblems(states)).toEqual([]);

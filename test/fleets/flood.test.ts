@@ -46,21 +46,23 @@ test('500 reports a second without a good token are refused, and 100 nodes besid
   expect([...states.values()].filter(({ configurations }) => configurations !== 1)).toEqual([]);
   const samples = await stack.metrics('discovery');
   expect(samples?.sum('slipway_discovery_reports_refused_total', { reason: 'TOKEN_INVALID' })).toBe(total);
-  const onlooker = new DiscoveryObserver(stack);
-  expect([...(await onlooker.nodes()).keys()].filter((name) => name.startsWith('stranger'))).toEqual([]);
+  const observer = new DiscoveryObserver(stack);
+  expect([...(await observer.nodes()).keys()].filter((name) => name.startsWith('stranger'))).toEqual([]);
   // It is said what goes on, and not 5,000 times.
-  const said = linesOf(stack.logFile('discovery')).filter(({ msg }) => msg.includes('reports are refused'));
-  expect(said).toContainEqual(
+  const warnings = linesOf(stack.logFile('discovery')).filter(({ msg }) =>
+    msg.includes('reports are refused'),
+  );
+  expect(warnings).toContainEqual(
     expect.objectContaining({ level: 'warn', reason: 'TOKEN_INVALID', from: ['127.0.0.1'] }),
   );
-  expect(said.length).toBeLessThan(5);
+  expect(warnings.length).toBeLessThan(5);
 });
 
 /** Resolves with how often a report was answered with what, once all of them were. */
-type Flooded = Promise<Map<string, number>>;
+type OutcomeCounts = Promise<Map<string, number>>;
 
 /** Sends one report after the other, ready made, at their pace. */
-async function flood(stack: Stack): Flooded {
+async function flood(stack: Stack): OutcomeCounts {
   const path = '/slipway.discovery.v1.NodeRegistryService/Report';
   const address = `127.0.0.1:${stack.ports.nodes}`;
   const registries = Array.from({ length: 4 }, () => registryAt(stack, address));
@@ -68,8 +70,8 @@ async function flood(stack: Stack): Flooded {
   const tokens = await badTokens(fleetToken(stack));
   const reports = tokens.map((token, index) => {
     const identity = index % 2 === 0 ? `stranger-${index}.example.net` : `node-0000${index}.swarm.local`;
-    const voice = { identity, port: 7430, bootId: randomUUID(), signer, token };
-    const envelope = signEnvelope(reportBytes(voice, 'STARTUP'), signer);
+    const reporter = { identity, port: 7430, bootId: randomUUID(), signer, token };
+    const envelope = signEnvelope(reportBytes(reporter, 'STARTUP'), signer);
     const request = encode('slipway.discovery.v1.ReportRequest', { ...envelope });
     return { request, metadata: token === undefined ? {} : { authorization: `Bearer ${token}` } };
   });

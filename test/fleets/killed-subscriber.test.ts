@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
@@ -12,19 +12,19 @@ import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
 import { eventsOf } from '../support/e2e/events-client.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
-import { readRecord } from './subscribers/record.js';
+import { readJournal } from './subscribers/journal.js';
 import { wholeLog } from './subscribers/whole-log.js';
 
 const nodes = size('FLEET_NODES', 3_000);
 const subscriberKills = size('FLEET_KILLS', 50);
 const provisionerKills = Math.ceil(subscriberKills / 10);
 
-const patienceMs = 480_000;
+const timeoutMs = 480_000;
 
 const program = fileURLToPath(new URL('./subscribers/recording-subscriber.ts', import.meta.url));
 
 test('a subscriber and a provisioner killed repeatedly: every event once, in order', {
-  timeout: patienceMs + 60_000,
+  timeout: timeoutMs + 60_000,
 }, async () => {
   const stack = await prepareStack({
     nodes,
@@ -42,49 +42,51 @@ test('a subscriber and a provisioner killed repeatedly: every event once, in ord
     await stack.end('provisioner', 'SIGKILL');
     await stack.start('provisioner');
   }
-  await untilConfigured(stack, nodes, patienceMs);
+  await untilConfigured(stack, nodes, timeoutMs);
   configured = true;
   const { kills, whileProvisioning } = await killing;
   process.stdout.write(`${kills} kills of the subscriber, ${whileProvisioning} of them under way\n`);
 
   const client = eventsOf(stack);
   const subscriber = startSubscriber(stack, file);
-  const { log, heard } = await until(
+  const { log, received } = await until(
     async () => {
       const log = await wholeLog(client);
-      const heard = readRecord(file).flatMap((line) => (line.kind === 'EVENTS' ? line.events : []));
-      return heard.at(-1)?.sequence === Number(log.events.at(-1)?.sequence) ? { log, heard } : undefined;
+      const received = readJournal(file).flatMap((line) => (line.kind === 'EVENTS' ? line.events : []));
+      return received.at(-1)?.sequence === Number(log.events.at(-1)?.sequence)
+        ? { log, received }
+        : undefined;
     },
     { what: 'the subscriber has heard of everything', timeoutMs: 60_000, everyMs: 1000 },
   );
   await subscriber.kill();
-  process.stdout.write(`${heard.length} events, of ${log.events.length} in the log\n`);
-  const lines = readRecord(file);
+  process.stdout.write(`${received.length} events, of ${log.events.length} in the log\n`);
+  const lines = readJournal(file);
   expect(lines.filter(({ kind }) => kind === 'GAP')).toEqual([]);
   expect(log.gaps).toEqual([]);
   expect(new Set(lines.flatMap((line) => (line.kind === 'EVENTS' ? [line.logId] : [])))).toEqual(
     new Set([log.logId]),
   );
-  expect(heard).toEqual(log.events.map(({ sequence, id }) => ({ sequence: Number(sequence), id })));
-  expect(heard.map(({ sequence }) => sequence)).toEqual(heard.map((_, index) => index + 1));
-  expect(new Set(heard.map(({ id }) => id)).size).toBe(heard.length);
+  expect(received).toEqual(log.events.map(({ sequence, id }) => ({ sequence: Number(sequence), id })));
+  expect(received.map(({ sequence }) => sequence)).toEqual(received.map((_, index) => index + 1));
+  expect(new Set(received.map(({ id }) => id)).size).toBe(received.length);
   expect(kills).toBe(subscriberKills);
 });
 
 /** Starts and kills a subscriber, each time once it has heard of something new, until it was killed often enough. */
-async function killSubscribers(stack: Stack, file: string, isOver: () => boolean) {
+async function killSubscribers(stack: Stack, file: string, isFinished: () => boolean) {
   let kills = 0;
   let whileProvisioning = 0;
   for (; kills < subscriberKills; kills++) {
     const subscriber = startSubscriber(stack, file);
-    await until(() => subscriber.hasHeard || isOver(), {
+    await until(() => subscriber.hasReceived || isFinished(), {
       what: 'the subscriber hears of something',
       timeoutMs: 120_000,
       everyMs: 20,
     });
-    await pause(Math.random() * 100);
+    await sleep(Math.random() * 100);
     await subscriber.kill();
-    if (!isOver()) whileProvisioning += 1;
+    if (!isFinished()) whileProvisioning += 1;
   }
   return { kills, whileProvisioning };
 }
@@ -93,12 +95,12 @@ function startSubscriber(stack: Stack, file: string) {
   const args = ['--import', 'tsx', program, `127.0.0.1:${stack.ports.provisioner}`, file];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   onTestFinished(() => void child.kill('SIGKILL'));
-  let hasHeard = false;
-  child.stdout.once('data', () => (hasHeard = true));
+  let hasReceived = false;
+  child.stdout.once('data', () => (hasReceived = true));
   return {
     /** Whether it was told of an event since it was started. */
-    get hasHeard() {
-      return hasHeard;
+    get hasReceived() {
+      return hasReceived;
     },
     kill: async () => {
       const ended = once(child, 'exit');

@@ -8,10 +8,10 @@ import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
 /** A tenth of it on a quiet machine with two cores. */
-const patienceMs = 360_000;
+const timeoutMs = 360_000;
 
 test('discovery and the provisioner killed twice each on the way: all confirmed, none configured twice but on the brink', {
-  timeout: patienceMs + 60_000,
+  timeout: timeoutMs + 60_000,
 }, async () => {
   const nodes = size('FLEET_NODES', 2_000);
   const stack = await prepareStack({
@@ -37,7 +37,7 @@ test('discovery and the provisioner killed twice each on the way: all confirmed,
     await stack.start('provisioner');
   }
 
-  await untilConfigured(stack, nodes, patienceMs);
+  await untilConfigured(stack, nodes, timeoutMs);
   const states = await nodesOnDisk(stack);
   expect(states.size).toBe(nodes);
   expect(stateProblems(states)).toEqual([]);

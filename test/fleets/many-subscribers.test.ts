@@ -11,34 +11,34 @@ import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { eventsOf } from '../support/e2e/events-client.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
-import type { Noted } from './subscribers/crowd.js';
+import type { LagReport } from './subscribers/subscriber-pool.js';
 import { wholeLog } from './subscribers/whole-log.js';
 
 const nodes = size('FLEET_NODES', 3_000);
 const subscribers = size('FLEET_SUBSCRIBERS', 100);
 const stalled = Math.ceil(subscribers / 10);
 
-const patienceMs = 360_000;
+const timeoutMs = 360_000;
 
 /** A node is not lost because others want the cores; and once all are confirmed, nothing happens any more. */
 const settings = { identify_timeout: '10s', hold: '1h' };
 
 test('100 subscribers, ten of which never read: the others are told all, and memory stays', {
-  timeout: 2 * patienceMs,
+  timeout: 2 * timeoutMs,
 }, async () => {
   const alone = await provision(async () => {});
   await alone.stack.endAll();
-  let crowd: Crowd | undefined;
+  let pool: SubscriberPool | undefined;
   const watched = await provision(async (stack) => {
-    crowd = await startCrowd(stack);
+    pool = await startPool(stack);
   });
-  const noted = await crowd?.noted(watched.events);
+  const lagReport = await pool?.lagReport(watched.events);
   const peaks = `${watched.peakMiB.toFixed(0)} MiB at most, ${alone.peakMiB.toFixed(0)} MiB without subscribers`;
   process.stdout.write(
     `${watched.seconds.toFixed(1)} s for ${nodes} nodes (${alone.seconds.toFixed(1)} s alone); ${watched.events} events: ` +
-      `lag p50 ${noted?.p50} ms, p99 ${noted?.p99} ms, at most ${noted?.max} ms; ${peaks}\n`,
+      `lag p50 ${lagReport?.p50} ms, p99 ${lagReport?.p99} ms, at most ${lagReport?.max} ms; ${peaks}\n`,
   );
-  expect(new Set(noted?.counts).size).toBe(1);
+  expect(new Set(lagReport?.counts).size).toBe(1);
   expect(watched.peakMiB - alone.peakMiB).toBeLessThan(50);
 });
 
@@ -51,20 +51,20 @@ async function provision(before: (stack: Stack) => Promise<void>) {
   using anonymousPeaks = new AnonMemoryPeaks({ provisioner: () => [pid] });
   const started = performance.now();
   await stack.start('mock-node');
-  await untilConfirmed(stack, nodes, patienceMs);
+  await untilConfirmed(stack, nodes, timeoutMs);
   const seconds = (performance.now() - started) / 1000;
   const peakMiB = anonymousPeaks.now.provisioner ?? Number.NaN;
   const { events } = await wholeLog(eventsOf(stack));
   return { stack, seconds, peakMiB, events: events.length };
 }
 
-interface Crowd {
+interface SubscriberPool {
   /** Waits until each reader was told of so many events at least. */
-  noted(events: number): Promise<Noted>;
+  lagReport(events: number): Promise<LagReport>;
 }
 
-async function startCrowd(stack: Stack): Promise<Crowd> {
-  const program = fileURLToPath(new URL('./subscribers/crowd.ts', import.meta.url));
+async function startPool(stack: Stack): Promise<SubscriberPool> {
+  const program = fileURLToPath(new URL('./subscribers/subscriber-pool.ts', import.meta.url));
   const address = `127.0.0.1:${stack.ports.provisioner}`;
   const words = ['--import', 'tsx', program, address, String(subscribers - stalled), String(stalled)];
   const child = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] });
@@ -73,8 +73,8 @@ async function startCrowd(stack: Stack): Promise<Crowd> {
   const next = async () => String((await lines.next()).value);
   expect(await next()).toBe('READY');
   return {
-    noted: async (events) => {
-      const ask = async (): Promise<Noted> => {
+    lagReport: async (events) => {
+      const ask = async (): Promise<LagReport> => {
         child.stdin.write('\n');
         return JSON.parse(await next());
       };

@@ -12,18 +12,18 @@ import { size } from './sizes.js';
 const nodes = size('FLEET_NODES', 1_000);
 
 /** A quarter of it on a quiet machine with two cores. */
-const patienceMs = 180_000;
+const timeoutMs = 180_000;
 
-const awayMs = 20_000;
+const outageMs = 20_000;
 
 /** Of the leases, how many may run out: a process that plays thousands may have a node wait too long for its core. */
-const expiredShare = 0.01;
+const maxExpiredShare = 0.01;
 
 /** Of the answers, how many may take longer than a second: the nodes are played on the same cores. */
-const lateShare = 0.02;
+const maxLateShare = 0.02;
 
 test(`${nodes} nodes that report at once, and again after discovery was away, are all known, and operators are answered meanwhile`, {
-  timeout: 2 * patienceMs + 120_000,
+  timeout: 2 * timeoutMs + 120_000,
 }, async () => {
   const stack = await prepareStack({
     nodes,
@@ -39,14 +39,14 @@ test(`${nodes} nodes that report at once, and again after discovery was away, ar
   const observer = await Observer.start({ stack, fleet, tls: true, discoveryPid: () => pid });
   onTestFinished(() => observer.kill());
   const untilKnown = async () => {
-    const { phase } = await observer.phase(() => observer.known(), nodes, patienceMs);
+    const { phase } = await observer.phase(() => observer.known(), nodes, timeoutMs);
     expectServed(phase);
   };
 
   fleet.begin();
   await untilKnown();
   await stack.end('discovery', 'SIGKILL');
-  await observer.phase(async () => 0, undefined, awayMs);
+  await observer.phase(async () => 0, undefined, outageMs);
   ({ pid } = await stack.start('discovery'));
   await untilKnown();
   await until(async () => (await observer.hosts()) === nodes, {
@@ -58,10 +58,10 @@ test(`${nodes} nodes that report at once, and again after discovery was away, ar
 /** Nobody was forgotten; whoever asks discovery or the provisioner was answered, and hardly anybody late. */
 function expectServed({ known, expired, probes }: Phase): void {
   expect(known).toBe(nodes);
-  expect(expired).toBeLessThanOrEqual(Math.ceil(nodes * expiredShare));
+  expect(expired).toBeLessThanOrEqual(Math.ceil(nodes * maxExpiredShare));
   for (const name of probeNames) {
     const { failed, count, late } = probes[name];
     expect({ name, failed }).toEqual({ name, failed: 0 });
-    expect(late, name).toBeLessThanOrEqual(Math.ceil(count * lateShare));
+    expect(late, name).toBeLessThanOrEqual(Math.ceil(count * maxLateShare));
   }
 }

@@ -9,10 +9,10 @@ import { size } from './sizes.js';
 import { wholeLog } from './subscribers/whole-log.js';
 
 const nodes = size('FLEET_NODES', 1_000);
-const patienceMs = 240_000;
+const timeoutMs = 240_000;
 
 test('retention overtakes a subscriber that stands still: it is told from where to where, and goes on', {
-  timeout: patienceMs + 60_000,
+  timeout: timeoutMs + 60_000,
 }, async () => {
   const stack = await prepareStack({
     nodes,
@@ -22,7 +22,7 @@ test('retention overtakes a subscriber that stands still: it is told from where 
   await stack.start('discovery');
   await stack.start('provisioner');
   const client = eventsOf(stack);
-  const heard: number[] = [];
+  const received: number[] = [];
   const gaps: {
     readonly first: number;
     readonly last: number;
@@ -33,32 +33,32 @@ test('retention overtakes a subscriber that stands still: it is told from where 
   stream.on('error', () => {});
   stream.on('data', ({ message }: WatchEventsResponse) => {
     if (message?.$case === 'events') {
-      heard.push(...message.value.events.map(({ sequence }) => Number(sequence)));
+      received.push(...message.value.events.map(({ sequence }) => Number(sequence)));
       if (gaps.length === 0) stream.pause();
     } else if (message?.$case === 'gap') {
       const { first, last, reason } = message.value;
-      gaps.push({ first: Number(first), last: Number(last), reason, at: heard.length });
+      gaps.push({ first: Number(first), last: Number(last), reason, at: received.length });
     }
   });
   await stack.start('mock-node');
-  await untilConfirmed(stack, nodes, patienceMs);
+  await untilConfirmed(stack, nodes, timeoutMs);
 
   const log = await wholeLog(client);
   const [oldest, newest] = [log.events.at(0), log.events.at(-1)].map((event) => Number(event?.sequence));
   const resume = () => {
     stream.resume();
-    return heard.at(-1);
+    return received.at(-1);
   };
   await expect.poll(resume, { timeout: 30_000 }).toBeGreaterThanOrEqual(newest ?? 0);
   stream.cancel();
   expect(gaps).toHaveLength(1);
   const [gap] = gaps;
-  const [before, after] = [heard.slice(0, gap?.at), heard.slice(gap?.at)];
+  const [before, after] = [received.slice(0, gap?.at), received.slice(gap?.at)];
   process.stdout.write(`read ${before.length}, gap ${gap?.first} to ${gap?.last}, then ${after.length}\n`);
   expect(gap).toMatchObject({ first: before.length + 1, reason: GapReason.RETENTION });
   // What the log forgot between the listing and the gap may be a little more.
   expect(gap?.last).toBeGreaterThanOrEqual((oldest ?? 0) - 1);
   expect(before).toEqual(before.map((_, index) => index + 1));
   expect(after).toEqual(after.map((_, index) => (gap?.last ?? 0) + 1 + index));
-  expect(heard.length).toBeLessThan(newest ?? 0);
+  expect(received.length).toBeLessThan(newest ?? 0);
 });

@@ -15,34 +15,34 @@ import { mixedStamps } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { pairsOf } from './personas/clones.js';
-import { missingOf, wrongOf } from './personas/expectations.js';
-import { FootprintWatch, services } from './personas/footprint-watch.js';
+import { DisruptionRunner } from './personas/disruption-runner.js';
+import { pendingExpectations, violationsOf } from './personas/expectations.js';
+import { FootprintMonitor, services } from './personas/footprint-monitor.js';
 import { History } from './personas/history.js';
-import { isToSettle, leastConfigured, type Machine, machinesOf, weights } from './personas/machine.js';
-import { tooHeavy } from './personas/memory.js';
+import { leakedFiles, leakedResources } from './personas/leaks.js';
+import { type Machine, machinesOf, minConfigured, mustBeConfirmed, weights } from './personas/machine.js';
+import { memoryProblems } from './personas/memory.js';
 import { Operator } from './personas/operator.js';
 import { planOf, swarmStartPart } from './personas/plan.js';
-import { repeatsOf } from './personas/repeats.js';
-import { leftOnDisk, leftOpen } from './personas/rest.js';
-import { seeded } from './personas/seeded.js';
+import { rotateRandomFaults } from './personas/random-faults.js';
+import { reconfigurationsOf } from './personas/reconfigurations.js';
+import { sumOf, tableOf } from './personas/result-table.js';
+import { seededRandom } from './personas/seeded-random.js';
 import { sizesOf } from './personas/sizes.js';
-import { Site } from './personas/storm.js';
 import { summaryOf } from './personas/summary.js';
-import { sumOf, tableOf } from './personas/verdict.js';
-import { makeWeather } from './personas/weather.js';
 
 const { nodes, minutes, seed } = sizesOf(process.env);
-const stormMs = 0.8 * minutes * 60_000;
-const calmMs = 0.2 * minutes * 60_000;
+const faultPhaseMs = 0.8 * minutes * 60_000;
+const recoveryMs = 0.2 * minutes * 60_000;
 
 /** How long it may take after the calm until all is told: on a quiet machine that is no time. */
-const patienceMs = 300_000 + minutes * 60_000;
-const restMs = 60_000;
+const timeoutMs = 300_000 + minutes * 60_000;
+const idleTimeoutMs = 60_000;
 
 const clock = systemClock;
 
 test(`${nodes} nodes of all kinds under faults and kills for ${minutes} minutes: each ends as it should, and nothing leaks`, {
-  timeout: stormMs + calmMs + 2 * patienceMs,
+  timeout: faultPhaseMs + recoveryMs + 2 * timeoutMs,
 }, async () => {
   process.stdout.write(`${nodes} nodes, ${minutes} minutes, PERSONAS_SEED=${seed}\n`);
   const faults = join(temporaryDirectory(), 'faults');
@@ -55,77 +55,90 @@ test(`${nodes} nodes of all kinds under faults and kills for ${minutes} minutes:
     provisioner: { interval: '15s', identify_timeout: '10s', workers: 128, backoff_max: '1m' },
     swarm: [
       ...['--personas', weights, '--share-certificate', '--fault-file', faults],
-      ...['--start-within', `${Math.round(swarmStartPart * stormMs)}ms`],
+      ...['--start-within', `${Math.round(swarmStartPart * faultPhaseMs)}ms`],
     ],
   });
   const temporary = join(stack.directory, 'temporary');
   mkdirSync(temporary);
   vi.stubEnv('TMPDIR', temporary);
   onTestFinished(() => void vi.unstubAllEnvs());
-  const site = new Site(stack, clock);
+  const runner = new DisruptionRunner(stack, clock);
   const operator = await Operator.of(stack);
-  for (const service of services) await site.start(service);
-  const footprints = new FootprintWatch(site, clock, join(stack.directory, 'footprints.csv'));
+  for (const service of services) await runner.start(service);
+  const footprints = new FootprintMonitor(runner, clock, join(stack.directory, 'footprints.csv'));
 
-  const weather = new AbortController();
-  const random = seeded(seed);
-  const plan = planOf(random, stormMs);
-  const changes = makeWeather(faults, random, clock, weather.signal);
-  await site.storm(plan, operator, stormMs).finally(() => weather.abort());
+  const faultPhase = new AbortController();
+  const random = seededRandom(seed);
+  const plan = planOf(random, faultPhaseMs);
+  const changes = rotateRandomFaults(faults, random, clock, faultPhase.signal);
+  await runner.run(plan, operator, faultPhaseMs).finally(() => faultPhase.abort());
   await changes;
 
-  const calmFrom = clock.monotonic();
-  footprints.calm();
-  await untilConfigured(stack, leastConfigured(nodes), calmMs + patienceMs);
-  await sleep(clock, Math.max(0, calmMs - (clock.monotonic() - calmFrom)));
-  await untilNothingMissing(stack);
-  site.checkAllRun();
+  const recoveryStart = clock.monotonic();
+  footprints.startRecovery();
+  await untilConfigured(stack, minConfigured(nodes), recoveryMs + timeoutMs);
+  await sleep(clock, Math.max(0, recoveryMs - (clock.monotonic() - recoveryStart)));
+  await untilNothingPending(stack);
+  runner.assertAllRunning();
   await operator.pause();
-  const left = await untilAtRest(site);
+  const leaks = await untilNoLeaks(runner);
   await footprints.end();
 
   const machines = await machinesOf(stack, nodes);
   const history = History.read(stack);
   const table = tableOf(machines, history);
-  const repeats = machines.filter(isToSettle).map((machine) => {
-    return repeatsOf(machine, history.of(machine.identity), site.done);
+  const reconfigurations = machines.filter(mustBeConfirmed).map((machine) => {
+    return reconfigurationsOf(machine, history.of(machine.identity), runner.disruptions);
   });
-  const pairs = pairsOf(machines, history, site.done);
+  const pairs = pairsOf(machines, history, runner.disruptions);
   const { memory } = footprints;
-  const weathers = await changes;
-  process.stdout.write(summaryOf({ table, history, repeats, pairs, done: site.done, memory, weathers }));
+  const faultSets = await changes;
+  process.stdout.write(
+    summaryOf({
+      table,
+      history,
+      reconfigurations,
+      pairs,
+      disruptions: runner.disruptions,
+      memory,
+      faultSets,
+    }),
+  );
 
   expect(sumOf(table)).toBe(nodes);
-  expect(missingOf(machines, history)).toEqual([]);
-  expect(wrongOf(machines, history)).toEqual([]);
-  expect(repeats.flatMap(({ problems }) => problems)).toEqual([]);
+  expect(pendingExpectations(machines, history)).toEqual([]);
+  expect(violationsOf(machines, history)).toEqual([]);
+  expect(reconfigurations.flatMap(({ problems }) => problems)).toEqual([]);
   expect(pairs.problems).toEqual([]);
   expect(history.errors).toEqual([]);
-  await expectOfAPiece(stack, machines.filter(isToSettle));
-  expect(left).toEqual([]);
-  expect(tooHeavy(memory, nodes)).toEqual([]);
-  expect(leftOnDisk(stack, machines, temporary)).toEqual([]);
+  await expectConsistent(stack, machines.filter(mustBeConfirmed));
+  expect(leaks).toEqual([]);
+  expect(memoryProblems(memory, nodes)).toEqual([]);
+  expect(leakedFiles(stack, machines, temporary)).toEqual([]);
 });
 
 /** Resolves when all that has to be told was told, or when that takes too long: what is missing then is told later. */
-async function untilNothingMissing(stack: Stack): Promise<void> {
-  const look = async () => missingOf(await machinesOf(stack, nodes), History.read(stack)).length === 0;
-  await until(look, { what: 'all is told', timeoutMs: patienceMs, everyMs: 5_000 }).catch(() => {});
+async function untilNothingPending(stack: Stack): Promise<void> {
+  const condition = async () =>
+    pendingExpectations(await machinesOf(stack, nodes), History.read(stack)).length === 0;
+  await until(condition, { what: 'all is told', timeoutMs: timeoutMs, everyMs: 5_000 }).catch(() => {});
 }
 
 /** With the provisioner paused. @returns what the services hold that they should not, when they let go of no more */
-async function untilAtRest(site: Site): Promise<readonly string[]> {
-  let left: readonly string[] = [];
-  const look = () => {
-    left = leftOpen(site);
-    return left.length === 0;
+async function untilNoLeaks(runner: DisruptionRunner): Promise<readonly string[]> {
+  let leaks: readonly string[] = [];
+  const condition = () => {
+    leaks = leakedResources(runner);
+    return leaks.length === 0;
   };
-  await until(look, { what: 'all is at rest', timeoutMs: restMs, everyMs: 1_000 }).catch(() => {});
-  return left;
+  await until(condition, { what: 'all is at rest', timeoutMs: idleTimeoutMs, everyMs: 1_000 }).catch(
+    () => {},
+  );
+  return leaks;
 }
 
 /** Each has one configuration, and key and token that fit, and are no one else's. */
-async function expectOfAPiece(stack: Stack, machines: readonly Machine[]): Promise<void> {
+async function expectConsistent(stack: Stack, machines: readonly Machine[]): Promise<void> {
   const disks = new Map(machines.map(({ name, disk }) => [name, disk]));
   expect(await mixedStamps(stack, disks)).toEqual([]);
   const credentials = credentialsOf(stack).filter(({ identity }) => disks.has(identity));

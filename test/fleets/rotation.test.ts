@@ -23,7 +23,7 @@ const swarms = { node: 200, middle: 180, late: 120 };
 const all = swarms.node + swarms.middle + swarms.late;
 
 /** A tenth of it on a quiet machine with two cores. */
-const patienceMs = 240_000;
+const timeoutMs = 240_000;
 
 /** Boots cost less: what is in question here is not the nodes' own certificates. */
 const sharing = ['--share-certificate'];
@@ -128,7 +128,7 @@ function failedRuns(stack: Stack): string[] {
 }
 
 test('rotating the signing key, the token and the TLS certificates while 500 nodes are being provisioned loses none', {
-  timeout: patienceMs + 60_000,
+  timeout: timeoutMs + 60_000,
 }, async () => {
   const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
@@ -163,7 +163,7 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
   const watch = await NodeWatch.open(await connectDiscovery(stack, trust.tlsPaths('viewer')));
   await stack.start('mock-node', { untilReady: false });
 
-  await untilConfirmed(stack, 10, patienceMs);
+  await untilConfirmed(stack, 10, timeoutMs);
   await rotations.changeIssuer();
   await rotations.renewCertificates();
   await rotations.rewriteVerificationKey();
@@ -177,7 +177,7 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
   await rotations.setAuthorities(oldCa + newCa);
   await rotations.renewCertificateInPlace('provisioner', newSite);
 
-  await watch.untilProvisioned('node-', swarms.node, patienceMs);
+  await watch.untilProvisioned('node-', swarms.node, timeoutMs);
   await rotations.renewCertificateInPlace('discovery', newSite);
   await rotations.setSecrets([newSecret]);
   const late = await startAnotherSwarm(stack, {
@@ -187,7 +187,7 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
   });
   await rotations.changeIssuer();
   await rotations.setAuthorities(newCa);
-  await untilConfirmed(stack, all, patienceMs);
+  await untilConfirmed(stack, all, timeoutMs);
 
   expect(watch.fault).toBe('');
   expect([rotations.openedWatches(), rotations.lostWatches(), rotations.lost]).toEqual([1, 0, undefined]);

@@ -3,7 +3,7 @@
 
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
-import type { Noted } from '../../fleets/subscribers/crowd.js';
+import type { LagReport } from '../../fleets/subscribers/subscriber-pool.js';
 import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';
 import { type Provisioned, runProvision, withProvisioned } from '../sides/provision/provision.js';
@@ -66,7 +66,7 @@ export async function measureSubscribers(
 }
 
 interface Watched extends SideFigures {
-  readonly noted: Noted;
+  readonly noted: LagReport;
   readonly events: number;
   readonly left: number;
 }
@@ -86,7 +86,7 @@ async function watch(
   const beforeNodes = async ({ ports, trust }: Stack) => {
     const words = [`127.0.0.1:${ports.provisioner}`, String(readers), String(stalled)];
     const certificates = options.fleet.tls && trust !== undefined ? [trust.certificates] : [];
-    crowd = new Program('fleets/subscribers/crowd.ts', [...words, ...certificates]);
+    crowd = new Program('fleets/subscribers/subscriber-pool.ts', [...words, ...certificates]);
     await crowd.line();
   };
   try {
@@ -109,9 +109,9 @@ async function watchedBy(crowd: Program, { figures, stack }: Provisioned): Promi
   return { ...figures, noted, events, left };
 }
 
-async function hadAll(crowd: Program, events: number): Promise<Noted | undefined> {
+async function hadAll(crowd: Program, events: number): Promise<LagReport | undefined> {
   crowd.say('');
-  const noted = await crowd.json<Noted>();
+  const noted = await crowd.json<LagReport>();
   return Math.min(...noted.counts) >= events ? noted : undefined;
 }
 

@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
 import { freePorts } from '../../../cli/launch/ports.js';
-import type { Noted } from '../../fleets/subscribers/crowd.js';
+import type { LagReport } from '../../fleets/subscribers/subscriber-pool.js';
 import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';
 import { type Cost, Costs } from '../process/usage.js';
@@ -69,7 +69,11 @@ async function watch(subscribers: number, folder: string): Promise<Watched> {
     await source.line();
     const idleMiB = (new Costs({ source: () => [source.pid] }).now.source as Cost).residentMiB;
     const address = `127.0.0.1:${port}`;
-    const started = new Program('fleets/subscribers/crowd.ts', [address, String(readers), String(stalled)]);
+    const started = new Program('fleets/subscribers/subscriber-pool.ts', [
+      address,
+      String(readers),
+      String(stalled),
+    ]);
     crowd = started;
     await started.line();
     await publish(source, started, steadyRate, steadyEvents);
@@ -106,7 +110,7 @@ async function publish(source: Program, crowd: Program, rate: number, count: num
   return (performance.now() - began) / 1000;
 }
 
-function notes(crowd: Program): Promise<Noted> {
+function notes(crowd: Program): Promise<LagReport> {
   crowd.say('');
-  return crowd.json<Noted>();
+  return crowd.json<LagReport>();
 }

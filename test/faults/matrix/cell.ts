@@ -1,22 +1,22 @@
 // Runs one cell of the fault matrix: a node whose first run meets a fault at a step, and what became of it.
 
+import type { RecordedRun } from '../simulation/event-history.js';
+import type { Fault, FaultPoint } from '../simulation/faults.js';
+import type { SimulatedNode } from '../simulation/node.js';
+import { Simulation, type SimulationOptions } from '../simulation/simulation.js';
 import { type Cell, cellName, type FaultName, type FaultStep, type FirstOutcome } from '../table.js';
-import type { Door, Fault } from '../world/faults.js';
-import type { WorldNode } from '../world/node.js';
-import type { RunStory } from '../world/story.js';
-import { World, type WorldOptions } from '../world/world.js';
 
 /** Forms in which a fault comes: the cell is the same for all of them. */
-export type Form = 'AS IT IS' | 'POWER CUT' | 'SILENCE';
+export type Variant = 'AS IT IS' | 'POWER CUT' | 'SILENCE';
 
 /** The most that a story may take: milliseconds. */
-const longestMs = 3_600_000;
+const timeoutMs = 3_600_000;
 /** How long an operator pauses: milliseconds. */
 const pauseMs = 90_000;
 /** In this time nothing more may happen: milliseconds. */
-const afterwardsMs = 300_000;
+const quietPeriodMs = 300_000;
 
-const doors: Readonly<Record<FaultStep, Door>> = {
+const faultPoints: Readonly<Record<FaultStep, FaultPoint>> = {
   IDENTIFY: 'Identify',
   GET_JWT: 'GetJwt',
   GENERATE_KEY: 'GenerateEd25519Key',
@@ -31,7 +31,7 @@ const doors: Readonly<Record<FaultStep, Door>> = {
 };
 
 /** What a site must be like for its runs to come to the step. */
-function siteFor(step: FaultStep): WorldOptions {
+function optionsFor(step: FaultStep): SimulationOptions {
   switch (step) {
     case 'GENERATE_CSR':
       return { features: { ed25519: false, pki: true } };
@@ -51,7 +51,7 @@ function siteFor(step: FaultStep): WorldOptions {
 }
 
 /** @returns the forms in which the fault comes at the step */
-export function formsOf(step: FaultStep, fault: FaultName): readonly Form[] {
+export function variantsOf(step: FaultStep, fault: FaultName): readonly Variant[] {
   if (fault === 'crash of the node') return ['AS IT IS', 'POWER CUT'];
   const isCall = step !== 'HELPER' && step !== 'CREDENTIALS';
   return fault === 'lost reply' && isCall ? ['AS IT IS', 'SILENCE'] : ['AS IT IS'];
@@ -61,78 +61,84 @@ export function formsOf(step: FaultStep, fault: FaultName): readonly Form[] {
 export async function runCell(
   step: FaultStep,
   fault: FaultName,
-  form: Form,
-): Promise<{ readonly world: World; readonly met: Cell }> {
-  const world = await World.open(siteFor(step));
-  const node = world.addNode('n1.example.net');
-  plan(world, node, step, fault, form);
+  variant: Variant,
+): Promise<{ readonly simulation: Simulation; readonly actual: Cell }> {
+  const simulation = await Simulation.open(optionsFor(step));
+  const node = simulation.addNode('n1.example.net');
+  plan(simulation, node, step, fault, variant);
   node.start();
   const isShutDown = () => node.phase === 'STOPPED';
-  const isOver = () => isShutDown() || world.confirmed(node);
-  await world.until(isOver, longestMs, `${cellName(step, fault)}: the end of the story`);
-  await world.advance(afterwardsMs);
-  const { runs } = world.story.of(node.identity);
-  const met = {
-    first: endOf(runs[0]),
+  const isDone = () => isShutDown() || simulation.confirmed(node);
+  await simulation.until(isDone, timeoutMs, `${cellName(step, fault)}: the end of the story`);
+  await simulation.advance(quietPeriodMs);
+  const { runs } = simulation.history.of(node.identity);
+  const actual = {
+    first: firstOutcomeOf(runs[0]),
     end: isShutDown() ? 'SHUT_DOWN' : 'CONFIRMED',
     runs: runs.length,
     commits: node.commits.length,
   } as const;
-  return { world, met };
+  return { simulation, actual };
 }
 
-function endOf(run: RunStory | undefined): FirstOutcome {
+function firstOutcomeOf(run: RecordedRun | undefined): FirstOutcome {
   if (run?.outcome === undefined) return 'LOST';
   const { outcome, reason } = run;
   return outcome === 'FAILED' || outcome === 'UPGRADE_FAILED' ? `FAILED ${reason}` : outcome;
 }
 
-function plan(world: World, node: WorldNode, step: FaultStep, fault: FaultName, form: Form): void {
+function plan(
+  simulation: Simulation,
+  node: SimulatedNode,
+  step: FaultStep,
+  fault: FaultName,
+  variant: Variant,
+): void {
   if (step === 'CREDENTIALS' && fault === 'duplicate') {
-    planStaleCredentials(world, node);
+    planStaleCredentials(simulation, node);
     return;
   }
-  const door = doors[step];
-  const who = door === 'Signing' ? '*' : node.identity;
-  world.faults.at(who, door, 1, faultAtDoor(world, node, fault, form));
+  const point = faultPoints[step];
+  const identity = point === 'Signing' ? '*' : node.identity;
+  simulation.faults.at(identity, point, 1, toFault(simulation, node, fault, variant));
 }
 
-function faultAtDoor(world: World, node: WorldNode, fault: FaultName, form: Form): Fault {
+function toFault(simulation: Simulation, node: SimulatedNode, fault: FaultName, variant: Variant): Fault {
   switch (fault) {
     case 'crash of the provisioner':
-      return { kind: 'DO', when: 'DONE', act: () => world.crashProvisioner() };
+      return { kind: 'DO', when: 'DONE', act: () => simulation.crashProvisioner() };
     case 'crash of the node': {
-      const options = form === 'POWER CUT' ? { kept: () => 0 } : {};
+      const options = variant === 'POWER CUT' ? { kept: () => 0 } : {};
       return { kind: 'DO', when: 'DONE', act: () => node.crash(options) };
     }
     case 'crash of discovery':
-      return { kind: 'DO', when: 'DONE', act: () => world.crashDiscovery() };
+      return { kind: 'DO', when: 'DONE', act: () => simulation.crashDiscovery() };
     case 'lost request':
       return { kind: 'LOSE_REQUEST' };
     case 'lost reply':
-      return { kind: form === 'SILENCE' ? 'HANG_AFTER' : 'LOSE_REPLY' };
+      return { kind: variant === 'SILENCE' ? 'HANG_AFTER' : 'LOSE_REPLY' };
     case 'duplicate':
       return { kind: 'DUPLICATE' };
     case 'hang':
       return { kind: 'HANG' };
     case 'pause':
-      return { kind: 'DO', when: 'ARRIVES', act: () => pauseForAWhile(world) };
+      return { kind: 'DO', when: 'ARRIVES', act: () => pauseTemporarily(simulation) };
     case 'reboot of the node':
       return { kind: 'DO', when: 'ANSWERED', act: () => node.reboot() };
   }
 }
 
-function pauseForAWhile(world: World): void {
-  world.pause();
-  world.clock.setTimer(pauseMs, () => world.resume());
+function pauseTemporarily(simulation: Simulation): void {
+  simulation.pause();
+  simulation.clock.setTimer(pauseMs, () => simulation.resume());
 }
 
 /** What was signed is for a key that the node no longer has: a late copy of an earlier request had it make another. */
-function planStaleCredentials(world: World, node: WorldNode): void {
-  let again = async () => {};
-  const keep = (repeat: () => Promise<void>) => {
-    again = repeat;
+function planStaleCredentials(simulation: Simulation, node: SimulatedNode): void {
+  let replay = async () => {};
+  const onReplay = (repeat: () => Promise<void>) => {
+    replay = repeat;
   };
-  world.faults.at(node.identity, 'GenerateEd25519Key', 1, { kind: 'REPEAT_LATER', keep });
-  world.faults.at('*', 'Signing', 1, { kind: 'DO', when: 'ANSWERED', act: () => again() });
+  simulation.faults.at(node.identity, 'GenerateEd25519Key', 1, { kind: 'REPEAT_LATER', onReplay });
+  simulation.faults.at('*', 'Signing', 1, { kind: 'DO', when: 'ANSWERED', act: () => replay() });
 }

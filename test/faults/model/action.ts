@@ -2,13 +2,13 @@
 
 import fc from 'fast-check';
 import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
-import type { Door } from '../world/faults.js';
+import type { FaultPoint } from '../simulation/faults.js';
 
 /** What the helper says of a node, from some moment on. */
-export type Mood =
+export type HelperScenario =
   | 'CONFIGURES'
   /** Another configuration each time that it is asked. */
-  | 'CONFIGURES_ANEW'
+  | 'CONFIGURES_DIFFERENTLY'
   /** What it prints leaves the node in provisioning mode. */
   | 'LOOPS'
   | 'DEFERS'
@@ -49,17 +49,17 @@ export type Action =
   | {
       readonly do: 'FAULT';
       readonly node: number;
-      readonly door: Door;
+      readonly point: FaultPoint;
       readonly nth: number;
       readonly fault: PlannedFault;
     }
-  | { readonly do: 'MOOD'; readonly node: number; readonly mood: Mood }
+  | { readonly do: 'SET_HELPER'; readonly node: number; readonly scenario: HelperScenario }
   | { readonly do: 'CRASH_DISCOVERY' | 'CRASH_PROVISIONER' | 'RESTART_PROVISIONER'; readonly downMs: number }
   | { readonly do: 'START_SECOND' | 'STOP_SECOND' | 'CRASH_SECOND' | 'PAUSE' | 'RESUME' | 'BREAK_WATCHES' }
   | { readonly do: 'WAIT'; readonly ms: number };
 
 /** What does not change while a site is tried. */
-export interface Setting {
+export interface SiteParameters {
   /** How many names there are. */
   readonly names: number;
   readonly workers: number;
@@ -69,26 +69,26 @@ export interface Setting {
   readonly features: RunFeatures;
 }
 
-const without = { jwt: false, ed25519: false, pki: false, upgrades: false };
-const signed = { ...without, jwt: true, ed25519: true };
+const noFeatures = { jwt: false, ed25519: false, pki: false, upgrades: false };
+const signed = { ...noFeatures, jwt: true, ed25519: true };
 
-export const settings: fc.Arbitrary<Setting> = fc.record({
+export const siteParameters: fc.Arbitrary<SiteParameters> = fc.record({
   names: fc.integer({ min: 1, max: 6 }),
   workers: fc.integer({ min: 1, max: 3 }),
   queueLimit: fc.integer({ min: 1, max: 3 }),
   helperBreaker: fc.constantFrom(1, 2, 3, 20),
   features: fc.oneof(
-    { weight: 3, arbitrary: fc.constant(without) },
+    { weight: 3, arbitrary: fc.constant(noFeatures) },
     { weight: 6, arbitrary: fc.constant(signed) },
     { weight: 6, arbitrary: fc.constant({ ...signed, upgrades: true }) },
     // Each of its keys takes a tenth of a second to make.
-    { weight: 1, arbitrary: fc.constant({ ...without, pki: true }) },
+    { weight: 1, arbitrary: fc.constant({ ...noFeatures, pki: true }) },
   ),
 });
 
 const node = fc.nat({ max: 5 });
 
-const doors: readonly Door[] = [
+const faultPoints: readonly FaultPoint[] = [
   'Identify',
   'GetJwt',
   'GenerateEd25519Key',
@@ -101,14 +101,14 @@ const doors: readonly Door[] = [
   'Signing',
 ];
 /** Where most is at stake. */
-const weightyDoors: readonly Door[] = [
+const riskyPoints: readonly FaultPoint[] = [
   'GenerateEd25519Key',
   'GetRunStatus',
   'UpdateRelease',
   'Helper',
   'Report',
 ];
-const weightiestDoors: readonly Door[] = ['Configure', 'Restart'];
+const commitPoints: readonly FaultPoint[] = ['Configure', 'Restart'];
 
 const incident: fc.Arbitrary<Incident> = fc.constantFrom(
   'NODE_CRASHES',
@@ -158,29 +158,29 @@ const fault: fc.Arbitrary<PlannedFault> = fc.oneof(
   },
 );
 
-const mood: fc.Arbitrary<Mood> = fc.oneof(
-  { weight: 3, arbitrary: fc.constantFrom<Mood>('CONFIGURES', 'CONFIGURES_ANEW') },
-  { weight: 3, arbitrary: fc.constantFrom<Mood>('UPGRADES', 'DOWNGRADES') },
-  { weight: 2, arbitrary: fc.constantFrom<Mood>('DEFERS', 'DEFERS_BRIEFLY', 'DEFERS_LONG') },
+const scenario: fc.Arbitrary<HelperScenario> = fc.oneof(
+  { weight: 3, arbitrary: fc.constantFrom<HelperScenario>('CONFIGURES', 'CONFIGURES_DIFFERENTLY') },
+  { weight: 3, arbitrary: fc.constantFrom<HelperScenario>('UPGRADES', 'DOWNGRADES') },
+  { weight: 2, arbitrary: fc.constantFrom<HelperScenario>('DEFERS', 'DEFERS_BRIEFLY', 'DEFERS_LONG') },
   {
     weight: 3,
-    arbitrary: fc.constantFrom<Mood>('SHUTS_DOWN', 'LOOPS', 'FAILS', 'PRINTS_NOTHING', 'HANGS'),
+    arbitrary: fc.constantFrom<HelperScenario>('SHUTS_DOWN', 'LOOPS', 'FAILS', 'PRINTS_NOTHING', 'HANGS'),
   },
 );
 
 const downMs = fc.constantFrom(0, 500, 5_000, 45_000);
 
-function just<K extends Action['do']>(...kinds: readonly [K, ...K[]]): fc.Arbitrary<K> {
+function kindOf<K extends Action['do']>(...kinds: readonly [K, ...K[]]): fc.Arbitrary<K> {
   return fc.constantFrom(...kinds);
 }
 
 export const action: fc.Arbitrary<Action> = fc.oneof(
-  { weight: 12, arbitrary: fc.record({ do: just('BOOT'), node }) },
-  { weight: 3, arbitrary: fc.record({ do: just('REBOOT', 'VANISH', 'CLONE'), node }) },
+  { weight: 12, arbitrary: fc.record({ do: kindOf('BOOT'), node }) },
+  { weight: 3, arbitrary: fc.record({ do: kindOf('REBOOT', 'VANISH', 'CLONE'), node }) },
   {
     weight: 3,
     arbitrary: fc.record({
-      do: just('CRASH'),
+      do: kindOf('CRASH'),
       node,
       downMs,
       keptShare: fc.constantFrom(0, 0.5, 1),
@@ -189,28 +189,31 @@ export const action: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 12,
     arbitrary: fc.record({
-      do: just('FAULT'),
+      do: kindOf('FAULT'),
       node,
-      door: fc.oneof(...[doors, weightyDoors, weightiestDoors].map((some) => fc.constantFrom(...some))),
+      point: fc.oneof(...[faultPoints, riskyPoints, commitPoints].map((some) => fc.constantFrom(...some))),
       nth: fc.constantFrom(1, 1, 1, 2, 3),
       fault,
     }),
   },
-  { weight: 4, arbitrary: fc.record({ do: just('MOOD'), node, mood }) },
+  { weight: 4, arbitrary: fc.record({ do: kindOf('SET_HELPER'), node, scenario }) },
   {
     weight: 2,
-    arbitrary: fc.record({ do: just('CRASH_DISCOVERY', 'CRASH_PROVISIONER', 'RESTART_PROVISIONER'), downMs }),
+    arbitrary: fc.record({
+      do: kindOf('CRASH_DISCOVERY', 'CRASH_PROVISIONER', 'RESTART_PROVISIONER'),
+      downMs,
+    }),
   },
   {
     weight: 3,
     arbitrary: fc.record({
-      do: just('START_SECOND', 'STOP_SECOND', 'CRASH_SECOND', 'PAUSE', 'RESUME', 'BREAK_WATCHES'),
+      do: kindOf('START_SECOND', 'STOP_SECOND', 'CRASH_SECOND', 'PAUSE', 'RESUME', 'BREAK_WATCHES'),
     }),
   },
   {
     weight: 20,
     arbitrary: fc.record({
-      do: just('WAIT'),
+      do: kindOf('WAIT'),
       ms: fc.oneof(
         { weight: 12, arbitrary: fc.integer({ min: 1, max: 3_000 }) },
         { weight: 12, arbitrary: fc.constantFrom(5_000, 11_000, 21_000) },

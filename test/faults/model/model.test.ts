@@ -3,9 +3,9 @@
 
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { action, settings } from './action.js';
-import { mustEndWell } from './ending.js';
-import { Trial } from './trial.js';
+import { action, siteParameters } from './action.js';
+import { assertConverges } from './convergence.js';
+import { ModelRunner } from './model-runner.js';
 
 const seconds = process.env.FC_SECONDS === undefined ? undefined : Number(process.env.FC_SECONDS);
 const runs = Number(process.env.FC_RUNS ?? (seconds === undefined ? 20 : Number.MAX_SAFE_INTEGER));
@@ -21,13 +21,13 @@ test(
   async () => {
     await fc.assert(
       fc.asyncProperty(
-        settings,
+        siteParameters,
         fc.array(action, { maxLength: 40, size: 'max' }),
-        async (setting, actions) => {
+        async (parameters, actions) => {
           rejections.length = 0;
-          const trial = await Trial.open(setting);
-          for (const each of actions) await trial.take(each);
-          await mustEndWell(trial);
+          const runner = await ModelRunner.open(parameters);
+          for (const each of actions) await runner.apply(each);
+          await assertConverges(runner);
           expect(rejections).toEqual([]);
         },
       ),

@@ -4,12 +4,12 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, linkSync, openSync, renameSync, writeSync } from 'node:fs';
 import { until } from '../../../cli/launch/until.js';
 
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 export class Gate {
   /** Where the pipe is. */
   readonly path: string;
-  #end: number | undefined;
+  #writeFd: number | undefined;
 
   /** Makes the pipe. */
   constructor(path: string) {
@@ -25,25 +25,25 @@ export class Gate {
 
   /** Resolves when somebody reads, who then waits. */
   async untilHeld(): Promise<void> {
-    await until(() => this.#isHeld(), { what: `somebody reads ${this.path}`, timeoutMs: patienceMs });
+    await until(() => this.#isHeld(), { what: `somebody reads ${this.path}`, timeoutMs: timeoutMs });
   }
 
   /** Lets the one that was held go on with this text. Nothing where it has gone. */
   open(text = '\n'): void {
-    if (this.#end === undefined) return;
+    if (this.#writeFd === undefined) return;
     try {
-      writeSync(this.#end, text);
+      writeSync(this.#writeFd, text);
     } catch (error) {
       if (!isCode(error, 'EPIPE')) throw error;
     } finally {
-      closeSync(this.#end);
-      this.#end = undefined;
+      closeSync(this.#writeFd);
+      this.#writeFd = undefined;
     }
   }
 
   #isHeld(): boolean {
     try {
-      this.#end ??= openSync(this.path, constants.O_WRONLY | constants.O_NONBLOCK);
+      this.#writeFd ??= openSync(this.path, constants.O_WRONLY | constants.O_NONBLOCK);
       return true;
     } catch (error) {
       if (isCode(error, 'ENXIO')) return false;

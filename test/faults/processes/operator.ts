@@ -14,19 +14,22 @@ const limits = { timeoutMs: 10_000 };
 
 /** @throws RpcError */
 export function pause(stack: Stack): Promise<void> {
-  return order(stack, async (client) => {
+  return withClient(stack, async (client) => {
     await callUnary(client.pause.bind(client), { message: 'a test' }, limits);
   });
 }
 
 /** @throws RpcError */
 export function resume(stack: Stack): Promise<void> {
-  return order(stack, async (client) => {
+  return withClient(stack, async (client) => {
     await callUnary(client.resume.bind(client), { message: 'a test' }, limits);
   });
 }
 
-async function order(stack: Stack, give: (client: ProvisionerServiceClient) => Promise<void>): Promise<void> {
+async function withClient(
+  stack: Stack,
+  command: (client: ProvisionerServiceClient) => Promise<void>,
+): Promise<void> {
   const folder = stack.trust?.certificates ?? '';
   const paths = {
     ca: join(folder, 'ca.pem'),
@@ -40,7 +43,7 @@ async function order(stack: Stack, give: (client: ProvisionerServiceClient) => P
     serviceChannelOptions,
   );
   try {
-    await give(client);
+    await command(client);
   } finally {
     client.close();
     files.close();

@@ -3,54 +3,57 @@
 
 import { describe, expect, test } from 'vitest';
 import { cellName, faults, steps } from '../table.js';
-import { runCalls } from './calls.js';
-import { type Ending, endingsOf, remainsOf } from './ending.js';
-import { cellOf, type Form, forms, realCellText, stepsOf } from './forms.js';
-import { runPrograms } from './programs.js';
-import type { Scene } from './scene.js';
+import { runLocalSteps } from './local-steps.js';
+import { leftoversOf, type NodeResult, resultsOf } from './node-results.js';
+import { runRpcSteps } from './rpc-steps.js';
+import type { Scenario } from './scenario.js';
+import { cellOf, processCellText, stepsOf, type Variant, variants } from './variants.js';
 
 interface Column {
-  readonly endings: readonly Ending[];
-  readonly remains: readonly string[];
+  readonly results: readonly NodeResult[];
+  readonly leftovers: readonly string[];
 }
 
-for (const form of forms) {
-  const { fault, name } = form;
+for (const variant of variants) {
+  const { fault, name } = variant;
   const title = name === '' ? fault : `${fault}, ${name}`;
   describe(title, () => {
-    const column = once(() => run(form));
+    const column = once(() => run(variant));
 
-    for (const step of stepsOf(form)) {
-      const cell = cellOf(form, step);
-      const { orFirst, ...stated } = cell;
-      const first = [stated.first, ...(orFirst === undefined ? [] : [orFirst])];
+    for (const step of stepsOf(variant)) {
+      const cell = cellOf(variant, step);
+      const { orFirst, ...expected } = cell;
+      const first = [expected.first, ...(orFirst === undefined ? [] : [orFirst])];
       const detail = name === '' ? '' : `${name}: `;
-      test(`${cellName(step, fault)}: ${detail}${realCellText(cell)}; ${stated.end}`, async () => {
-        const ending = (await column()).endings.find((each) => each.step === step);
-        expect(ending?.met, ending?.told).toEqual({ ...stated, first: expect.toBeOneOf(first) });
-        expect(ending?.problems, ending?.told).toEqual([]);
+      test(`${cellName(step, fault)}: ${detail}${processCellText(cell)}; ${expected.end}`, async () => {
+        const result = (await column()).results.find((each) => each.step === step);
+        expect(result?.actual, result?.log).toEqual({ ...expected, first: expect.toBeOneOf(first) });
+        expect(result?.problems, result?.log).toEqual([]);
       });
     }
 
     test('nothing is left over, and what is counted is what was told', async () => {
-      expect((await column()).remains).toEqual([]);
+      expect((await column()).leftovers).toEqual([]);
     });
   });
 }
 
 test('each fault meets each step', () => {
-  const met = new Set(forms.flatMap((form) => stepsOf(form).map((step) => cellName(step, form.fault))));
-  expect(met.size).toBe(steps.length * faults.length);
+  const covered = new Set(
+    variants.flatMap((variant) => stepsOf(variant).map((step) => cellName(step, variant.fault))),
+  );
+  expect(covered.size).toBe(steps.length * faults.length);
 });
 
 /** The first test of a column runs all of it; the others look at what came of it. */
-async function run(form: Form): Promise<Column> {
-  const runs: Promise<Scene[]>[] = [runCalls(form)];
-  if (form.program !== undefined) runs.push(runPrograms(form, form.program).then((scene) => [scene]));
-  const scenes = (await Promise.all(runs)).flat();
+async function run(variant: Variant): Promise<Column> {
+  const runs: Promise<Scenario[]>[] = [runRpcSteps(variant)];
+  if (variant.local !== undefined)
+    runs.push(runLocalSteps(variant, variant.local).then((scenario) => [scenario]));
+  const scenarios = (await Promise.all(runs)).flat();
   return {
-    endings: (await Promise.all(scenes.map(endingsOf))).flat(),
-    remains: (await Promise.all(scenes.map(remainsOf))).flat(),
+    results: (await Promise.all(scenarios.map(resultsOf))).flat(),
+    leftovers: (await Promise.all(scenarios.map(leftoversOf))).flat(),
   };
 }
 

@@ -6,7 +6,7 @@ export interface RunCounts {
   /** By outcome; of failed ones also the reason, of superseded ones also why. */
   readonly outcomes: Readonly<Record<string, number>>;
   /** The most runs that one node had, in all these logs together. */
-  readonly mostOfOneNode: number;
+  readonly maxRunsPerNode: number;
 }
 
 export function countRuns(...logFiles: readonly string[]): RunCounts {
@@ -19,5 +19,5 @@ export function countRuns(...logFiles: readonly string[]): RunCounts {
     outcomes[key] = (outcomes[key] ?? 0) + 1;
     runs.set(identity, (runs.get(identity) ?? 0) + 1);
   }
-  return { outcomes, mostOfOneNode: Math.max(0, ...runs.values()) };
+  return { outcomes, maxRunsPerNode: Math.max(0, ...runs.values()) };
 }

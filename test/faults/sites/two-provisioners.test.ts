@@ -16,26 +16,26 @@ import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
 import { mixedStamps, nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { DiskWatch } from './disk-watch.js';
+import { DiskMonitor } from './disk-monitor.js';
 import { countRuns } from './run-counts.js';
 
 const helpers = ['first', 'second'] as const;
 type Helper = (typeof helpers)[number];
 
 /** Of both together: each may be in the other's way, and neither comes back at once. */
-const mostRunsOfANode = 6;
+const runLimitPerNode = 6;
 
 /** Command line of what stamps a reply in the name of one of them. */
 const stampedBy = (helper: Helper) => `${testHelper('stamped-by.sh')} ${helper}`;
 
 class TwoProvisioners {
   readonly stack: Stack;
-  readonly #watch: DiskWatch;
+  readonly #monitor: DiskMonitor;
   readonly #logs: readonly string[];
 
   private constructor(stack: Stack, logs: readonly string[]) {
     this.stack = stack;
-    this.#watch = new DiskWatch(stack);
+    this.#monitor = new DiskMonitor(stack);
     this.#logs = logs;
   }
 
@@ -51,32 +51,33 @@ class TwoProvisioners {
   }
 
   /** All nodes are up, whole, and were whole at every moment; nobody went round in circles for it. */
-  async expectWhole(nodes: number, what: string): Promise<void> {
+  async expectConsistent(nodes: number, what: string): Promise<void> {
     const { stack } = this;
     await untilConfigured(stack, nodes, 90_000);
-    const watched = await this.#watch.end();
-    const { outcomes, mostOfOneNode } = countRuns(...this.#logs);
+    const observed = await this.#monitor.end();
+    const { outcomes, maxRunsPerNode } = countRuns(...this.#logs);
     process.stdout.write(
       `${what}: nodes by helper ${JSON.stringify(this.#byHelper())}, runs ${JSON.stringify(outcomes)}, ` +
-        `at most ${mostOfOneNode} of one node; ${watched.rounds} looks at all disks\n`,
+        `at most ${maxRunsPerNode} of one node; ${observed.rounds} looks at all disks\n`,
     );
-    expect(watched.problems).toEqual([]);
-    expect(watched.configured).toBeGreaterThan(0);
+    expect(observed.problems).toEqual([]);
+    expect(observed.configured).toBeGreaterThan(0);
     const states = await nodesOnDisk(stack);
     expect(states.size).toBe(nodes);
     expect(stateProblems(states)).toEqual([]);
     expect(await mixedStamps(stack, states)).toEqual([]);
-    expect(mostOfOneNode).toBeLessThanOrEqual(mostRunsOfANode);
+    expect(maxRunsPerNode).toBeLessThanOrEqual(runLimitPerNode);
   }
 
   /** @returns nodes of each helper */
   #byHelper(): Record<Helper, number> {
-    const count = (helper: Helper) => filesOfNodes(this.stack).filter((node) => isOf(node, helper)).length;
+    const count = (helper: Helper) =>
+      filesOfNodes(this.stack).filter((node) => isConfiguredBy(node, helper)).length;
     return { first: count('first'), second: count('second') };
   }
 }
 
-function isOf(node: NodeFiles, helper: Helper): boolean {
+function isConfiguredBy(node: NodeFiles, helper: Helper): boolean {
   return stampOf(node).startsWith(`${helper}-`);
 }
 
@@ -114,7 +115,7 @@ for (const { what, second, killed } of [
       await stack.end('provisioner', 'SIGKILL');
       await stack.start('provisioner');
     }
-    await two.expectWhole(nodes, what);
+    await two.expectConsistent(nodes, what);
     expect(credentialProblems(stack)).toEqual([]);
     expect(withForeignParts(stack)).toEqual([]);
   });
@@ -137,9 +138,9 @@ test('two provisioners with a CA each: no node ever has a key of one and a certi
     provisioner: { interval: '2s', identify_timeout: '20s', helper_timeout: '30s', rpc_timeout: '30s' },
   });
   const two = await TwoProvisioners.start(stack, { helper: signedBy('second') });
-  await two.expectWhole(nodes, 'with a CA each');
+  await two.expectConsistent(nodes, 'with a CA each');
   for (const node of filesOfNodes(stack)) {
-    const helper = helpers.find((each) => isOf(node, each));
+    const helper = helpers.find((each) => isConfiguredBy(node, each));
     if (helper === undefined) throw new Error(`${node.identity} is of nobody`);
     const authority = new X509Certificate(readFileSync(join(caOf(helper), 'ca-with-key.pem')));
     const certificate = new X509Certificate(node.read('ssl/certificate.pem'));

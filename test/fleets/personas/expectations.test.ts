@@ -3,12 +3,12 @@ import { type PersonaName, personaOf } from '../../../services/mock-node/persona
 import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
 import { pairsOf } from './clones.js';
-import { missingOf, wrongOf } from './expectations.js';
+import { pendingExpectations, violationsOf } from './expectations.js';
 import { type FinishedRun, History, startOf } from './history.js';
 import type { Machine } from './machine.js';
-import { tooHeavy } from './memory.js';
-import { repeatsOf } from './repeats.js';
-import { columnOf } from './verdict.js';
+import { memoryProblems } from './memory.js';
+import { reconfigurationsOf } from './reconfigurations.js';
+import { columnOf } from './result-table.js';
 
 const runId = newRunId();
 /** A minute earlier. */
@@ -68,38 +68,41 @@ function finished(id: RunId, over: Partial<FinishedRun> = {}): FinishedRun {
   };
 }
 
-function historyWith(tell: (told: ReturnType<History['of']>) => void): History {
+function historyWith(fill: (logged: ReturnType<History['of']>) => void): History {
   const history = new History();
-  tell(history.of('node-1'));
+  fill(history.of('node-1'));
   return history;
 }
 
 test('a healthy node is missed until it is up, and until the provisioner has said so', () => {
-  expect(missingOf([machine('healthy')], new History())).toHaveLength(1);
-  expect(missingOf([machine('healthy', up)], new History())).toHaveLength(1);
-  const history = historyWith((told) => told.confirmations.set(runId, [1]));
-  expect(missingOf([machine('healthy', up)], history)).toEqual([]);
-  expect(wrongOf([machine('healthy', up)], history)).toEqual([]);
+  expect(pendingExpectations([machine('healthy')], new History())).toHaveLength(1);
+  expect(pendingExpectations([machine('healthy', up)], new History())).toHaveLength(1);
+  const history = historyWith((logged) => logged.confirmations.set(runId, [1]));
+  expect(pendingExpectations([machine('healthy', up)], history)).toEqual([]);
+  expect(violationsOf([machine('healthy', up)], history)).toEqual([]);
   expect(columnOf(machine('healthy', up), history)).toBe('CONFIRMED');
 });
 
 test('what must not be is found', () => {
-  const told = (tell: Parameters<typeof historyWith>[0], of: Machine) => wrongOf([of], historyWith(tell));
+  const violations = (fill: Parameters<typeof historyWith>[0], of: Machine) =>
+    violationsOf([of], historyWith(fill));
   const nothing = () => {};
-  expect(told(nothing, machine('dead', { configurations: 1 }))).toHaveLength(1);
+  expect(violations(nothing, machine('dead', { configurations: 1 }))).toHaveLength(1);
   expect(
-    told((each) => each.runs.push(finished(runId, { reason: 'RPC_FAILED' })), machine('dead')),
+    violations((each) => each.runs.push(finished(runId, { reason: 'RPC_FAILED' })), machine('dead')),
   ).toHaveLength(1);
-  expect(told(nothing, machine('lying', up))).toHaveLength(1);
-  expect(told((each) => each.confirmations.set(runId, [1]), machine('looping'))).toHaveLength(1);
-  expect(told((each) => each.confirmations.set(runId, [1, 2, 2]), machine('healthy', up))).toHaveLength(1);
-  expect(told((each) => each.confirmations.set(before, [1]), machine('slow', up))).toHaveLength(1);
-  expect(told(nothing, machine('slow', { ...up, problems: ['server.conf differs'] }))).toHaveLength(1);
-  expect(told((each) => (each.loops = 1), machine('healthy', up))).toHaveLength(1);
+  expect(violations(nothing, machine('lying', up))).toHaveLength(1);
+  expect(violations((each) => each.confirmations.set(runId, [1]), machine('looping'))).toHaveLength(1);
+  expect(violations((each) => each.confirmations.set(runId, [1, 2, 2]), machine('healthy', up))).toHaveLength(
+    1,
+  );
+  expect(violations((each) => each.confirmations.set(before, [1]), machine('slow', up))).toHaveLength(1);
+  expect(violations(nothing, machine('slow', { ...up, problems: ['server.conf differs'] }))).toHaveLength(1);
+  expect(violations((each) => (each.loops = 1), machine('healthy', up))).toHaveLength(1);
   const conflict = { at: 0, address: '127.1.0.1:1', newcomerAddress: '127.1.0.2:1' };
-  expect(told((each) => each.conflicts.push(conflict), machine('flapping', up))).toHaveLength(1);
+  expect(violations((each) => each.conflicts.push(conflict), machine('flapping', up))).toHaveLength(1);
   const overlapping = [finished(before, { endedAt: startOf(runId) + 1 }), finished(runId)];
-  expect(told((each) => each.runs.push(...overlapping), machine('healthy', up))).toHaveLength(1);
+  expect(violations((each) => each.runs.push(...overlapping), machine('healthy', up))).toHaveLength(1);
 });
 
 test('a node that was configured again needs a cause', () => {
@@ -109,22 +112,22 @@ test('a node that was configured again needs a cause', () => {
     runs: [committing(before), committing(runId)],
   });
   const kill = (at: number) => ({ kind: 'KILL', service: 'provisioner', from: at, to: at + 1 }) as const;
-  const nobody = new History().of('node-1');
-  expect(repeatsOf(again, nobody, [kill(startOf(before) - 10_000)]).problems).toHaveLength(1);
-  expect(repeatsOf(again, nobody, [kill(startOf(before) + 10)])).toEqual({
+  const emptyHistory = new History().of('node-1');
+  expect(reconfigurationsOf(again, emptyHistory, [kill(startOf(before) - 10_000)]).problems).toHaveLength(1);
+  expect(reconfigurationsOf(again, emptyHistory, [kill(startOf(before) + 10)])).toEqual({
     causes: ['KILLED'],
     problems: [],
   });
-  const cutOff = historyWith((told) => {
-    told.runs.push(
+  const incomplete = historyWith((logged) => {
+    logged.runs.push(
       finished(before, { outcome: 'FAILED', message: 'configured, but not restarted: UNAVAILABLE' }),
     );
   }).of('node-1');
-  expect(repeatsOf(again, cutOff, []).problems).toHaveLength(1);
-  cutOff.strikes.push({ at: startOf(before), rpc: 'restart', fault: 'hang' });
-  expect(repeatsOf(again, cutOff, [])).toEqual({ causes: ['STRUCK'], problems: [] });
+  expect(reconfigurationsOf(again, incomplete, []).problems).toHaveLength(1);
+  incomplete.injectedFaults.push({ at: startOf(before), rpc: 'restart', fault: 'hang' });
+  expect(reconfigurationsOf(again, incomplete, [])).toEqual({ causes: ['FAULT_INJECTED'], problems: [] });
   expect(
-    repeatsOf({ ...again, disk: { ...again.disk, configurations: 3 } }, cutOff, []).problems,
+    reconfigurationsOf({ ...again, disk: { ...again.disk, configurations: 3 } }, incomplete, []).problems,
   ).toHaveLength(1);
 });
 
@@ -140,8 +143,8 @@ test('clones that both came up need a cause', () => {
   });
   const at = startOf(runId) - 5_000;
   const killed = { kind: 'KILL', service: 'discovery', from: at, to: at + 1 } as const;
-  expect(pairsOf(pair, new History(), [killed])).toEqual({ pairs: 1, causes: ['FORGOTTEN'], problems: [] });
-  const moveTo = (address: string) => historyWith((told) => told.moves.push({ at, address }));
+  expect(pairsOf(pair, new History(), [killed])).toEqual({ pairs: 1, causes: ['LEASE_LOST'], problems: [] });
+  const moveTo = (address: string) => historyWith((logged) => logged.moves.push({ at, address }));
   expect(pairsOf(pair, moveTo('127.1.0.1:7430'), []).problems).toHaveLength(1);
   expect(pairsOf(pair, moveTo('127.1.0.2:7430'), []).causes).toEqual(['UNANSWERED']);
 });
@@ -151,7 +154,7 @@ test('a machine is in the column of what was told most of it, and UNREACHABLE wh
   const columnAfter = (...reasons: string[]) =>
     columnOf(
       machine('lying'),
-      historyWith((told) => told.runs.push(...reasons.map(ended))),
+      historyWith((logged) => logged.runs.push(...reasons.map(ended))),
     );
   expect(columnAfter()).toBe('NOTHING');
   expect(columnAfter('UNREACHABLE')).toBe('UNREACHABLE');
@@ -160,11 +163,11 @@ test('a machine is in the column of what was told most of it, and UNREACHABLE wh
 });
 
 test('a service may hold so much of each node; of its processes the last one counts', () => {
-  const memory = { service: 'discovery', pid: 1, first: 110, peak: 900, last: 300, leastHeap: 75 } as const;
-  expect(tooHeavy([memory], 1_000)).toEqual([]);
-  expect(tooHeavy([{ ...memory, leastHeap: 90 }], 1_000)).toEqual([
+  const memory = { service: 'discovery', pid: 1, first: 110, peak: 900, last: 300, minHeap: 75 } as const;
+  expect(memoryProblems([memory], 1_000)).toEqual([]);
+  expect(memoryProblems([{ ...memory, minHeap: 90 }], 1_000)).toEqual([
     'discovery: 90 MiB of heap, where 80 are enough',
   ]);
-  expect(tooHeavy([{ ...memory, last: 301, leastHeap: undefined }], 1_000)).toHaveLength(2);
-  expect(tooHeavy([{ ...memory, last: 900 }, memory], 1_000)).toEqual([]);
+  expect(memoryProblems([{ ...memory, last: 301, minHeap: undefined }], 1_000)).toHaveLength(2);
+  expect(memoryProblems([{ ...memory, last: 900 }, memory], 1_000)).toEqual([]);
 });

@@ -2,11 +2,11 @@
 // for ever.
 
 import type { MisbehaviourKind } from '../../../services/mock-node/personas/misbehaviour.js';
-import type { History, Told } from './history.js';
-import { isClone, isToSettle, type Machine } from './machine.js';
+import type { History, NodeHistory } from './history.js';
+import { isClone, type Machine, mustBeConfirmed } from './machine.js';
 
 /** What gives a liar away (docs/reference/mock-node.md), where tokens and keys are asked for, and no CSR. */
-const reasonOfLie: Readonly<Record<MisbehaviourKind, string>> = {
+const expectedReasons: Readonly<Record<MisbehaviourKind, string>> = {
   'wrong-signature': 'KEY_PROOF_INVALID',
   'short-key': 'REPLY_INVALID',
   garbage: 'REPLY_INVALID',
@@ -18,14 +18,14 @@ const reasonOfLie: Readonly<Record<MisbehaviourKind, string>> = {
 };
 
 /** @returns a line for each machine of which something is not told yet, or not done; empty where all is */
-export function missingOf(machines: readonly Machine[], history: History): string[] {
+export function pendingExpectations(machines: readonly Machine[], history: History): string[] {
   return machines.flatMap((machine) => {
-    const missing = missingOn(machine, history.of(machine.identity), machines);
+    const missing = pendingFor(machine, history.of(machine.identity), machines);
     return missing === '' ? [] : [`${machine.name}: ${missing}`];
   });
 }
 
-function missingOn(machine: Machine, told: Told, machines: readonly Machine[]): string {
+function pendingFor(machine: Machine, logged: NodeHistory, machines: readonly Machine[]): string {
   const { disk, persona } = machine;
   switch (persona.name) {
     case 'healthy':
@@ -33,20 +33,20 @@ function missingOn(machine: Machine, told: Told, machines: readonly Machine[]): 
     case 'flapping':
     case 'ageing':
       if (!disk.confirmed) return `is not up with its configuration: ${disk.status}, ${disk.stage}`;
-      return told.confirmations.has(disk.runId) ? '' : `run ${disk.runId} is not confirmed`;
+      return logged.confirmations.has(disk.runId) ? '' : `run ${disk.runId} is not confirmed`;
     case 'dead':
-      return told.reasons.has('UNREACHABLE') ? '' : 'was never UNREACHABLE';
+      return logged.reasons.has('UNREACHABLE') ? '' : 'was never UNREACHABLE';
     case 'looping':
-      return told.loops > 0 ? '' : 'is no PROVISION_LOOP';
+      return logged.loops > 0 ? '' : 'is no PROVISION_LOOP';
     case 'lying': {
-      const reason = reasonOfLie[persona.misbehaviour?.kind ?? 'garbage'];
-      return told.reasons.has(reason) ? '' : `lies (${persona.kind}), and nobody has said ${reason}`;
+      const reason = expectedReasons[persona.misbehaviour?.kind ?? 'garbage'];
+      return logged.reasons.has(reason) ? '' : `lies (${persona.kind}), and nobody has said ${reason}`;
     }
     case 'cloned': {
       const pair = machines.filter(({ identity }) => identity === machine.identity);
       if (!pair.some(({ disk: { confirmed } }) => confirmed)) return 'neither it nor its clone is up';
       const addresses = new Set(pair.map(({ address }) => address));
-      const isNamed = told.conflicts.some(
+      const isNamed = logged.conflicts.some(
         ({ address, newcomerAddress }) => addresses.has(address) && addresses.has(newcomerAddress),
       );
       return isNamed ? '' : 'no NODE_CONFLICT has named both addresses';
@@ -55,56 +55,57 @@ function missingOn(machine: Machine, told: Told, machines: readonly Machine[]): 
 }
 
 /** @returns a line for each thing that must not be, of one machine or one run */
-export function wrongOf(machines: readonly Machine[], history: History): string[] {
+export function violationsOf(machines: readonly Machine[], history: History): string[] {
   return [
     ...machines.flatMap((machine) =>
-      wrongWith(machine, history.of(machine.identity)).map((what) => `${machine.name}: ${what}`),
+      machineViolations(machine, history.of(machine.identity)).map((what) => `${machine.name}: ${what}`),
     ),
     ...[...history.identities].flatMap((identity) =>
-      wrongRuns(history.of(identity)).map((what) => `${identity}: ${what}`),
+      runViolations(history.of(identity)).map((what) => `${identity}: ${what}`),
     ),
   ];
 }
 
-function wrongWith(machine: Machine, told: Told): string[] {
+function machineViolations(machine: Machine, logged: NodeHistory): string[] {
   const { disk, persona } = machine;
-  const wrong: string[] = [];
-  if (isToSettle(machine)) {
-    wrong.push(...disk.problems);
-    const confirmed = [...told.confirmations.keys()];
+  const violations: string[] = [];
+  if (mustBeConfirmed(machine)) {
+    violations.push(...disk.problems);
+    const confirmed = [...logged.confirmations.keys()];
     if (confirmed.some((runId) => runId !== disk.runId)) {
-      wrong.push(`confirmed for ${confirmed}, and came up with ${disk.runId}`);
+      violations.push(`confirmed for ${confirmed}, and came up with ${disk.runId}`);
     }
-  } else if (!isClone(machine) && told.confirmations.size > 0) {
-    wrong.push(`is ${persona.name}, and was confirmed`);
+  } else if (!isClone(machine) && logged.confirmations.size > 0) {
+    violations.push(`is ${persona.name}, and was confirmed`);
   } else if (!isClone(machine) && disk.confirmed) {
-    wrong.push(`is ${persona.name}, and came up configured`);
+    violations.push(`is ${persona.name}, and came up configured`);
   }
   if (persona.name === 'dead') {
-    if (disk.configurations > 0) wrong.push('is dead, and was configured');
-    const others = [...told.reasons.keys()].filter((reason) => reason !== 'UNREACHABLE');
-    if (others.length > 0) wrong.push(`is dead, and its runs end with ${others}`);
+    if (disk.configurations > 0) violations.push('is dead, and was configured');
+    const others = [...logged.reasons.keys()].filter((reason) => reason !== 'UNREACHABLE');
+    if (others.length > 0) violations.push(`is dead, and its runs end with ${others}`);
   }
-  if (persona.name !== 'looping' && persona.name !== 'lying' && told.loops > 0)
-    wrong.push('is told as looping');
-  if (persona.name !== 'cloned' && told.conflicts.length > 0) {
-    wrong.push(`a conflict names it: ${JSON.stringify(told.conflicts[0])}`);
+  if (persona.name !== 'looping' && persona.name !== 'lying' && logged.loops > 0)
+    violations.push('is told as looping');
+  if (persona.name !== 'cloned' && logged.conflicts.length > 0) {
+    violations.push(`a conflict names it: ${JSON.stringify(logged.conflicts[0])}`);
   }
-  return wrong;
+  return violations;
 }
 
 /** No run is confirmed twice in one life of the provisioner, and no two runs of one node go on at once. */
-function wrongRuns({ confirmations, runs }: Told): string[] {
-  const wrong: string[] = [];
-  for (const [runId, lives] of confirmations) {
-    if (new Set(lives).size < lives.length) wrong.push(`run ${runId} was confirmed twice in one life`);
+function runViolations({ confirmations, runs }: NodeHistory): string[] {
+  const violations: string[] = [];
+  for (const [runId, instances] of confirmations) {
+    if (new Set(instances).size < instances.length)
+      violations.push(`run ${runId} was confirmed twice in one life`);
   }
   const ordered = [...runs].sort((one, other) => one.startedAt - other.startedAt);
   for (const [at, { runId, startedAt }] of ordered.entries()) {
     const before = ordered[at - 1];
     if (before !== undefined && before.endedAt > startedAt) {
-      wrong.push(`run ${runId} began while ${before.runId} went on`);
+      violations.push(`run ${runId} began while ${before.runId} went on`);
     }
   }
-  return wrong;
+  return violations;
 }

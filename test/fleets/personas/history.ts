@@ -32,14 +32,14 @@ export interface Move {
 }
 
 /** A fault that struck a call to a node. */
-export interface Strike {
+export interface InjectedFault {
   readonly at: number;
   readonly rpc: string;
   readonly fault: string;
 }
 
 /** What was told of one identity. */
-export class Told {
+export class NodeHistory {
   /** In the order of their ends. */
   readonly runs: FinishedRun[] = [];
   /** Of each confirmed run, in which lives of the provisioner that was said. */
@@ -48,7 +48,7 @@ export class Told {
   readonly missed: string[] = [];
   readonly conflicts: Conflict[] = [];
   readonly moves: Move[] = [];
-  readonly strikes: Strike[] = [];
+  readonly injectedFaults: InjectedFault[] = [];
   loops = 0;
 
   /** @returns how often each reason was told; that a confirmation was missed is one */
@@ -66,49 +66,49 @@ export function startOf(runId: string): number {
 }
 
 export class History {
-  readonly #told = new Map<string, Told>();
+  readonly #logged = new Map<string, NodeHistory>();
   /** How often the provisioner was started. */
-  lives = 0;
+  instances = 0;
   /** Errors that a service has logged, but for their times. */
   readonly errors: string[] = [];
 
   static read(stack: Stack): History {
     const history = new History();
-    for (const line of linesOf(stack.logFile('provisioner'))) history.#takeProvisioners(line);
-    for (const line of linesOf(stack.logFile('mock-node'))) history.#takeSwarms(line);
-    for (const line of linesOf(stack.logFile('discovery'))) history.#takeDiscoverys(line);
+    for (const line of linesOf(stack.logFile('provisioner'))) history.#addProvisionerLine(line);
+    for (const line of linesOf(stack.logFile('mock-node'))) history.#addSwarmLine(line);
+    for (const line of linesOf(stack.logFile('discovery'))) history.#addDiscoveryLine(line);
     return history;
   }
 
   /** @returns what was told of an identity, if only that it is nothing */
-  of(identity: string): Told {
-    const known = this.#told.get(identity) ?? new Told();
-    this.#told.set(identity, known);
+  of(identity: string): NodeHistory {
+    const known = this.#logged.get(identity) ?? new NodeHistory();
+    this.#logged.set(identity, known);
     return known;
   }
 
   get identities(): Iterable<string> {
-    return this.#told.keys();
+    return this.#logged.keys();
   }
 
-  #takeProvisioners(line: LogLine): void {
-    this.#takeError(line);
-    if (line.msg === 'starting') this.lives++;
+  #addProvisionerLine(line: LogLine): void {
+    this.#addError(line);
+    if (line.msg === 'starting') this.instances++;
     if (typeof line.identity !== 'string') return;
-    const told = this.of(line.identity);
+    const logged = this.of(line.identity);
     const runId = String(line.run_id);
     switch (line.msg) {
       case 'node came up with its configuration':
-        told.confirmations.set(runId, [...(told.confirmations.get(runId) ?? []), this.lives]);
+        logged.confirmations.set(runId, [...(logged.confirmations.get(runId) ?? []), this.instances]);
         return;
       case 'node did not say that it came up with its configuration':
-        told.missed.push(runId);
+        logged.missed.push(runId);
         return;
       case 'node keeps coming back unprovisioned':
-        told.loops++;
+        logged.loops++;
         return;
       case 'two machines speak in the name of one node':
-        told.conflicts.push({
+        logged.conflicts.push({
           at: timeOf(line),
           address: String(line.address),
           newcomerAddress: String(line.newcomer_address),
@@ -116,7 +116,7 @@ export class History {
         return;
     }
     if (!line.msg.startsWith('run finished: ')) return;
-    told.runs.push({
+    logged.runs.push({
       runId,
       outcome: String(line.outcome),
       reason: String(line.reason ?? ''),
@@ -126,23 +126,23 @@ export class History {
     });
   }
 
-  #takeDiscoverys(line: LogLine): void {
-    this.#takeError(line);
+  #addDiscoveryLine(line: LogLine): void {
+    this.#addError(line);
     if (!line.msg.startsWith('a node is at another address')) return;
     this.of(String(line.identity)).moves.push({ at: timeOf(line), address: String(line.address) });
   }
 
-  #takeSwarms(line: LogLine): void {
-    this.#takeError(line);
+  #addSwarmLine(line: LogLine): void {
+    this.#addError(line);
     if (!line.msg.startsWith('fault: ')) return;
-    this.of(String(line.identity)).strikes.push({
+    this.of(String(line.identity)).injectedFaults.push({
       at: timeOf(line),
       rpc: String(line.rpc),
       fault: String(line.fault),
     });
   }
 
-  #takeError({ level, service, msg, identity, err }: LogLine): void {
+  #addError({ level, service, msg, identity, err }: LogLine): void {
     if (level !== 'error' && level !== 'fatal') return;
     this.errors.push(`${service}: ${identity ?? ''} ${msg} ${JSON.stringify(err ?? '')}`);
   }

@@ -21,14 +21,14 @@ export interface Machine {
 }
 
 /** Those that are to be in service in the end, whatever befalls them. */
-export function isToSettle({ persona: { name } }: Pick<Machine, 'persona'>): boolean {
+export function mustBeConfirmed({ persona: { name } }: Pick<Machine, 'persona'>): boolean {
   return name === 'healthy' || name === 'slow' || name === 'flapping';
 }
 
 /** @returns how many machines of a swarm will be configured in the end: of two clones at least one */
-export function leastConfigured(nodes: number): number {
+export function minConfigured(nodes: number): number {
   const parts = personasOf(nodes, parseWeights(weights));
-  return parts.filter((part) => isToSettle(part)).length + parts.filter(isClone).length / 2;
+  return parts.filter((part) => mustBeConfirmed(part)).length + parts.filter(isClone).length / 2;
 }
 
 /** @returns all machines of the swarm, with their disks as they are now */

@@ -1,26 +1,26 @@
 import { describe, expect, test } from 'vitest';
 import { parseFaults } from '../../../services/mock-node/faults/parse.js';
 import { planOf } from './plan.js';
-import { seeded } from './seeded.js';
+import { randomFaults } from './random-faults.js';
+import { seededRandom } from './seeded-random.js';
 import { sizesOf } from './sizes.js';
-import { weatherOf } from './weather.js';
 
 const minuteMs = 60_000;
 
 test('the same seed has the same in store, and another one something else', () => {
-  const planFrom = (seed: number) => planOf(seeded(seed), 8 * minuteMs);
-  const weathersFrom = (seed: number) => {
-    const random = seeded(seed);
-    return Array.from({ length: 50 }, () => weatherOf(random));
+  const planFrom = (seed: number) => planOf(seededRandom(seed), 8 * minuteMs);
+  const faultsFrom = (seed: number) => {
+    const random = seededRandom(seed);
+    return Array.from({ length: 50 }, () => randomFaults(random));
   };
   expect(planFrom(7)).toEqual(planFrom(7));
-  expect(weathersFrom(7)).toEqual(weathersFrom(7));
+  expect(faultsFrom(7)).toEqual(faultsFrom(7));
   expect(planFrom(8)).not.toEqual(planFrom(7));
-  expect(weathersFrom(8)).not.toEqual(weathersFrom(7));
+  expect(faultsFrom(8)).not.toEqual(faultsFrom(7));
 });
 
 test('each service is killed several times, in order and in time', () => {
-  const plan = planOf(seeded(7), 8 * minuteMs);
+  const plan = planOf(seededRandom(7), 8 * minuteMs);
   for (const service of ['discovery', 'provisioner', 'mock-node']) {
     const kills = plan.filter((each) => each.kind === 'KILL' && each.service === service);
     expect(kills.length).toBeGreaterThan(1);
@@ -31,8 +31,8 @@ test('each service is killed several times, in order and in time', () => {
 });
 
 test('the mock node understands whatever weather there is', () => {
-  const random = seeded(7);
-  const lines = Array.from({ length: 2_000 }, () => weatherOf(random)).flat();
+  const random = seededRandom(7);
+  const lines = Array.from({ length: 2_000 }, () => randomFaults(random)).flat();
   expect(lines.flatMap((line) => parseFaults(line).problems)).toEqual([]);
 });
 

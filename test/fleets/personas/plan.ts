@@ -2,7 +2,7 @@
 
 import type { ServiceName } from '../../../cli/launch/project.js';
 import type { Random } from '../../../shared/async/random.js';
-import { between } from './seeded.js';
+import { between } from './seeded-random.js';
 
 export type Disruption = {
   /** Milliseconds after the beginning. */
@@ -15,7 +15,7 @@ export type Disruption = {
   | { readonly kind: 'PAUSE' }
 );
 
-type Wish = {
+type DisruptionSpec = {
   readonly times: number;
   /** Parts of the time in which it is done. */
   readonly within: readonly [number, number];
@@ -34,18 +34,18 @@ export const swarmStartPart = 0.5;
  */
 export function planOf(random: Random, durationMs: number): Disruption[] {
   const often = durationMs < 120_000 ? 1 : 2;
-  const down: Wish['forMs'] = [0, 3_000];
-  const still: Wish['forMs'] = [2_000, 8_000];
-  const wishes: Wish[] = [
+  const down: DisruptionSpec['forMs'] = [0, 3_000];
+  const stall: DisruptionSpec['forMs'] = [2_000, 8_000];
+  const specs: DisruptionSpec[] = [
     { kind: 'KILL', service: 'discovery', times: 1 + often, within: [0.05, 0.9], forMs: down },
     { kind: 'KILL', service: 'provisioner', times: 1 + often, within: [0.05, 0.9], forMs: down },
     { kind: 'KILL', service: 'mock-node', times: 1 + often, within: [0.1, swarmStartPart], forMs: down },
-    { kind: 'STALL', service: 'discovery', times: 1, within: [0.1, 0.95], forMs: still },
-    { kind: 'STALL', service: 'provisioner', times: 1, within: [0.1, 0.95], forMs: still },
-    { kind: 'STALL', service: 'mock-node', times: 1, within: [0.1, 0.95], forMs: still },
+    { kind: 'STALL', service: 'discovery', times: 1, within: [0.1, 0.95], forMs: stall },
+    { kind: 'STALL', service: 'provisioner', times: 1, within: [0.1, 0.95], forMs: stall },
+    { kind: 'STALL', service: 'mock-node', times: 1, within: [0.1, 0.95], forMs: stall },
     { kind: 'PAUSE', times: often, within: [0.1, 0.9], forMs: [4_000, 12_000] },
   ];
-  return wishes
+  return specs
     .flatMap(({ times, within: [from, to], forMs, ...what }) =>
       Array.from({ length: times }, () => ({
         ...what,

@@ -15,8 +15,8 @@ const defaults = { nodes: 5_000, minutes: 10 };
  * @throws Error that names the variable that is no positive number
  */
 export function sizesOf(env: Readonly<Record<string, string | undefined>>): Sizes {
-  const read = (name: string, otherwise: number) => {
-    const value = Number(env[name] ?? otherwise);
+  const read = (name: string, fallback: number) => {
+    const value = Number(env[name] ?? fallback);
     if (!(value > 0)) throw new Error(`${name}: expected a number above 0, got ${env[name]}`);
     return value;
   };

@@ -1,41 +1,49 @@
 // What the long run prints at its end.
 
 import { type Pairs, pairCauses } from './clones.js';
-import type { Memory } from './footprint-watch.js';
+import type { AppliedDisruption } from './disruption-runner.js';
+import type { Memory } from './footprint-monitor.js';
 import type { History } from './history.js';
-import { causes, type Repeats } from './repeats.js';
-import type { Done } from './storm.js';
-import { format, type Table } from './verdict.js';
+import { type Reconfigurations, reconfigurationCauses } from './reconfigurations.js';
+import { format, type Table } from './result-table.js';
 
 export interface Findings {
   readonly table: Table;
   readonly history: History;
   /** Of each machine that settled. */
-  readonly repeats: readonly Repeats[];
+  readonly reconfigurations: readonly Reconfigurations[];
   readonly pairs: Pairs;
-  readonly done: readonly Done[];
+  readonly disruptions: readonly AppliedDisruption[];
   readonly memory: readonly Memory[];
   /** How often other faults were ordered. */
-  readonly weathers: number;
+  readonly faultSets: number;
 }
 
-export function summaryOf({ table, history, repeats, pairs, done, memory, weathers }: Findings): string {
-  const all = repeats.flatMap((each) => each.causes);
-  const told = [...history.identities].map((identity) => history.of(identity));
-  const strikes = told.flatMap((each) => each.strikes);
-  const runs = told.flatMap((each) => each.runs);
+export function summaryOf({
+  table,
+  history,
+  reconfigurations,
+  pairs,
+  disruptions,
+  memory,
+  faultSets,
+}: Findings): string {
+  const all = reconfigurations.flatMap((each) => each.causes);
+  const logged = [...history.identities].map((identity) => history.of(identity));
+  const injectedFaults = logged.flatMap((each) => each.injectedFaults);
+  const runs = logged.flatMap((each) => each.runs);
   return [
     '',
     format(table),
-    `disruptions: ${listOf(done.map((each) => [each.kind, each.service].join(' ').trim().toLowerCase()))}`,
-    `faults: ${strikes.length} struck in ${weathers} weathers: ${listOf(strikes.map(({ fault }) => fault))}`,
+    `disruptions: ${listOf(disruptions.map((each) => [each.kind, each.service].join(' ').trim().toLowerCase()))}`,
+    `faults: ${injectedFaults.length} struck in ${faultSets} weathers: ${listOf(injectedFaults.map(({ fault }) => fault))}`,
     `runs: ${listOf(runs.map(({ outcome, reason }) => `${outcome} ${reason}`.trim()))}`,
-    `configured again: ${all.length} times (${countsOf(causes, all)})`,
+    `configured again: ${all.length} times (${countsOf(reconfigurationCauses, all)})`,
     `clones: ${pairs.pairs} pairs, of ${pairs.causes.length} both machines came up (${countsOf(pairCauses, pairs.causes)})`,
     ...memory.map(
-      ({ service, pid, first, peak, last, leastHeap }) =>
+      ({ service, pid, first, peak, last, minHeap }) =>
         `memory of ${service} ${pid}: ${mib(first)} at first, ${mib(peak)} at most, ${mib(last)} at last` +
-        (leastHeap === undefined ? '' : `, least heap ${mib(leastHeap)}`),
+        (minHeap === undefined ? '' : `, least heap ${mib(minHeap)}`),
     ),
     '',
   ].join('\n');

@@ -8,12 +8,12 @@ import {
   type WatchEventsResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { type Line, mend, positionOf, readRecord } from './record.js';
+import { dropPartialLine, type Line, positionOf, readJournal } from './journal.js';
 
 const [address = '', file = ''] = process.argv.slice(2);
 
-mend(file);
-let position = positionOf(readRecord(file));
+dropPartialLine(file);
+let position = positionOf(readJournal(file));
 const client = new ProvisioningEventServiceClient(
   address,
   credentials.createInsecure(),
@@ -30,14 +30,14 @@ function watch(): void {
           value: { logId: position.logId, sequence: BigInt(position.sequence) },
         } as const);
   const stream = client.watchEvents({ start, filter: undefined });
-  stream.on('data', (message: WatchEventsResponse) => take(message));
+  stream.on('data', (message: WatchEventsResponse) => onMessage(message));
   stream.on('error', (error: ServiceError) => {
     process.stderr.write(`${error.message}\n`);
     setTimeout(watch, 100);
   });
 }
 
-function take({ message }: WatchEventsResponse): void {
+function onMessage({ message }: WatchEventsResponse): void {
   if (message?.$case === 'events') {
     const { logId, events } = message.value;
     write({

@@ -1,7 +1,7 @@
 // Those who follow the event log for the whole of the run. One of them reads one message and no more.
 
 import type { Stack } from '../../../../cli/launch/stack.js';
-import type { Noted } from '../../../fleets/subscribers/crowd.js';
+import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.js';
 import { Program } from '../../process/program.js';
 import { within } from '../timeout.js';
 
@@ -22,7 +22,7 @@ export class Subscribers {
   static async of(stack: Stack): Promise<Subscribers> {
     const address = `127.0.0.1:${stack.ports.provisioner}`;
     const words = [address, String(readers), String(stalled), stack.trust?.certificates ?? ''];
-    const crowd = new Program('fleets/subscribers/crowd.ts', words);
+    const crowd = new Program('fleets/subscribers/subscriber-pool.ts', words);
     await within(crowd.line(), patienceMs, 'all subscribers watch');
     return new Subscribers(crowd);
   }
@@ -31,8 +31,8 @@ export class Subscribers {
    * @returns what readers have noted; how late events were, since this was asked last
    * @throws Error where their program has ended, or does not answer
    */
-  async noted(): Promise<Noted> {
-    this.#crowd.say('ANEW');
-    return within(this.#crowd.json<Noted>(), patienceMs, 'the subscribers say what they have noted');
+  async noted(): Promise<LagReport> {
+    this.#crowd.say('RESET');
+    return within(this.#crowd.json<LagReport>(), patienceMs, 'the subscribers say what they have noted');
   }
 }

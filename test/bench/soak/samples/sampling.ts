@@ -2,14 +2,14 @@
 
 import { appendFileSync } from 'node:fs';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import type { Noted } from '../../../fleets/subscribers/crowd.js';
+import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.js';
 import { type Figures, lineOf, type Sample } from './sample.js';
 
 export interface SamplingOptions {
   readonly durationMs: number;
   readonly everyMs: number;
   readonly look: () => Promise<Figures>;
-  readonly noted: () => Promise<Noted>;
+  readonly noted: () => Promise<LagReport>;
   readonly file: string;
   readonly clock: Clock;
 }
@@ -38,7 +38,7 @@ export async function sampling(
   }
 }
 
-function lagOf({ counts, p50, p99, max }: Noted): Figures {
+function lagOf({ counts, p50, p99, max }: LagReport): Figures {
   return {
     'subscribers.lagP50Ms': p50,
     'subscribers.lagP99Ms': p99,

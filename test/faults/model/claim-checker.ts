@@ -1,0 +1,62 @@
+// What a provisioner tells of its nodes, held against what is on their disks.
+
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import type { RunRecord } from '../../../shared/agent/state/node-state.js';
+import type { Simulation } from '../simulation/simulation.js';
+
+interface Claim {
+  readonly identity: string;
+  readonly runId: string;
+  readonly outcome: 'PROVISIONED' | 'CONFIRMED';
+}
+
+export class ClaimChecker {
+  readonly problems: string[] = [];
+  readonly #simulation: Simulation;
+  #open: Claim[] = [];
+
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation;
+  }
+
+  observe(event: ProvisioningEvent): void {
+    if (event.type === 'NODE_CONFIRMED') {
+      this.#open.push({ identity: event.identity, runId: event.runId, outcome: 'CONFIRMED' });
+    }
+    if (event.type !== 'RUN_FINISHED' || event.outcome !== 'PROVISIONED') return;
+    if (event.message.includes('not settled')) return;
+    const { runs } = this.#simulation.history.of(event.identity);
+    // A run of a host that is provisioned already asks nothing of the node.
+    if (runs.find(({ runId }) => runId === event.runId)?.steps.length === 0) return;
+    this.#open.push({ identity: event.identity, runId: event.runId, outcome: 'PROVISIONED' });
+  }
+
+  /** Looks at the disks; what is on one that is down is looked at the next time. */
+  async check(): Promise<void> {
+    const open = this.#open;
+    this.#open = [];
+    for (const claim of open) {
+      const records = await this.#recordsOf(claim);
+      if (records === undefined) this.#open.push(claim);
+      else if (!records.some((record) => supports(record, claim))) {
+        const found = records.map(({ stage }) => stage).join(', ') || 'nothing';
+        this.problems.push(`${claim.identity}: ${claim.runId} is told ${claim.outcome}; on disk is ${found}`);
+      }
+    }
+  }
+
+  /** What the machines of the name know of the run; undefined while one cannot be asked. */
+  async #recordsOf({ identity, runId }: Claim): Promise<RunRecord[] | undefined> {
+    const records: RunRecord[] = [];
+    for (const machine of this.#simulation.nodes.filter((it) => it.identity === identity)) {
+      if (machine.phase === 'DOWN') return undefined;
+      const { runs } = await machine.onDisk();
+      records.push(...runs.filter((record) => record.runId === runId));
+    }
+    return records;
+  }
+}
+
+function supports({ stage, configurationDigest }: RunRecord, { outcome }: Claim): boolean {
+  return outcome === 'CONFIRMED' ? stage === 'CONFIRMED' : configurationDigest !== '';
+}

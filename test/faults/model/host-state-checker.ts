@@ -1,0 +1,119 @@
+// The hosts of one life of a provisioner, as who reads nothing but its events would have them; and whether its fleet
+// agrees.
+
+import { type HostState, hostStates } from '../../../services/provisioner/fleet/admission.js';
+import type { FleetStatus } from '../../../services/provisioner/fleet/fleet.js';
+import type { NextState, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
+
+/** Design, section 5: where an outcome may send a host. */
+const allowedNextStates: Readonly<Record<OutcomeKind, readonly NextState[]>> = {
+  PROVISIONED: ['HELD'],
+  UPGRADED: ['RELEASED'],
+  SHUT_DOWN: ['HELD'],
+  DEFERRED: ['RELEASED', 'BACKING_OFF'],
+  UPGRADE_FAILED: ['HELD', 'BACKING_OFF', 'RELEASED'],
+  FAILED: ['RELEASED', 'BACKING_OFF'],
+  SKIPPED_STALE: ['RELEASED'],
+  SUPERSEDED: ['QUEUED', 'HELD', 'BACKING_OFF', 'RELEASED'],
+  CANCELLED: ['QUEUED', 'RELEASED'],
+};
+
+/** Where an event may find its host; UNKNOWN is one that is not known. */
+const allowedPriorStates = {
+  HOST_QUEUED: ['UNKNOWN', 'HELD', 'BACKING_OFF'],
+  RUN_STARTED: ['QUEUED'],
+  RUN_FINISHED: ['RUNNING'],
+} as const;
+
+export class HostStateChecker {
+  readonly problems: string[] = [];
+  readonly #hosts = new Map<string, HostState>();
+  /** Hosts whose run was told to send them back into the queue, or away, which is told next. */
+  readonly #announced = new Map<string, NextState>();
+
+  observe(event: ProvisioningEvent): void {
+    switch (event.type) {
+      case 'HOST_QUEUED':
+        this.#expect(event, allowedPriorStates.HOST_QUEUED);
+        this.#hosts.set(event.identity, 'QUEUED');
+        this.#announced.delete(event.identity);
+        return;
+      case 'RUN_STARTED':
+        this.#expect(event, allowedPriorStates.RUN_STARTED);
+        this.#hosts.set(event.identity, 'RUNNING');
+        return;
+      case 'RUN_FINISHED':
+        this.#expect(event, allowedPriorStates.RUN_FINISHED);
+        this.#finished(event);
+        return;
+      case 'HOST_RELEASED':
+        if (!this.#hosts.delete(event.identity))
+          this.#addProblem(`${event.identity} is released, and was not known`);
+        this.#announced.delete(event.identity);
+        return;
+      case 'PROVISION_LOOP':
+        if (['UNKNOWN', 'HELD'].includes(this.#stateOf(event.identity))) {
+          this.#hosts.set(event.identity, 'BACKING_OFF');
+        }
+    }
+  }
+
+  /** To be asked when nothing moves. */
+  compare({ hosts, queued, busyWorkers }: FleetStatus): void {
+    for (const [identity, next] of this.#announced)
+      this.#addProblem(`${identity} was to be ${next}, and nothing came`);
+    for (const state of hostStates) {
+      const count = [...this.#hosts.values()].filter((it) => it === state).length;
+      if (count !== hosts[state])
+        this.#addProblem(`by its events ${count} hosts are ${state}, by its status ${hosts[state]}`);
+    }
+    if (queued !== hosts.QUEUED)
+      this.#addProblem(`${hosts.QUEUED} hosts are QUEUED, and ${queued} in the queue`);
+    if (busyWorkers !== hosts.RUNNING)
+      this.#addProblem(`${hosts.RUNNING} hosts run on ${busyWorkers} workers`);
+  }
+
+  /** Who is known, and how. */
+  get summary(): string {
+    return [...this.#hosts].map(([identity, state]) => `${identity} ${state}`).join(', ');
+  }
+
+  #finished({
+    identity,
+    outcome,
+    reason,
+    nextState,
+    nextStateMs,
+  }: Extract<ProvisioningEvent, { readonly type: 'RUN_FINISHED' }>): void {
+    if (!allowedNextStates[outcome].includes(nextState))
+      this.#addProblem(`${identity}: ${nextState} follows ${outcome}`);
+    const hasReason = outcome === 'FAILED' || outcome === 'UPGRADE_FAILED';
+    if (hasReason !== (reason !== '')) this.#addProblem(`${identity}: ${outcome} for the reason '${reason}'`);
+    if (nextState === 'HELD' || nextState === 'BACKING_OFF') {
+      if (!(nextStateMs !== undefined && nextStateMs > 0))
+        this.#addProblem(`${identity}: ${nextState} without an end`);
+      this.#hosts.set(identity, nextState);
+    } else {
+      this.#announced.set(identity, nextState);
+    }
+  }
+
+  #stateOf(identity: string): HostState | 'UNKNOWN' {
+    return this.#hosts.get(identity) ?? 'UNKNOWN';
+  }
+
+  #expect(
+    event: { readonly type: keyof typeof allowedPriorStates; readonly identity: string },
+    states: readonly string[],
+  ): void {
+    const state = this.#stateOf(event.identity);
+    const isAnnounced = this.#announced.has(event.identity);
+    if (states.includes(state) || (isAnnounced && event.type === 'HOST_QUEUED')) return;
+    this.#addProblem(`${event.identity}: ${event.type} while it is ${state}`);
+  }
+
+  #addProblem(problem: string): void {
+    if (!this.problems.includes(problem)) this.problems.push(problem);
+  }
+}

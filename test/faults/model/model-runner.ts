@@ -1,0 +1,252 @@
+// One trial of a site: does to it what it is told to, and in the end lets everything be well again. What must hold is
+// watched by watch.ts.
+
+import type { Fault } from '../simulation/faults.js';
+import type { SimulatedNode } from '../simulation/node.js';
+import type { SimulatedProvisioner } from '../simulation/provisioner.js';
+import { Simulation } from '../simulation/simulation.js';
+import type { Action, Incident, PlannedFault, SiteParameters } from './action.js';
+import { HelperScenarios } from './helper-scenarios.js';
+import { ModelChecker } from './model-checker.js';
+
+/** Times in milliseconds. */
+export const times = {
+  intervalMs: 20_000,
+  backoffMaxMs: 200_000,
+  holdMs: 40_000,
+  runTimeoutMs: 600_000,
+  upgradeTimeoutMs: 120_000,
+  /** How long the provisioner has for its runs when it is told to stop. */
+  graceMs: 20_000,
+} as const;
+
+interface Plan {
+  readonly identity: string;
+  readonly point: string;
+  /** Counted from 1 for the node and door. */
+  readonly nth: number;
+  readonly fault: PlannedFault;
+}
+
+export class ModelRunner {
+  readonly simulation: Simulation;
+  readonly checker: ModelChecker;
+  readonly #scenarios: HelperScenarios;
+  readonly #names: number;
+  #plans: Plan[] = [];
+  #second: SimulatedProvisioner | undefined;
+
+  private constructor(simulation: Simulation, scenarios: HelperScenarios, parameters: SiteParameters) {
+    this.simulation = simulation;
+    this.#scenarios = scenarios;
+    this.#names = parameters.names;
+    this.checker = new ModelChecker(simulation, parameters);
+    simulation.faults.choose = ({ identity, point, nth }) => [
+      ...(point === 'Helper' ? scenarios.faultsOf(identity) : []),
+      ...this.#plans
+        .filter((plan) => plan.identity === identity && plan.point === point && plan.nth === nth)
+        .map(({ fault }) => this.#faultOf(fault, identity)),
+    ];
+  }
+
+  static async open(parameters: SiteParameters): Promise<ModelRunner> {
+    const scenarios = new HelperScenarios();
+    const simulation = await Simulation.open({
+      features: parameters.features,
+      settings: {
+        interval: times.intervalMs,
+        backoff_max: times.backoffMaxMs,
+        hold: times.holdMs,
+        run_timeout: times.runTimeoutMs,
+        workers: parameters.workers,
+        queue_limit: parameters.queueLimit,
+        helper_breaker: parameters.helperBreaker,
+      },
+      decide: scenarios.decide,
+    });
+    scenarios.defaultReply = simulation.site.defaultReply;
+    return new ModelRunner(simulation, scenarios, parameters);
+  }
+
+  /** Does it, and lets what follows at once happen. */
+  async apply(action: Action): Promise<void> {
+    this.#execute(action);
+    await this.simulation.advance(action.do === 'WAIT' ? action.ms : 0);
+    await this.checker.check();
+  }
+
+  /** No more faults: whoever is there is to be configured, each name by one machine. */
+  async stopFaults(): Promise<void> {
+    const { simulation } = this;
+    this.#plans = [];
+    this.#scenarios.clear();
+    void this.#second?.stop(times.graceMs);
+    this.#second = undefined;
+    for (let name = 0; name < this.#names; name++) {
+      for (const spare of this.#machines(name).filter(isLive).slice(1)) spare.vanish();
+    }
+    // Whatever is down comes up again.
+    await simulation.advance(60_000);
+    simulation.resume();
+    await simulation.advance(0);
+    await this.checker.check();
+  }
+
+  /** Machines that are there to be configured, or are configured. */
+  get live(): readonly SimulatedNode[] {
+    return this.simulation.nodes.filter(isLive);
+  }
+
+  #execute(action: Action): void {
+    const { simulation } = this;
+    switch (action.do) {
+      case 'BOOT':
+        this.#boot(action.node);
+        return;
+      case 'CLONE':
+        this.#clone(action.node);
+        return;
+      case 'REBOOT':
+        this.#newest(action.node)?.reboot();
+        return;
+      case 'VANISH':
+        this.#machines(action.node).find(isLive)?.vanish();
+        return;
+      case 'CRASH':
+        this.#newest(action.node)?.crash({
+          downMs: action.downMs,
+          kept: (unsynced) => Math.floor(unsynced * action.keptShare),
+        });
+        return;
+      case 'FAULT': {
+        const { point, nth, fault } = action;
+        const identity = point === 'Signing' ? '*' : this.#name(action.node);
+        this.#plans.push({ identity, point, nth: simulation.faults.count(identity, point) + nth, fault });
+        return;
+      }
+      case 'SET_HELPER':
+        this.#scenarios.set(this.#name(action.node), action.scenario);
+        return;
+      case 'CRASH_DISCOVERY':
+        simulation.crashDiscovery(action.downMs);
+        return;
+      case 'CRASH_PROVISIONER':
+        simulation.crashProvisioner(action.downMs);
+        return;
+      case 'RESTART_PROVISIONER':
+        void simulation.restartProvisioner(times.graceMs, action.downMs);
+        return;
+      case 'START_SECOND':
+        this.#startSecond();
+        return;
+      case 'STOP_SECOND':
+        void this.#second?.stop(times.graceMs);
+        this.#second = undefined;
+        return;
+      case 'CRASH_SECOND':
+        this.#second?.proc.end();
+        this.#second = undefined;
+        return;
+      case 'PAUSE':
+        simulation.pause();
+        return;
+      case 'RESUME':
+        simulation.resume();
+        return;
+      case 'BREAK_WATCHES':
+        simulation.discovery?.breakWatches();
+        return;
+      case 'WAIT':
+    }
+  }
+
+  /** A machine of the name is switched on; one that is configured is replaced by a new one. */
+  #boot(number: number): void {
+    const machines = this.#machines(number).filter((it) => !it.isGone);
+    const off = machines.find((it) => it.phase === 'STOPPED');
+    if (off !== undefined) {
+      off.start();
+      return;
+    }
+    const configured = machines.find((it) => it.phase === 'CONFIGURED');
+    configured?.vanish();
+    if (machines.length === 0 || configured !== undefined) this.#add(number);
+  }
+
+  /** Another machine under the name of one that is there. */
+  #clone(number: number): void {
+    if (this.#machines(number).filter(isLive).length === 1) this.#add(number);
+  }
+
+  #add(number: number): void {
+    const machine = this.simulation.addNode(this.#name(number));
+    this.checker.follow(machine);
+    machine.start();
+  }
+
+  #startSecond(): void {
+    this.#second ??= this.simulation.addProvisioner();
+  }
+
+  #faultOf(fault: PlannedFault, identity: string): Fault {
+    switch (fault.kind) {
+      case 'DELAY':
+        return { kind: 'DELAY', ms: fault.ms };
+      case 'REPEAT_LATER':
+        return {
+          kind: 'REPEAT_LATER',
+          onReplay: (replay) => this.simulation.clock.setTimer(fault.ms, () => void replay()),
+        };
+      case 'DO':
+        return { kind: 'DO', when: fault.when, act: () => this.#trigger(fault.incident, identity) };
+      default:
+        return { kind: fault.kind };
+    }
+  }
+
+  #trigger(incident: Incident, identity: string): void {
+    const { simulation } = this;
+    const machines = simulation.nodes.filter((it) => it.identity === identity);
+    switch (incident) {
+      case 'NODE_CRASHES':
+        for (const machine of machines) machine.crash();
+        return;
+      case 'NODE_REBOOTS':
+        for (const machine of machines) machine.reboot();
+        return;
+      case 'PROVISIONER_CRASHES':
+        simulation.crashProvisioner();
+        return;
+      case 'PROVISIONER_RESTARTS':
+        void simulation.restartProvisioner(times.graceMs);
+        return;
+      case 'DISCOVERY_CRASHES':
+        simulation.crashDiscovery();
+        return;
+      case 'WATCHES_BREAK':
+        simulation.discovery?.breakWatches();
+        return;
+      case 'SECOND_STARTS':
+        this.#startSecond();
+        return;
+      case 'PAUSES':
+        simulation.pause();
+    }
+  }
+
+  #name(number: number): string {
+    return `n${(number % this.#names) + 1}.example.net`;
+  }
+
+  #machines(number: number): readonly SimulatedNode[] {
+    return this.simulation.nodes.filter(({ identity }) => identity === this.#name(number));
+  }
+
+  #newest(number: number): SimulatedNode | undefined {
+    return this.#machines(number).filter(isLive).at(-1);
+  }
+}
+
+function isLive(machine: SimulatedNode): boolean {
+  return machine.phase !== 'STOPPED';
+}

@@ -1,0 +1,170 @@
+// The two steps that call no node: the helper runs, and the server token is signed. Programs and files misbehave, or are
+// held while something is done to a process.
+
+import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
+import type { FaultName, FaultStep } from '../table.js';
+import { disrupt } from './disruptions.js';
+import { repeatKeyRequest } from './duplicate-request.js';
+import { Gate } from './gate.js';
+import { isRunFinished } from './node-history.js';
+import { Scenario, timeoutMs } from './scenario.js';
+import { intervalFor, type LocalFault, type Variant } from './variants.js';
+
+const steps = ['HELPER', 'CREDENTIALS'] as const satisfies readonly FaultStep[];
+
+/** The file that server tokens are signed with. */
+class SigningFile {
+  readonly #path: string;
+  readonly #content: string;
+  readonly #gate: Gate;
+
+  constructor({ stack }: Scenario) {
+    this.#path = stack.trust?.signingKey ?? '';
+    this.#content = readFileSync(this.#path, 'utf8');
+    this.#gate = new Gate(join(stack.directory, 'signing.gate'));
+  }
+
+  /** From now on the disk does not answer. */
+  hang(): void {
+    this.#gate.replace(this.#path);
+  }
+
+  untilHeld(): Promise<void> {
+    return this.#gate.untilHeld();
+  }
+
+  remove(): void {
+    rmSync(this.#path);
+  }
+
+  /** It can be read, and its key cannot sign: one of its primes is none. */
+  corrupt(): void {
+    const jwk = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' });
+    const prime = Buffer.from(jwk.p ?? '', 'base64url');
+    const even = Buffer.concat([prime.subarray(0, -1), Buffer.of((prime.at(-1) ?? 0) & 0xfe)]);
+    const key = createPrivateKey({ key: { ...jwk, p: even.toString('base64url') }, format: 'jwk' });
+    this.#put(key.export({ format: 'pem', type: 'pkcs8' }).toString());
+  }
+
+  /** It is as it was, but for who waits for the disk already. */
+  restore(): void {
+    this.#put(this.#content);
+  }
+
+  /** The disk answers who waits for it. */
+  release(): void {
+    this.#gate.open(this.#content);
+  }
+
+  #put(content: string): void {
+    writeFileSync(`${this.#path}.new`, content, { mode: 0o600 });
+    renameSync(`${this.#path}.new`, this.#path);
+  }
+}
+
+/** @returns the scene, run to its end */
+export async function runLocalSteps(variant: Variant, local: LocalFault): Promise<Scenario> {
+  const { fault } = variant;
+  const scenario = await Scenario.open({
+    steps,
+    call: undefined,
+    interval: intervalFor(variant),
+    provisioner: {
+      identify_timeout: '5s',
+      rpc_timeout: '2s',
+      helper_timeout: fault === 'hang' ? '4s' : '60s',
+    },
+    swarm: [],
+  });
+  const signing = new SigningFile(scenario);
+  if (local === 'FAULT') await runFault(fault, scenario, signing);
+  else {
+    const helper = scenario.helperWaits('HELPER');
+    signing.hang();
+    await scenario.startNodes();
+    await helper.untilHeld();
+    await untilSigning(scenario, signing);
+    signing.restore();
+    const finish = await disrupt(scenario, local);
+    signing.release();
+    helper.open();
+    await finish();
+  }
+  await scenario.untilFinished();
+  return scenario;
+}
+
+/** The faults that are the steps' own. */
+async function runFault(fault: FaultName, scenario: Scenario, signing: SigningFile): Promise<void> {
+  switch (fault) {
+    case 'lost request':
+      scenario.helperDoes('HELPER', 1, 'exit 1');
+      signing.remove();
+      await scenario.startNodes();
+      await untilLoggedBy(scenario, 'CREDENTIALS', ({ msg }) =>
+        msg.startsWith('waiting for signing credentials'),
+      );
+      signing.restore();
+      return;
+    case 'lost reply': {
+      const helper = scenario.helperWaits('HELPER', 1, 'exit 0');
+      const nextRun = scenario.helperWaits('CREDENTIALS', 2);
+      signing.corrupt();
+      await scenario.startNodes();
+      await untilLoggedBy(scenario, 'CREDENTIALS', isRunFinished);
+      signing.restore();
+      for (const gate of [nextRun, helper]) {
+        await gate.untilHeld();
+        gate.open();
+      }
+      return;
+    }
+    case 'duplicate':
+      scenario.helperDoes('HELPER', 1, 'answer; answer; exit 0');
+      signing.hang();
+      await scenario.startNodes();
+      await untilSigning(scenario, signing);
+      signing.restore();
+      await repeatKeyRequest(scenario, 'CREDENTIALS');
+      signing.release();
+      return;
+    case 'hang': {
+      const helper = scenario.helperWaits('HELPER');
+      signing.hang();
+      await scenario.startNodes();
+      await helper.untilHeld();
+      await untilSigning(scenario, signing);
+      signing.restore();
+      // The disk answers later than any node may.
+      await untilLoggedBy(scenario, 'HELPER', isRunFinished);
+      signing.release();
+      helper.open();
+      return;
+    }
+    default:
+      throw new Error(`${fault} is no fault of a helper`);
+  }
+}
+
+/** Resolves when the run of CREDENTIALS waits for the disk. */
+async function untilSigning(scenario: Scenario, signing: SigningFile): Promise<void> {
+  await untilLoggedBy(
+    scenario,
+    'CREDENTIALS',
+    ({ msg, step }) => msg === 'step completed' && step === 'HELPER',
+  );
+  await signing.untilHeld();
+}
+
+async function untilLoggedBy(
+  scenario: Scenario,
+  step: FaultStep,
+  matches: (line: LogLine) => boolean,
+): Promise<void> {
+  const identity = scenario.identity(step);
+  const ofNode = (line: LogLine) => line.identity === identity && matches(line);
+  await untilLine(scenario.stack.logFile('provisioner'), ofNode, timeoutMs);
+}

@@ -1,0 +1,106 @@
+// The steps of a run that call the node: each node's call is held, lost or answered twice, and what calls are held for
+// is done to a process.
+
+import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
+import type { FaultStep } from '../table.js';
+import { disrupt } from './disruptions.js';
+import type { Gate } from './gate.js';
+import { Scenario } from './scenario.js';
+import { delay, delayMs, intervalFor, type Variant } from './variants.js';
+
+/** Those of a site with tokens and ed25519 keys; one with certificates has one of its own. */
+const steps = [
+  'IDENTIFY',
+  'GET_JWT',
+  'GENERATE_KEY',
+  'GET_INVENTORY',
+  'UPDATE_RELEASE',
+  'CONFIGURE',
+  'RESTART',
+  'SHUTDOWN',
+] as const satisfies readonly FaultStep[];
+
+/** After these the node goes down by itself, at once. */
+const lastCalls = ['UPDATE_RELEASE', 'RESTART', 'SHUTDOWN'] as const satisfies readonly FaultStep[];
+
+/** What the node has on disk when its work is done; where nothing is said, it writes nothing. */
+const done: Readonly<Partial<Record<FaultStep, readonly NodeOnDisk['stage'][]>>> = {
+  GENERATE_KEY: ['KEYED'],
+  GENERATE_CSR: ['KEYED'],
+  UPDATE_RELEASE: ['UPGRADED'],
+  CONFIGURE: ['CONFIGURED'],
+  RESTART: ['RESTARTING', 'CONFIRMED'],
+  SHUTDOWN: ['STOPPING'],
+};
+
+/** @returns the scenes, each run to its end */
+export function runRpcSteps(variant: Variant): Promise<Scenario[]> {
+  return Promise.all([run(variant, steps), run(variant, ['GENERATE_CSR'])]);
+}
+
+async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promise<Scenario> {
+  const { call } = variant;
+  const isHeldAfter = call === 'hang-after' && variant.disruption !== undefined;
+  const scenario = await Scenario.open({
+    steps: scenarioSteps,
+    call,
+    interval: intervalFor(variant),
+    provisioner: timeoutsFor(variant, scenarioSteps),
+    // Nobody learns from a node that went down what it did, before the test has struck.
+    swarm: isHeldAfter ? ['--down-time', '3s'] : [],
+  });
+  const gates = isHeldAfter ? waitBefore(scenario, lastCalls) : new Map<FaultStep, Gate>();
+  await scenario.startNodes();
+  if (variant.disruption === undefined) {
+    await scenario.untilFinished();
+    return scenario;
+  }
+  await scenario.untilFaultInjected(scenarioSteps.filter((step) => !gates.has(step)));
+  for (const [step, gate] of gates) {
+    await gate.untilHeld();
+    gate.open();
+    await scenario.untilFaultInjected([step]);
+  }
+  if (isHeldAfter) await untilDone(scenario);
+  else expectHeld(scenario, variant);
+  const finish = await disrupt(scenario, variant.disruption);
+  await finish();
+  await scenario.untilFinished();
+  return scenario;
+}
+
+/** What has to be given up is given up soon; an RSA key takes its time. All else may take as long as the test does. */
+function timeoutsFor(
+  { call, disruption: held }: Variant,
+  scenarioSteps: readonly FaultStep[],
+): Record<string, string> {
+  const mustTimeOut = held === undefined && (call === 'hang' || call === 'hang-after');
+  if (!mustTimeOut) return { identify_timeout: '60s', rpc_timeout: '60s' };
+  const rpcTimeout = scenarioSteps.includes('GENERATE_CSR') ? '5s' : '2s';
+  return { identify_timeout: '2s', rpc_timeout: rpcTimeout, upgrade_timeout: '3s' };
+}
+
+/** Calls that are delayed go on by themselves: a test that comes too late shows nothing. */
+function expectHeld(scenario: Scenario, { call }: Variant): void {
+  if (call !== delay) return;
+  const firstFaultAt = Math.min(...scenario.steps.map((step) => scenario.history(step).firstFaultAt));
+  const heldMs = Date.now() - firstFaultAt;
+  if (heldMs > delayMs - 1_000) {
+    throw new Error(`this machine is too slow: after ${heldMs} ms calls are not under way any more`);
+  }
+}
+
+function waitBefore(scenario: Scenario, held: readonly FaultStep[]): ReadonlyMap<FaultStep, Gate> {
+  const scenarioSteps = held.filter((step) => scenario.steps.includes(step));
+  return new Map(scenarioSteps.map((step) => [step, scenario.helperWaits(step)]));
+}
+
+/** Resolves when every node has done what it was asked to. */
+async function untilDone(scenario: Scenario): Promise<void> {
+  const isDone = async (step: FaultStep) => {
+    const stages = done[step];
+    const last = (await scenario.state(step)).runs.at(-1)?.stage ?? 'NONE';
+    return stages === undefined || stages.includes(last);
+  };
+  for (const step of scenario.steps) await scenario.until(() => isDone(step), `${step} is done`, 5);
+}

@@ -1,0 +1,50 @@
+// An in-process connection from the provisioner to the simulated discovery service, using the real wire encoding.
+
+import { status } from '@grpc/grpc-js';
+import { domainPosition, encodeEvent, encodeSynced } from '../../../services/discovery/api/convert.js';
+import type { WatchItem } from '../../../services/discovery/watch/watch.js';
+import type { ConnectDiscovery } from '../../../services/provisioner/sightings/watch.js';
+import { WatchNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import type { SimulatedDiscovery } from './discovery.js';
+import type { ProcessInstance } from './process-instance.js';
+
+/**
+ * @param life of the provisioner; its streams end with it and call nothing back
+ * @param discovery returns the running discovery service, or undefined while it is down
+ */
+export function connectDiscovery(
+  proc: ProcessInstance,
+  discovery: () => SimulatedDiscovery | undefined,
+): ConnectDiscovery {
+  return () => {
+    const service = discovery();
+    return {
+      watch: (request, message, ended) => {
+        const cancel = new AbortController();
+        const stream = async () => {
+          // Like a real stream, deliver nothing before watch() has returned.
+          await Promise.resolve();
+          if (service === undefined) return;
+          const send = (item: WatchItem) => message(WatchNodesResponse.decode(encode(service, item)));
+          await service.watch(
+            domainPosition(request.resume),
+            send,
+            AbortSignal.any([proc.ended, cancel.signal]),
+          );
+        };
+        const end = () => ended(new RpcError(status.UNAVAILABLE, 'discovery is down'));
+        proc.during(stream).then(end, end);
+        return () => cancel.abort();
+      },
+      discover: async () => void service?.cycles.discover(),
+      close: () => {},
+    };
+  };
+}
+
+function encode({ epoch, intervalMs }: SimulatedDiscovery, item: WatchItem): Buffer {
+  return item.kind === 'SYNCED'
+    ? encodeSynced({ epoch, revision: item.revision }, intervalMs)
+    : encodeEvent(epoch, item.revision, item.event);
+}

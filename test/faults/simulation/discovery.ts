@@ -1,0 +1,174 @@
+// One life of discovery in the world: its real registry with the cycles that sight nodes, reached by nodes and
+// watched by provisioners without a network.
+
+import { status } from '@grpc/grpc-js';
+import type { Report } from '../../../services/discovery/model/announcement.js';
+import { defaultComponent } from '../../../services/discovery/model/node.js';
+import type { Prober } from '../../../services/discovery/model/prober.js';
+import { Cycles } from '../../../services/discovery/probes/cycles.js';
+import { TargetProbes } from '../../../services/discovery/probes/target-probes.js';
+import { Targets } from '../../../services/discovery/probes/targets.js';
+import { Ticker } from '../../../services/discovery/probes/ticker.js';
+import { Registry } from '../../../services/discovery/registry/registry.js';
+import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.js';
+import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.js';
+import { Intake } from '../../../services/discovery/reports/intake.js';
+import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.js';
+import { SourceRateLimiter } from '../../../services/discovery/reports/source-rates.js';
+import { EventLog, type Position } from '../../../services/discovery/watch/event-log.js';
+import { everyNode } from '../../../services/discovery/watch/filter.js';
+import { type WatchItem, watch } from '../../../services/discovery/watch/watch.js';
+import type { Report as NodeReport } from '../../../shared/agent/reports/report.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { Semaphore } from '../../../shared/async/semaphore.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { ProcessInstance } from './process-instance.js';
+
+export interface SimulatedDiscoveryOptions {
+  readonly clock: Clock;
+  readonly prober: Prober;
+  readonly epoch: string;
+  /** Live nodes are sighted once in it: milliseconds. */
+  readonly intervalMs: number;
+}
+
+/** As its settings have them by default. */
+const defaults = {
+  maxNodes: 200_000,
+  maxNodesPerSource: 0,
+  provisionedRetentionMs: 600_000,
+  eventRing: 100_000,
+  rateLimiter: { reportIntervalMs: 10_000, maxReportsPerSecond: 500 },
+};
+
+/** Few, so that the fake clock has little to do. */
+const slots = 10;
+
+export class SimulatedDiscovery {
+  readonly proc = new ProcessInstance();
+  readonly intervalMs: number;
+  readonly registry: Registry;
+  readonly cycles: Cycles;
+  readonly #clock: Clock;
+  readonly #log: EventLog;
+  readonly #intake: Intake;
+  readonly #ticker: Ticker;
+  #watches = new AbortController();
+
+  constructor({ clock: sharedClock, prober, epoch, intervalMs }: SimulatedDiscoveryOptions) {
+    const clock = this.proc.clock(sharedClock);
+    const signal = this.proc.ended;
+    const lookup = async () => [];
+    this.#clock = clock;
+    this.intervalMs = intervalMs;
+    this.#log = new EventLog(epoch, defaults.eventRing);
+    this.registry = new Registry({
+      ...defaults,
+      clock,
+      slots: new SightingSlots(slots),
+      prober,
+      limiter: new Semaphore(512),
+      conflictIntervalMs: intervalMs,
+      signal,
+      emit: (event) => this.#log.append(event),
+    });
+    const estimator = new CapacityEstimator(() => 0);
+    this.#intake = new Intake({
+      registry: this.registry,
+      rateLimiter: new ReportRateLimiter(clock, defaults.rateLimiter, estimator),
+      estimator,
+      sourceLimiter: new SourceRateLimiter(clock, 0),
+      trustAdvertisedHost: false,
+      nodeNetworks: [],
+      lookup,
+    });
+    const readText = () => Promise.reject(new Error('there are no files'));
+    this.cycles = new Cycles({
+      clock,
+      registry: this.registry,
+      targets: new Targets([], readText, () => {}),
+      probes: new TargetProbes({
+        registry: this.registry,
+        prober,
+        limiter: new Semaphore(64),
+        nodeNetworks: [],
+        lookup,
+        intervalMs,
+        signal,
+        failed: () => {},
+      }),
+      intervalMs,
+      slots,
+      completed: () => {},
+    });
+    this.#ticker = new Ticker(clock, 1_000, 1, () => this.registry.tick());
+  }
+
+  get epoch(): string {
+    return this.#log.epoch;
+  }
+
+  async start(): Promise<void> {
+    this.#ticker.start();
+    await this.cycles.start();
+  }
+
+  /**
+   * Takes what a node says.
+   *
+   * @returns milliseconds until its next report
+   * @throws RpcError
+   */
+  async report(nodeReport: NodeReport, certificateSha256: string, ip: string): Promise<number> {
+    const outcome = await this.#intake.submit(reportOf(nodeReport, certificateSha256), ip);
+    if (this.proc.hasExited) throw new RpcError(status.UNAVAILABLE, 'Connection dropped');
+    if (outcome.kind === 'ACCEPTED') return outcome.reply.nextReportMs;
+    const { reason, message, retryAfterMs } = outcome;
+    const code = retryAfterMs === undefined ? status.FAILED_PRECONDITION : status.RESOURCE_EXHAUSTED;
+    throw new RpcError(code, message, { reason, retryAfterMs });
+  }
+
+  /** The connections of those who watch break. */
+  breakWatches(): void {
+    this.#watches.abort(new Error('the connection is gone'));
+    this.#watches = new AbortController();
+  }
+
+  /** As WatchNodes: who is there, that this was all, and then what happens. Rejects when either side is gone. */
+  watch(resume: Position | undefined, send: (item: WatchItem) => void, signal: AbortSignal): Promise<never> {
+    const both = AbortSignal.any([signal, this.proc.ended, this.#watches.signal]);
+    return watch({
+      clock: this.#clock,
+      log: this.#log,
+      snapshotSource: this.registry,
+      filter: everyNode,
+      resume,
+      send: async (item) => {
+        both.throwIfAborted();
+        send(item);
+      },
+      signal: both,
+    });
+  }
+}
+
+/** As the report is read from the wire. */
+function reportOf(nodeReport: NodeReport, certificateSha256: string): Report {
+  const { type, eventId, identity, bootId, version, sequence, host, port, provisioned } = nodeReport;
+  return {
+    type,
+    eventId,
+    identity,
+    bootId,
+    version,
+    host,
+    port,
+    certificateSha256,
+    component: defaultComponent,
+    labels: {},
+    sequence: BigInt(sequence),
+    digest: JSON.stringify(nodeReport),
+    runId: provisioned?.runId,
+    configurationDigest: provisioned?.configurationDigest ?? '',
+  };
+}

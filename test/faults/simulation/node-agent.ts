@@ -1,0 +1,98 @@
+// The RPCs of a node from end to end: what the provisioner asks becomes a message of the contract, that becomes a
+// call of the mock node's agent, and its answer goes the same way back. How a call travels is wire.ts's matter.
+
+import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.js';
+import {
+  toConfigureRequest,
+  toDigest,
+  toInventory,
+  toNodeCsr,
+  toNodeDescription,
+  toNodeKey,
+  toNodeToken,
+  toRunStatus,
+} from '../../../services/provisioner/node-client/convert.js';
+import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
+import {
+  fromAgentInfo,
+  fromInventory,
+  fromRunRecord,
+  toConfiguration,
+  toSubject,
+} from '../../../shared/agent/api/convert.js';
+import type { Agent } from '../../../shared/agent/core/agent.js';
+import type { Call } from '../../../shared/agent/core/call.js';
+import {
+  ConfigureRequest,
+  GenerateCsrRequest,
+  IdentifyResponse,
+} from '../../../shared/gen/slipway/node/v1/node.js';
+
+/** Has an agent answer, in the caller's terms. */
+export type Invoke<T> = (agent: Agent, call: Call) => Promise<T>;
+
+/** Carries one call to the node and its answer back. */
+export type Transport = <T>(
+  rpc: NodeRpc,
+  caller: Caller | undefined,
+  limits: CallLimits,
+  invoke: Invoke<T>,
+) => Promise<T>;
+
+/** @returns the agent at the other end */
+export function createNodeAgent(transport: Transport): NodeAgent {
+  return {
+    identify: (limits) =>
+      transport('Identify', undefined, limits, async (agent) => {
+        const sent = IdentifyResponse.encode(fromAgentInfo(agent.identify())).finish();
+        return toNodeDescription(IdentifyResponse.decode(sent));
+      }),
+    getJwt: (caller, limits) =>
+      transport('GetJwt', caller, limits, async (agent, call) => {
+        const { token, ecdhPublic } = await agent.getJwt(call);
+        return toNodeToken({ jwt: token.reveal(), ecdhPublic });
+      }),
+    generateKey: (caller, nonce, limits) =>
+      transport('GenerateEd25519Key', caller, limits, async (agent, call) =>
+        toNodeKey(await agent.generateEd25519Key(call, nonce)),
+      ),
+    getInventory: (caller, limits) =>
+      transport('GetInventory', caller, limits, async (agent, call) =>
+        toInventory(fromInventory(await agent.getInventory(call))),
+      ),
+    generateCsr: (caller, commonName, limits) =>
+      transport('GenerateCsr', caller, limits, async (agent, call) => {
+        const subject = toSubject(GenerateCsrRequest.fromPartial({ commonName }));
+        const { csrPem, publicKeyPem, sslDirectory } = await agent.generateCsr(call, subject);
+        return toNodeCsr({ csrPem, publicKeyPem, sslDir: sslDirectory });
+      }),
+    updateRelease: (caller, release, limits) =>
+      transport('UpdateRelease', caller, limits, (agent, call) => agent.updateRelease(call, release)),
+    configure: (caller, configuration, limits) => {
+      const sent = ConfigureRequest.encode(toConfigureRequest(configuration)).finish();
+      return transport('Configure', caller, limits, async (agent, call) => {
+        const received = toConfiguration(ConfigureRequest.decode(sent));
+        await agent.configure(call, received);
+        return toDigest({ message: '', configurationDigest: Buffer.from(received.digest, 'hex') });
+      });
+    },
+    restart: (caller, splayMs, limits) =>
+      transport('Restart', caller, limits, async (agent, call) => {
+        await agent.restart(call, splayMs);
+      }),
+    shutdown: (caller, limits) =>
+      transport('Shutdown', caller, limits, async (agent, call) => {
+        await agent.shutdown(call);
+      }),
+    reprovision: (caller, limits) =>
+      transport('Reprovision', caller, limits, async (agent, call) => ({
+        message: '',
+        restartingInMs: await agent.reprovision(call),
+      })),
+    getRunStatus: (caller, limits) =>
+      transport('GetRunStatus', caller, limits, async (agent, call) =>
+        toRunStatus(fromRunRecord(await agent.getRunStatus(call, caller.runId))),
+      ),
+    close: () => {},
+  };
+}

@@ -1,0 +1,23 @@
+// A disk whose end is the machine's: where it loses power, so does all the rest.
+
+import type { Files } from '../../../shared/agent/state/files.js';
+import { PowerLossError } from '../../support/fakes/crashing-files.js';
+
+/** @param lost called when an operation finds that the power is gone */
+export function withPowerLossCallback(files: Files, onPowerLoss: () => void): Files {
+  const guarded = <T>(work: Promise<T>): Promise<T> =>
+    work.catch((error: unknown) => {
+      if (error instanceof PowerLossError) onPowerLoss();
+      throw error;
+    });
+  return {
+    read: (path) => guarded(files.read(path)),
+    list: (path) => guarded(files.list(path)),
+    mode: (path) => guarded(files.mode(path)),
+    makeDirectory: (path) => guarded(files.makeDirectory(path)),
+    write: (path, content, mode) => guarded(files.write(path, content, mode)),
+    rename: (from, to) => guarded(files.rename(from, to)),
+    remove: (path) => guarded(files.remove(path)),
+    sync: (directory) => guarded(files.sync(directory)),
+  };
+}

@@ -1,0 +1,124 @@
+// One simulated provisioner process: the production wiring with a simulated network, helper and storage.
+
+import { randomUUID } from 'node:crypto';
+import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
+import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
+import type { OperatorPause } from '../../../services/provisioner/fleet/pause.js';
+import type { EventSink } from '../../../services/provisioner/model/event.js';
+import type { Overview } from '../../../services/provisioner/status/overview.js';
+import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
+import type { Trust } from '../../../services/provisioner/trust.js';
+import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
+import type { Random } from '../../../shared/async/random.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { Metrics } from '../../../shared/telemetry/metrics.js';
+import type { FakeClock } from '../../support/fakes/fake-clock.js';
+import type { SimulatedDiscovery } from './discovery.js';
+import { connectDiscovery } from './discovery-connection.js';
+import type { Faults } from './faults.js';
+import { simulatedHelper } from './helper.js';
+import type { Network } from './network.js';
+import { ProcessInstance, type RealWork } from './process-instance.js';
+import { simulatedSigning } from './signing.js';
+import type { Decide, Site } from './site.js';
+
+/** The production defaults, plus the settings that have none. */
+export const defaultSettings = provisionerSchema.parse({
+  discovery: 'discovery:7412',
+  helper: 'helper',
+  tls: { mode: 'insecure' },
+  upgrades_repository: 'https://releases.example.net/',
+  // The default depends on the number of cores, which would make results differ between machines.
+  helper_concurrency: 8,
+});
+
+export interface SimulatedProvisionerOptions {
+  readonly clock: FakeClock;
+  readonly random: Random;
+  readonly config: ProvisionerConfig;
+  readonly site: Site;
+  readonly decide: Decide;
+  readonly network: Network;
+  readonly faults: Faults;
+  readonly work: RealWork;
+  readonly discovery: () => SimulatedDiscovery | undefined;
+  readonly pauseStore: PauseStore;
+  readonly events: EventSink;
+  readonly log: Logger;
+}
+
+export class SimulatedProvisioner {
+  readonly proc = new ProcessInstance();
+  readonly pause: OperatorPause;
+  readonly overview: Overview;
+  readonly #provisioner: Provisioner;
+
+  constructor(options: SimulatedProvisionerOptions) {
+    const { config, random, site, decide, network, faults, work, pauseStore, log } = options;
+    const { proc } = this;
+    const clock = proc.clock(options.clock);
+    const instance = randomUUID();
+    const verifier = site.keys.verifier();
+    const trust: Trust = {
+      tls: undefined,
+      tokens: () => config.tokens,
+      enrolment: {
+        tokens: { verify: (token, now) => proc.during(() => work.track(verifier.verify(token, now))) },
+        denyList: parseDenyList(defaultDenyPatterns),
+        signing: simulatedSigning({ clock, proc, work, faults, issuer: site.issuer }),
+        serverJwtValidityMs: config.server_jwt_validity,
+      },
+      signing: undefined,
+      close: () => {},
+    };
+    this.#provisioner = createProvisioner(
+      config,
+      {
+        instance,
+        env: {},
+        log,
+        metrics: new Metrics({ site: config.site, service: 'provisioner', processMetrics: false }),
+        trust,
+        // Events go to the test and are not stored, so a restarted provisioner knows no earlier run.
+        eventLog: {
+          publish: (event) => {
+            if (!proc.hasExited) options.events.publish(event);
+          },
+          status: { logId: '', first: 0, last: 0, uncommittedBytes: 0, failing: false, error: '', lost: 0 },
+          newest: () => [],
+        },
+        subscribers: () => 0,
+        onReadinessChange: () => {},
+      },
+      {
+        clock,
+        random,
+        dial: network.dialFrom({ proc, site: config.site, provisioner: instance }),
+        helperRunner: simulatedHelper({
+          clock,
+          proc,
+          work,
+          faults,
+          timeoutMs: config.helper_timeout,
+          decide,
+        }),
+        pauseStore,
+        connectDiscovery: connectDiscovery(proc, options.discovery),
+      },
+    );
+    this.pause = this.#provisioner.pause;
+    this.overview = this.#provisioner.overview;
+  }
+
+  async start(): Promise<void> {
+    await this.pause.restore();
+    this.#provisioner.start();
+  }
+
+  /** Simulates SIGTERM: gives active runs `graceMs` to finish, then exits. */
+  async stop(graceMs: number): Promise<void> {
+    await this.#provisioner.stopRuns(graceMs);
+    await this.#provisioner.close();
+    this.proc.end();
+  }
+}
