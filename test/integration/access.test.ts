@@ -1,5 +1,4 @@
-// Who may call what. The table below is the whole of it: an RPC that is in a contract and not in here fails, and
-// each of its lines is tried against the service as it runs.
+// Tests access control for every RPC against running services. An RPC that is missing from the table fails the test.
 
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -24,8 +23,8 @@ import { NodeClient, newRun, startMockNode, temporaryFolder } from './mock-node-
 import { Site } from './provisioner-support.js';
 import { ofService, TestSite } from './tls-support.js';
 
-/** A role's holders; who has a token, or a key to sign a report with; who knows the secret; or anybody. */
-type Who = readonly Role[] | 'TOKEN' | 'PROOF' | 'OPEN';
+/** The allowed roles, a signed report (TOKEN), a proof of the secret (PROOF), or no requirement (OPEN). */
+type Requirement = readonly Role[] | 'TOKEN' | 'PROOF' | 'OPEN';
 
 const watchers = ['viewer', 'operator', 'provisioner'] as const;
 const readers = ['viewer', 'operator'] as const;
@@ -37,7 +36,7 @@ const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 
-const table: Readonly<Record<string, Who>> = {
+const table: Readonly<Record<string, Requirement>> = {
   [`${discovery}/WatchNodes`]: watchers,
   [`${discovery}/ListNodes`]: readers,
   [`${discovery}/Discover`]: ['operator', 'provisioner'],
@@ -67,7 +66,7 @@ const table: Readonly<Record<string, Who>> = {
 };
 
 interface Rpc {
-  /** `slipway.discovery.v1.NodeDiscoveryService/WatchNodes`. */
+  /** For example, `slipway.discovery.v1.NodeDiscoveryService/WatchNodes`. */
   readonly path: string;
   readonly streams: boolean;
 }
@@ -85,11 +84,11 @@ const contracts: readonly Rpc[] = (() => {
   );
 })();
 
-test('every RPC of every contract is in the table, and nothing else', () => {
+test('the table lists exactly the RPCs in the contracts', () => {
   expect(Object.keys(table).sort()).toEqual(contracts.map(({ path }) => path).sort());
 });
 
-test('the services give access as the table says', () => {
+test('the access rules of the services match the table', () => {
   const given: Record<string, Access> = {};
   for (const [service, access] of [
     [discovery, discoveryAccess],
@@ -98,14 +97,17 @@ test('the services give access as the table says', () => {
     [events, eventsAccess],
     [provisioner, provisionerAccess],
   ] as const) {
-    for (const [name, who] of Object.entries(access)) given[`${service}/${name}`] = who;
+    for (const [name, requirement] of Object.entries(access)) given[`${service}/${name}`] = requirement;
   }
-  const said = Object.entries(table).map(([path, who]) => [path, typeof who === 'string' ? 'OPEN' : who]);
-  expect(given).toEqual(Object.fromEntries(said));
+  const listed = Object.entries(table).map(([path, requirement]) => [
+    path,
+    typeof requirement === 'string' ? 'OPEN' : requirement,
+  ]);
+  expect(given).toEqual(Object.fromEntries(listed));
 });
 
-/** Ways to come without a certificate that counts. */
-const strangers = [
+/** Callers without a valid client certificate. */
+const unauthenticated = [
   'none',
   'another CA',
   'a CA that looks the same',
@@ -115,7 +117,7 @@ const strangers = [
   'without usage',
 ] as const;
 
-type Caller = Role | (typeof strangers)[number] | 'no role';
+type Caller = Role | (typeof unauthenticated)[number] | 'no role';
 
 let site: TestSite;
 const certificates = new Map<Caller, TestCertificate | undefined>();
@@ -127,7 +129,7 @@ beforeAll(async () => {
   const other = await makeAuthority({ name: 'site CA' });
   certificates.set('none', undefined);
   certificates.set('another CA', await makeCertificate({ ...good, issuer: other }));
-  // Nothing but the signature tells it from a good one.
+  // Only the signature distinguishes this certificate from a valid one.
   certificates.set(
     'a CA that looks the same',
     await makeCertificate({ ...good, issuer: other, keyIds: false }),
@@ -151,7 +153,7 @@ function contextOf(caller: Caller): SecureContextOptions {
   };
 }
 
-/** A client that knows nothing of contracts, and shows what the caller has. */
+/** Creates a generic gRPC client that presents the caller's certificate. */
 function clientOf(address: string, caller: Caller): Client {
   const secured = credentials.createFromSecureContext(createSecureContext(contextOf(caller)), {
     checkServerIdentity: () => undefined,
@@ -161,17 +163,17 @@ function clientOf(address: string, caller: Caller): Client {
   return client;
 }
 
-interface Answer {
-  /** PASSED where it is neither of the two refusals. */
-  readonly verdict: 'PASSED' | 'UNAUTHENTICATED' | 'PERMISSION_DENIED';
+interface CallResult {
+  /** PASSED covers every other status, including errors from the handler. */
+  readonly result: 'PASSED' | 'UNAUTHENTICATED' | 'PERMISSION_DENIED';
   readonly error: RpcError | undefined;
   readonly messages: number;
 }
 
 const pass = (bytes: Buffer) => bytes;
 
-/** Calls, with an empty request where none is given; a stream is left at its first message. */
-function ask(client: Client, { path, streams }: Rpc, request = Buffer.of()): Promise<Answer> {
+/** Calls the RPC, by default with an empty request. Cancels a stream after its first message. */
+function callRpc(client: Client, { path, streams }: Rpc, request = Buffer.of()): Promise<CallResult> {
   const deadline = Date.now() + 10_000;
   return new Promise((resolve) => {
     let messages = 0;
@@ -181,8 +183,8 @@ function ask(client: Client, { path, streams }: Rpc, request = Buffer.of()): Pro
         [status.UNAUTHENTICATED]: 'UNAUTHENTICATED',
         [status.PERMISSION_DENIED]: 'PERMISSION_DENIED',
       };
-      const verdict = Reflect.get(refusals, error?.code ?? status.OK) ?? 'PASSED';
-      resolve({ verdict, error, messages });
+      const result = Reflect.get(refusals, error?.code ?? status.OK) ?? 'PASSED';
+      resolve({ result, error, messages });
     };
     if (!streams) {
       client.makeUnaryRequest(`/${path}`, pass, pass, request, new Metadata(), { deadline }, (error) =>
@@ -203,7 +205,7 @@ function ask(client: Client, { path, streams }: Rpc, request = Buffer.of()): Pro
   });
 }
 
-/** The tls settings of a service of this site. */
+/** Returns the `tls` settings for a service of this site. */
 async function tlsOf(service: string) {
   const folder = new TlsFolder();
   onTestFinished(() => folder.remove());
@@ -220,34 +222,34 @@ async function startServices() {
 
 const served = contracts.filter(({ path }) => typeof table[path] !== 'string');
 
-function expected(who: Who | undefined, caller: Caller): Answer['verdict'] {
-  if (strangers.some((stranger) => stranger === caller)) return 'UNAUTHENTICATED';
-  return Array.isArray(who) && who.includes(caller) ? 'PASSED' : 'PERMISSION_DENIED';
+function expected(requirement: Requirement | undefined, caller: Caller): CallResult['result'] {
+  if (unauthenticated.some((name) => name === caller)) return 'UNAUTHENTICATED';
+  return Array.isArray(requirement) && requirement.includes(caller) ? 'PASSED' : 'PERMISSION_DENIED';
 }
 
-test('whoever comes may do as the table says, and is told why not', async () => {
+test('each caller gets the access in the table, and each rejection has a reason code', async () => {
   const { consumers, api } = await startServices();
-  const told: Record<string, Record<string, string>> = {};
-  const right: Record<string, Record<string, string>> = {};
-  for (const caller of [...strangers, 'no role', ...roles] as const) {
-    const ofDiscovery = clientOf(consumers, caller);
-    const ofProvisioner = clientOf(api, caller);
-    const verdicts: Record<string, string> = {};
+  const actual: Record<string, Record<string, string>> = {};
+  const wanted: Record<string, Record<string, string>> = {};
+  for (const caller of [...unauthenticated, 'no role', ...roles] as const) {
+    const discoveryClient = clientOf(consumers, caller);
+    const provisionerClient = clientOf(api, caller);
+    const results: Record<string, string> = {};
     for (const rpc of served) {
-      const client = rpc.path.startsWith(discovery) ? ofDiscovery : ofProvisioner;
-      const { verdict, messages, error } = await ask(client, rpc);
-      verdicts[rpc.path] = verdict;
-      if (verdict === 'PASSED') continue;
+      const client = rpc.path.startsWith(discovery) ? discoveryClient : provisionerClient;
+      const { result, messages, error } = await callRpc(client, rpc);
+      results[rpc.path] = result;
+      if (result === 'PASSED') continue;
       expect(messages).toBe(0);
-      expect(error?.reason).toBe(verdict === 'UNAUTHENTICATED' ? 'CERTIFICATE_INVALID' : 'ROLE_MISSING');
+      expect(error?.reason).toBe(result === 'UNAUTHENTICATED' ? 'CERTIFICATE_INVALID' : 'ROLE_MISSING');
     }
-    told[caller] = verdicts;
-    right[caller] = Object.fromEntries(served.map(({ path }) => [path, expected(table[path], caller)]));
+    actual[caller] = results;
+    wanted[caller] = Object.fromEntries(served.map(({ path }) => [path, expected(table[path], caller)]));
   }
-  expect(told).toEqual(right);
+  expect(actual).toEqual(wanted);
 });
 
-test('nobody gets round a refusal with a request that cannot be read, or is too large', async () => {
+test('a malformed or oversized request does not bypass the access check', async () => {
   const { consumers } = await startServices();
   const client = clientOf(consumers, 'viewer');
   for (const bytes of [Buffer.alloc(64, 0xff), Buffer.alloc(5 << 20)]) {
@@ -266,13 +268,13 @@ test('nobody gets round a refusal with a request that cannot be read, or is too 
   }
 });
 
-test('health is open, and reflection is for those who have a role', async () => {
+test('health checks are open, and reflection needs a role except on the node listener', async () => {
   const { consumers, nodes, api } = await startServices();
   const health = { path: 'grpc.health.v1.Health/Check', streams: false };
   const watch = { path: 'grpc.health.v1.Health/Watch', streams: true };
   for (const address of [consumers, api, nodes]) {
     for (const rpc of [health, watch]) {
-      const { error } = await ask(clientOf(address, 'none'), rpc);
+      const { error } = await callRpc(clientOf(address, 'none'), rpc);
       expect(error).toBeUndefined();
     }
   }
@@ -282,36 +284,36 @@ test('health is open, and reflection is for those who have a role', async () => 
       streams: true,
     };
     for (const address of [consumers, api]) {
-      for (const [caller, verdict] of [
+      for (const [caller, result] of [
         ['none', 'UNAUTHENTICATED'],
         ['no role', 'PERMISSION_DENIED'],
         ['viewer', 'PASSED'],
       ] as const) {
-        expect((await ask(clientOf(address, caller), reflection)).verdict).toBe(verdict);
+        expect((await callRpc(clientOf(address, caller), reflection)).result).toBe(result);
       }
     }
-    expect((await ask(clientOf(nodes, 'none'), reflection)).verdict).toBe('PASSED');
+    expect((await callRpc(clientOf(nodes, 'none'), reflection)).result).toBe('PASSED');
   }
 });
 
-test('the listener for nodes serves nothing of the one for consumers, nor that of nodes', async () => {
+test("the node listener and the consumer listener do not serve each other's RPCs", async () => {
   const { consumers, nodes } = await startServices();
   const served = (address: string, path: string) =>
-    ask(clientOf(address, 'operator'), { path, streams: false }).then(({ error }) => error?.code);
+    callRpc(clientOf(address, 'operator'), { path, streams: false }).then(({ error }) => error?.code);
   for (const { path } of contracts.filter(({ path }) => path.startsWith(discovery))) {
     expect(await served(nodes, path)).toBe(status.UNIMPLEMENTED);
   }
   expect(await served(consumers, `${registry}/Report`)).toBe(status.UNIMPLEMENTED);
 });
 
-test('a report that nobody has signed is refused, whatever certificate it comes with', async () => {
+test('an unsigned report is rejected, with or without a client certificate', async () => {
   const { nodes } = await startServices();
   const report = Buffer.from(
     NodeReport.encode(NodeReport.fromPartial({ identity: 'n1.example.net' })).finish(),
   );
   const request = Buffer.from(ReportRequest.encode(ReportRequest.fromPartial({ report })).finish());
   for (const caller of ['none', 'operator'] as const) {
-    const { error } = await ask(
+    const { error } = await callRpc(
       clientOf(nodes, caller),
       { path: `${registry}/Report`, streams: false },
       request,
@@ -323,7 +325,7 @@ test('a report that nobody has signed is refused, whatever certificate it comes 
 describe('an agent', () => {
   const rpcs = contracts.filter(({ path }) => path.startsWith(agent)).map(({ path }) => path);
 
-  test.each(rpcs)('serves who has the proof, or anybody where it is open: %s', async (path) => {
+  test.each(rpcs)('rejects a wrong proof unless the RPC is open: %s', async (path) => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, 'secret'), 's3cret');
     const flags = ['--dir', join(folder, 'node'), '--secret-file', join(folder, 'secret')];
@@ -339,7 +341,7 @@ describe('an agent', () => {
   });
 });
 
-test('a client of TLS 1.2 is refused at every listener', async () => {
+test('every listener rejects TLS 1.2', async () => {
   const { consumers, nodes, api } = await startServices();
   const { port: agentPort } = await startMockNode({ flags: ['--tls-mode=required'] });
   for (const address of [consumers, nodes, api, `127.0.0.1:${agentPort}`]) {
@@ -354,7 +356,7 @@ test('a client of TLS 1.2 is refused at every listener', async () => {
     onTestFinished(() => void old.destroy());
     const [error] = await once(old, 'error');
     expect(error).toMatchObject({ message: expect.stringMatching(/protocol version/) });
-    // An agent's certificate is its own.
+    // The agent's certificate is self-signed.
     const modern = connectTls({ ...options, rejectUnauthorized: port !== agentPort });
     onTestFinished(() => void modern.destroy());
     await once(modern, 'secureConnect');

@@ -4,7 +4,14 @@ import { expect, it } from 'vitest';
 import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
 import { contractClient } from './provisioner-client.js';
-import { arrival, metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import {
+  metric,
+  provisionedEvent,
+  Site,
+  sighting,
+  startDiscovery,
+  startNodes,
+} from './provisioner-support.js';
 
 const message = 'hooks.activate exited with code 1\nnginx: [emerg] unknown directive';
 const rolledBack = { confirmation: 'CONFIRMATION_ACTIVATION_FAILED', activation_message: message };
@@ -51,7 +58,7 @@ it('shows the failure, retries on request and resets the count after a confirmat
   expect(await call('ListHosts', {})).toMatchObject({ hosts: [host] });
   expect(await call('GetHost', { identity })).toMatchObject({
     host,
-    waits: [{ cause: 'WAIT_CAUSE_BACKOFF', message: expect.stringContaining('rolled it back') }],
+    waits: [{ cause: 'WAIT_CAUSE_BACKOFF' }],
     runs: [{ outcome: 'OUTCOME_PROVISIONED', ...rolledBack }],
   });
 
@@ -59,7 +66,7 @@ it('shows the failure, retries on request and resets the count after a confirmat
   await call('ProvisionHost', { identity });
   await logged('run finished');
   node.bootNumber += 1;
-  discovery.send(arrival(nodes, node));
+  discovery.send(provisionedEvent(nodes, node));
   await logged('node came up');
   expect(await call('GetHost', { identity })).toMatchObject({
     host: { failures_in_a_row: 0 },

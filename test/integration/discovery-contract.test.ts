@@ -1,5 +1,5 @@
-// Discovery's two services, spoken to by clients that were made from the .proto files at run time: the wire is
-// proved against the contract, and not against generated code twice.
+// Tests discovery with clients loaded from the .proto files at run time, so that the wire format is checked
+// independently of the generated code.
 
 import { credentials, loadPackageDefinition, type ServiceClientConstructor } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
@@ -42,7 +42,7 @@ function serialise(report: Message): Buffer {
   return (type as MessageTypeDefinition<Message, Message>).serialize(report);
 }
 
-test('a node reports; consumers watch, list and discover', async () => {
+test('a node reports, and a consumer watches, lists and triggers discovery', async () => {
   const app = await startDiscovery({ trust_advertised_host: false });
   const consumer = connect('NodeDiscoveryService', app.addresses.consumers);
   const node = connect('NodeRegistryService', app.addresses.nodes);
@@ -64,7 +64,7 @@ test('a node reports; consumers watch, list and discover', async () => {
   const { epoch } = (synced as { synced: { position: { epoch: string } } }).synced.position;
 
   const certificate = await bootCertificate();
-  const say = (report: Message) => signed(serialise(report), certificate) as unknown as Message;
+  const signReport = (report: Message) => signed(serialise(report), certificate) as unknown as Message;
   const facts = {
     identity: 'Node1.Example',
     component: 'provision_mode_server',
@@ -81,7 +81,7 @@ test('a node reports; consumers watch, list and discover', async () => {
     sequence: 1,
   };
   const startup = next();
-  const reply = await node.call('Report', say(started));
+  const reply = await node.call('Report', signReport(started));
   expect(reply).toEqual({
     lease_ttl: { seconds: '30', nanos: 0 },
     next_report_in: { seconds: '10', nanos: 0 },
@@ -118,7 +118,7 @@ test('a node reports; consumers watch, list and discover', async () => {
   const digest = Buffer.alloc(32, 7);
   await node.call(
     'Report',
-    say({
+    signReport({
       ...facts,
       event_id: newBootId(),
       type: 'REPORT_TYPE_PROVISIONED',

@@ -1,4 +1,4 @@
-// Reports over the wire: what is refused and how it is said, whose lease it is, and what bounds there are.
+// Tests node reports over gRPC: rejections, lease ownership, limits and static targets.
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { NodeReport } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import {
-  captured,
+  captureReport,
   discoveryClient,
   freePort,
   Reporter,
@@ -18,8 +18,8 @@ import {
   Watch,
 } from './discovery-support.js';
 
-describe('a refusal', () => {
-  it('names the fields that are wrong', async () => {
+describe('a rejected report', () => {
+  it('names the invalid fields', async () => {
     const node = new Reporter(registryClient(await startDiscovery()), 'a.example', 7430);
     await expect(node.report('STARTUP', { identity: '-bad-', port: 0 })).rejects.toMatchObject({
       code: status.INVALID_ARGUMENT,
@@ -36,7 +36,7 @@ describe('a refusal', () => {
     await expect(node.report('STARTUP')).resolves.toBeDefined();
   });
 
-  it('says when to come again, where the rate is exceeded; PROVISIONED is taken all the same', async () => {
+  it('carries a retry delay if rate limited, but PROVISIONED reports are exempt', async () => {
     const client = registryClient(await startDiscovery({ max_reports_per_second: 1 }));
     await new Reporter(client, 'a.example', 1).report('STARTUP');
     const late = new Reporter(client, 'b.example', 2);
@@ -48,7 +48,7 @@ describe('a refusal', () => {
     await expect(new Reporter(client, 'c.example', 3).report('PROVISIONED')).resolves.toBeDefined();
   });
 
-  it('of an address that may not be dialled says which and why', async () => {
+  it('names an address that is outside node_networks', async () => {
     const client = registryClient(await startDiscovery({ node_networks: ['10.0.0.0/8'] }));
     const node = new Reporter(client, 'a.example', 1, '');
     await expect(node.report('STARTUP')).rejects.toMatchObject({
@@ -58,7 +58,7 @@ describe('a refusal', () => {
     });
   });
 
-  it('of a lower sequence, or of a used one, is final', async () => {
+  it('has a reason code for a stale or reused sequence number', async () => {
     const node = new Reporter(registryClient(await startDiscovery()), 'a.example', 1);
     await node.report('STARTUP', { sequence: 5n });
     const stale = { code: status.FAILED_PRECONDITION, reason: 'SEQUENCE_STALE' };
@@ -67,7 +67,7 @@ describe('a refusal', () => {
     await expect(node.report('ALIVE', { sequence: 5n })).rejects.toMatchObject(reused);
   });
 
-  it('keeps one source within its bounds', async () => {
+  it('has a reason code for each per-source limit', async () => {
     const settings = { max_reports_per_source: 3, max_nodes_per_source: 2 };
     const client = registryClient(await startDiscovery(settings));
     await new Reporter(client, 'a.example', 1).report('STARTUP');
@@ -78,7 +78,7 @@ describe('a refusal', () => {
   });
 });
 
-it('a source that holds hundreds of connections open keeps nobody else out', async () => {
+it('hundreds of idle connections from one source do not block other nodes', async () => {
   const app = await startDiscovery();
   const { host, port } = parseHostPort(app.addresses.nodes);
   const idle = Array.from({ length: 600 }, () => connect({ host, port, localAddress: '127.0.0.2' }));
@@ -91,25 +91,25 @@ it('a source that holds hundreds of connections open keeps nobody else out', asy
   await expect(node.report('STARTUP')).resolves.toBeDefined();
 });
 
-it('the same report twice gets the same reply and is one event', async () => {
+it('a repeated report gets the same reply and emits one event', async () => {
   const app = await startDiscovery();
   const node = new Reporter(registryClient(app), 'a.example', 1);
   const watch = new Watch(discoveryClient(app));
   await watch.synced();
-  const bytes = NodeReport.encode(NodeReport.decode(Buffer.from(await captured(node)))).finish();
+  const bytes = NodeReport.encode(NodeReport.decode(Buffer.from(await captureReport(node)))).finish();
   const replies = [await node.send(bytes), await node.send(bytes), await node.send(bytes)];
   expect(replies[1]).toEqual(replies[0]);
   expect(replies[2]).toEqual(replies[0]);
   await node.report('SHUTDOWN', { sequence: 9n });
-  expect(await watch.until((told) => told.length >= 3)).toEqual([
+  expect(await watch.until((summaries) => summaries.length >= 3)).toEqual([
     'SYNCED',
     'STARTUP a.example 127.0.0.1:1',
     'SHUTDOWN a.example 127.0.0.1:1',
   ]);
 });
 
-describe('another boot under the name of a node', () => {
-  it('is a conflict while that node answers, and takes its place once it does not', async () => {
+describe('a second boot with the same identity', () => {
+  it('is a conflict while the first boot responds, and takes the lease once it stops', async () => {
     const app = await startDiscovery();
     const client = registryClient(app);
     const watch = new Watch(discoveryClient(app));
@@ -122,17 +122,17 @@ describe('another boot under the name of a node', () => {
     await incumbent.report('STARTUP');
     const newcomer = new Reporter(client, 'a.example', 7431, '127.0.0.2');
     await expect(newcomer.report('STARTUP')).resolves.toBeDefined();
-    await watch.until((told) => told.includes(`CONFLICT a.example ${agent.address}`));
+    await watch.until((summaries) => summaries.includes(`CONFLICT a.example ${agent.address}`));
     const conflict = watch.received.at(-1)?.message;
     expect(conflict).toMatchObject({
       value: { node: { bootId: incumbent.bootId }, newcomer: { address: '127.0.0.2:7431' } },
     });
     await agent.stop(0);
     await newcomer.report('ALIVE');
-    await watch.until((told) => told.includes('SIGHTED a.example 127.0.0.2:7431'));
+    await watch.until((summaries) => summaries.includes('SIGHTED a.example 127.0.0.2:7431'));
   });
 
-  it('takes its place after the timeout of a probe where a black hole is left of it', async () => {
+  it('takes the lease after the probe times out, without waiting for the probe to get a reply', async () => {
     const app = await startDiscovery({ probe_timeout: '2s' });
     const client = registryClient(app);
     const watch = new Watch(discoveryClient(app));
@@ -141,10 +141,10 @@ describe('another boot under the name of a node', () => {
     const started = performance.now();
     await new Reporter(client, 'a.example', 7431).report('STARTUP');
     expect(performance.now() - started).toBeLessThan(2000);
-    await watch.until((told) => told.includes('STARTUP a.example 127.0.0.1:7431'));
+    await watch.until((summaries) => summaries.includes('STARTUP a.example 127.0.0.1:7431'));
   });
 
-  it('is the next life of the same machine where it answers at the same address', async () => {
+  it('takes the lease without a conflict if it responds at the same address', async () => {
     const app = await startDiscovery();
     const client = registryClient(app);
     const watch = new Watch(discoveryClient(app));
@@ -153,20 +153,20 @@ describe('another boot under the name of a node', () => {
     const { port } = parseHostPort(agent.address);
     await new Reporter(client, 'a.example', port).report('STARTUP');
     await next.report('PROVISIONED', { port });
-    await watch.until((told) => told.includes(`PROVISIONED a.example ${agent.address}`));
-    expect(watch.told.some((event) => event.startsWith('CONFLICT'))).toBe(false);
+    await watch.until((summaries) => summaries.includes(`PROVISIONED a.example ${agent.address}`));
+    expect(watch.summaries.some((event) => event.startsWith('CONFLICT'))).toBe(false);
   });
 });
 
 describe('a static target', () => {
-  it('is found without a report, and again under its next boot', async () => {
+  it('is sighted without a report, and again after a reboot', async () => {
     let bootId = '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01';
     const agent = await startAgent(() => ({ identity: 'b.example', bootId }));
-    const nobody = await freePort();
-    const app = await startDiscovery({ targets: [agent.address, `127.0.0.1:${nobody}`] });
+    const closedPort = await freePort();
+    const app = await startDiscovery({ targets: [agent.address, `127.0.0.1:${closedPort}`] });
     const client = discoveryClient(app);
     const watch = new Watch(client);
-    await watch.until((told) => told.includes(`SIGHTED b.example ${agent.address}`));
+    await watch.until((summaries) => summaries.includes(`SIGHTED b.example ${agent.address}`));
     bootId = '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e02';
     await new Promise<void>((resolve, reject) => {
       client.discover({}, (error, response) => {
@@ -181,18 +181,18 @@ describe('a static target', () => {
     );
   });
 
-  it('has a version that anybody can show, whatever it says of itself', async () => {
+  it('has its version sanitised and truncated', async () => {
     const bootId = '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01';
     const version = `1\u001b[2J${'9'.repeat(500)}`;
     const agent = await startAgent(() => ({ identity: 'b.example', bootId, version }));
     const app = await startDiscovery({ targets: [agent.address] });
     const watch = new Watch(discoveryClient(app));
-    await watch.until((told) => told.includes(`SIGHTED b.example ${agent.address}`));
+    await watch.until((summaries) => summaries.includes(`SIGHTED b.example ${agent.address}`));
     const message = watch.received.find((each) => each.message?.$case === 'event')?.message;
     expect(message).toMatchObject({ value: { node: { version: `1?[2J${'9'.repeat(123)}` } } });
   });
 
-  it('is probed beside many others without a warning of Node.js', async () => {
+  it('is probed with many others without a MaxListenersExceededWarning', async () => {
     const warnings: string[] = [];
     const onWarning = (warning: Error) => warnings.push(warning.name);
     process.on('warning', onWarning);

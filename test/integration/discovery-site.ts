@@ -1,5 +1,4 @@
-// A site for tests of discovery: an authority with what it issued, a key that provisioning tokens are signed with,
-// and boots of nodes that sign their reports.
+// Credentials for discovery tests: a CA and its certificates, a token signing key, and signed reports.
 
 import { createPrivateKey, sign, X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -34,7 +33,7 @@ export class Site {
     this.authority = authority;
   }
 
-  /** A site whose files are gone when the test is. */
+  /** Creates a site whose files are removed after the test. */
   static async make(): Promise<Site> {
     const authority = await makeAuthority();
     const site = new Site(authority);
@@ -45,7 +44,7 @@ export class Site {
     return site;
   }
 
-  /** Gives discovery a new certificate. */
+  /** Issues a new certificate for discovery. */
   async renew(): Promise<TestCertificate> {
     const { authority } = this;
     const uris = ['slipway:role:discovery'];
@@ -54,30 +53,30 @@ export class Site {
     return certificate;
   }
 
-  /** The tls settings of discovery. */
+  /** Discovery's `tls` settings. */
   get tls() {
     return { mode: 'required', ...this.folder.paths } as const;
   }
 
-  /** What a node dials discovery with. */
+  /** The channel credentials for nodes. */
   get forNodes(): ChannelCredentials {
     return registryCredentials({ kind: 'CA', caPem: this.authority.certificatePem });
   }
 
-  /** What somebody with a certificate dials discovery with: of this site and one role, unless it says otherwise. */
+  /** Returns channel credentials with a site certificate for `role`. `over` overrides certificate fields. */
   async forConsumer(role: string, over: TestCertificateOptions = {}): Promise<ChannelCredentials> {
     const uris = [`slipway:role:${role}`];
-    const wish = { issuer: this.authority, usages: both, uris, ...over };
+    const fields = { issuer: this.authority, usages: both, uris, ...over };
     const folder = new TlsFolder();
     this.#folders.push(folder);
-    folder.put(await makeCertificate(wish), [wish.issuer, this.authority]);
+    folder.put(await makeCertificate(fields), [fields.issuer, this.authority]);
     const files = await TlsFiles.open(folder.paths, { clock: systemClock, log: silentLogger() });
     onTestFinished(() => files.close());
     return serviceCredentials(files, 'discovery');
   }
 }
 
-/** A key that provisioning tokens are signed with, and the file of its public half. */
+/** A signing key for provisioning tokens. `file` holds its public key. */
 export class TokenKey {
   readonly file: string;
   #seed = '';
@@ -87,7 +86,7 @@ export class TokenKey {
     this.rotate('01');
   }
 
-  /** Takes another key: two hex digits say which. */
+  /** Switches to the key whose seed repeats the two hex digits. */
   rotate(digits: string): void {
     this.#seed = digits.repeat(32);
     writeFileSync(this.file, rawPublicKey(parseSigningKey(this.#seed).key).toString('hex'));
@@ -101,15 +100,15 @@ export class TokenKey {
   }
 }
 
-/** The certificate of one boot: nobody's but its own. */
+/** Creates the self-signed certificate of one boot. */
 export function bootCertificate(): Promise<TestCertificate> {
   return makeCertificate({ name: 'a boot' });
 }
 
 /**
- * What a node sends: as the contract says it, and not by the means of the service.
+ * Signs a report as the contract specifies, without using the product's signing code.
  *
- * @param certificate none: it has neither that nor a signature
+ * @param certificate if undefined, the request has no certificate and no signature
  */
 export function signed(report: Buffer, certificate: TestCertificate | undefined): ReportRequest {
   if (certificate === undefined) return { report, certificate: Buffer.of(), signature: Buffer.of() };

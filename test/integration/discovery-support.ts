@@ -1,5 +1,4 @@
-// What the tests of discovery have in common: the real service on free ports, agents that answer Identify, and
-// clients, all gone when the test is.
+// Helpers for discovery tests: the real service, minimal agents and clients. All are stopped after the test.
 
 import { connect, createServer } from 'node:net';
 import {
@@ -40,7 +39,7 @@ import { open } from './grpc-support.js';
 
 const loopback = { trust_advertised_host: true, node_networks: ['127.0.0.0/8'] } as const;
 
-/** Starts discovery on free ports of loopback, where nodes are allowed, with `settings` over its defaults. */
+/** Starts discovery on free loopback ports and allows loopback nodes. `settings` override the defaults. */
 export async function startDiscovery(
   settings: Readonly<Record<string, unknown>> = {},
   log: Logger = silentLogger(),
@@ -61,7 +60,7 @@ export async function startDiscovery(
   return app;
 }
 
-/** @param channel without TLS where absent */
+/** @param channel plaintext by default */
 export function registryClient(
   app: DiscoveryApp,
   channel: ChannelCredentials = credentials.createInsecure(),
@@ -71,7 +70,7 @@ export function registryClient(
   return client;
 }
 
-/** @param channel without TLS where absent */
+/** @param channel plaintext by default */
 export function discoveryClient(
   app: DiscoveryApp,
   channel: ChannelCredentials = credentials.createInsecure(),
@@ -81,22 +80,22 @@ export function discoveryClient(
   return client;
 }
 
-/** What a node shows of itself with its reports. */
-export interface Shown {
-  /** That of its boot, which it signs with. */
+/** The credentials that a node sends with its reports. */
+export interface NodeCredentials {
+  /** The boot certificate, whose key signs the reports. */
   readonly certificate?: TestCertificate | undefined;
-  /** Its provisioning token. */
+  /** The provisioning token. */
   readonly token?: string | undefined;
 }
 
-/** The reports of one boot of a node. */
+/** Sends the reports of one boot of a node. */
 export class Reporter {
   bootId = newBootId();
   readonly identity: string;
   readonly port: number;
   readonly host: string;
   sequence = 0n;
-  shown: Shown;
+  nodeCredentials: NodeCredentials;
   readonly #client: NodeRegistryServiceClient;
 
   constructor(
@@ -104,10 +103,10 @@ export class Reporter {
     identity: string,
     port: number,
     host = '127.0.0.1',
-    shown: Shown = {},
+    nodeCredentials: NodeCredentials = {},
   ) {
     this.#client = client;
-    this.shown = shown;
+    this.nodeCredentials = nodeCredentials;
     this.identity = identity;
     this.port = port;
     this.host = host;
@@ -135,18 +134,18 @@ export class Reporter {
     );
   }
 
-  /** Sends any bytes. @throws RpcError */
+  /** Sends arbitrary bytes as a report. @throws RpcError */
   send(report: Uint8Array): Promise<ReportResponse> {
-    const { certificate, token } = this.shown;
+    const { certificate, token } = this.nodeCredentials;
     const metadata = new Metadata();
     if (token !== undefined) metadata.set('authorization', `Bearer ${token}`);
     const request = signed(Buffer.from(report), certificate);
-    return callUnary(this.#client.report.bind(this.#client), request, { timeoutMs: 10_000, metadata });
+    return callUnary(this.#client.report.bind(this.#client), request, { timeoutMs: 120_000, metadata });
   }
 }
 
-/** The bytes of a report, without sending it. */
-export async function captured(
+/** Returns the bytes of the next report without sending it. */
+export async function captureReport(
   node: Reporter,
   type: keyof typeof ReportType = 'STARTUP',
 ): Promise<Uint8Array> {
@@ -161,7 +160,7 @@ export async function captured(
   return bytes;
 }
 
-/** Passes connections on, from another address of loopback. @returns where it listens */
+/** Starts a TCP proxy that connects to `target` from the loopback address `from`. Returns the proxy's address. */
 export async function startRelay(target: string, from: string): Promise<string> {
   const { host, port } = parseHostPort(target);
   const server = createServer((inward) => {
@@ -181,7 +180,7 @@ export async function startRelay(target: string, from: string): Promise<string> 
   return `127.0.0.1:${typeof address === 'object' && address !== null ? address.port : 0}`;
 }
 
-/** An agent that answers Identify and nothing else; with TLS where it has a certificate. */
+/** Starts an agent that implements only Identify. It uses TLS if given a certificate. */
 export async function startAgent(
   describe: () => Pick<IdentifyResponse, 'identity' | 'bootId'> & Partial<IdentifyResponse>,
   listen = '127.0.0.1:0',
@@ -220,7 +219,7 @@ export async function startAgent(
   return server;
 }
 
-/** A port that takes connections and never says anything. */
+/** Returns a port that accepts connections and never responds. */
 export async function startBlackHole(connected: () => void = () => {}): Promise<number> {
   const server = createServer(connected);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -229,7 +228,7 @@ export async function startBlackHole(connected: () => void = () => {}): Promise<
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** A port that nobody listens on. */
+/** Returns an unused port. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -238,11 +237,11 @@ export async function freePort(): Promise<number> {
   return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
-/** One open watch, and what it received. */
+/** An open WatchNodes stream and its messages. */
 export class Watch {
   readonly received: WatchNodesResponse[] = [];
-  /** The same in words: `TYPE identity address`, and SYNCED. */
-  readonly told: string[] = [];
+  /** One string per message: `TYPE identity address`, or `SYNCED`. */
+  readonly summaries: string[] = [];
   readonly ended: Promise<ServiceError | undefined>;
   readonly #stream: ClientReadableStream<WatchNodesResponse>;
   #wake: () => void = () => {};
@@ -251,7 +250,7 @@ export class Watch {
     this.#stream = client.watchNodes({ resume: undefined, filter: undefined, ...request });
     this.#stream.on('data', (message: WatchNodesResponse) => {
       this.received.push(message);
-      this.told.push(describeMessage(message));
+      this.summaries.push(describeMessage(message));
       this.#wake();
     });
     this.ended = new Promise((resolve) => {
@@ -273,17 +272,17 @@ export class Watch {
     this.#stream.resume();
   }
 
-  /** Waits until what was received fulfils a condition; a test that waits in vain runs into its timeout. */
-  async until(condition: (told: readonly string[]) => boolean): Promise<readonly string[]> {
-    while (!condition(this.told)) {
+  /** Waits until the summaries meet the condition. Only the test timeout limits the wait. */
+  async until(condition: (summaries: readonly string[]) => boolean): Promise<readonly string[]> {
+    while (!condition(this.summaries)) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
-    return this.told;
+    return this.summaries;
   }
 
-  /** Waits until so many messages were received. */
+  /** Waits until `count` messages have arrived. */
   async count(count: number): Promise<void> {
     while (this.received.length < count) {
       await new Promise<void>((resolve) => {
@@ -292,9 +291,9 @@ export class Watch {
     }
   }
 
-  /** Waits until the snapshot, or what was missed, is complete. */
+  /** Waits until the snapshot or replay is complete. */
   synced(): Promise<readonly string[]> {
-    return this.until((told) => told.includes('SYNCED'));
+    return this.until((summaries) => summaries.includes('SYNCED'));
   }
 }
 

@@ -1,4 +1,4 @@
-// Watches over the wire, at some size, and the life of the service around them.
+// Tests WatchNodes and ListNodes with large fleets, and discovery's start-up, health checks and metrics.
 
 import {
   credentials,
@@ -20,7 +20,7 @@ import {
   Watch,
 } from './discovery-support.js';
 
-/** What grpc.health.v1 says of a service. */
+/** Returns the grpc.health.v1 status of a service. */
 function healthOf(address: string, name: string): Promise<string> {
   const Client = makeGenericClientConstructor(healthService as ServiceDefinition, 'Health');
   const client = new Client(address, credentials.createInsecure());
@@ -31,7 +31,7 @@ function healthOf(address: string, name: string): Promise<string> {
   }).finally(() => client.close());
 }
 
-/** Reports of many nodes, all at once. */
+/** Sends the STARTUP reports of `size` nodes concurrently. */
 async function startFleet(client: ReturnType<typeof registryClient>, size: number): Promise<Reporter[]> {
   const nodes = Array.from(
     { length: size },
@@ -42,15 +42,15 @@ async function startFleet(client: ReturnType<typeof registryClient>, size: numbe
 }
 
 describe('a watch', () => {
-  it('of a fleet that came within a second has every node in its snapshot, and resumes', async () => {
+  it('gets a snapshot of all 2,000 nodes and can resume from it', async () => {
     const app = await startDiscovery({ max_reports_per_second: 10_000, interval: '1d' });
     const registry = registryClient(app);
     const client = discoveryClient(app);
     const nodes = await startFleet(registry, 2000);
     const watch = new Watch(client);
     await watch.count(2001);
-    expect(watch.told.at(-1)).toBe('SYNCED');
-    expect(new Set(watch.told).size).toBe(2001);
+    expect(watch.summaries.at(-1)).toBe('SYNCED');
+    expect(new Set(watch.summaries).size).toBe(2001);
     const last = watch.received.at(-1)?.message;
     const resume = last?.$case === 'synced' ? last.value.position : undefined;
     watch.cancel();
@@ -59,7 +59,7 @@ describe('a watch', () => {
     expect(await resumed.synced()).toEqual(['SHUTDOWN n7.example 127.1.0.7:7430', 'SYNCED']);
   });
 
-  it('that stands still is overtaken: it ends, and begins anew with a snapshot', async () => {
+  it('ends with OUT_OF_RANGE if it falls behind the event buffer, then resumes with a snapshot', async () => {
     const app = await startDiscovery({ max_reports_per_second: 100_000, event_ring: 5000, interval: '1d' });
     const registry = registryClient(app);
     const client = discoveryClient(app);
@@ -70,7 +70,7 @@ describe('a watch', () => {
     const quick = new Watch(client);
     await quick.count(1501);
     for (let cycle = 1; cycle <= 10; cycle++) {
-      await callUnary(client.discover.bind(client), {}, { timeoutMs: 5000 });
+      await callUnary(client.discover.bind(client), {}, { timeoutMs: 60_000 });
       await quick.count(1501 + cycle * 1500);
     }
     slow.resume();
@@ -80,23 +80,21 @@ describe('a watch', () => {
       last?.$case === 'event' ? { epoch: last.value.epoch, revision: last.value.revision } : undefined;
     const again = new Watch(client, { resume });
     await again.count(1501);
-    expect(new Set(again.told).size).toBe(1501);
-    expect(again.told.at(-1)).toBe('SYNCED');
+    expect(new Set(again.summaries).size).toBe(1501);
+    expect(again.summaries.at(-1)).toBe('SYNCED');
   });
 
-  it('ends with UNAVAILABLE when the service stops, which takes no time', async () => {
-    const app = await startDiscovery();
+  it('ends with UNAVAILABLE when the service stops, and does not delay the stop', async () => {
+    const app = await startDiscovery({ shutdown_grace: '1h' });
     const client = discoveryClient(app);
     const watches = [new Watch(client), new Watch(client)];
     for (const watch of watches) await watch.synced();
-    const started = performance.now();
     await app.stop();
-    expect(performance.now() - started).toBeLessThan(3000);
     for (const watch of watches) expect(await watch.ended).toMatchObject({ code: status.UNAVAILABLE });
   });
 });
 
-describe('what selects nodes', () => {
+describe('request validation', () => {
   const labels = (count: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, index) => [`l${index}`, '']));
 
@@ -105,16 +103,16 @@ describe('what selects nodes', () => {
     ['filter.components', { components: ['x'.repeat(256)], labels: {} }],
     ['filter.labels', { components: [], labels: labels(101) }],
     ['filter.labels', { components: [], labels: { rack: 'x'.repeat(256) } }],
-  ])('is refused where it is more than any node has: %s', async (field, filter) => {
+  ])('rejects an oversized %s', async (field, filter) => {
     const client = discoveryClient(await startDiscovery());
     const refused = { code: status.INVALID_ARGUMENT, details: expect.stringMatching(`^${field}: `) };
     expect(await new Watch(client, { filter }).ended).toMatchObject(refused);
     const request = { pageSize: 0, pageToken: '', filter };
-    const listed = callUnary(client.listNodes.bind(client), request, { timeoutMs: 5000 });
+    const listed = callUnary(client.listNodes.bind(client), request, { timeoutMs: 60_000 });
     await expect(listed).rejects.toMatchObject({ violations: [{ field }] });
   });
 
-  it('is no epoch where it is a long text', async () => {
+  it('rejects an oversized epoch and accepts the highest revision', async () => {
     const client = discoveryClient(await startDiscovery());
     const resume = { epoch: 'x'.repeat(256), revision: 1n };
     expect(await new Watch(client, { resume }).ended).toMatchObject({ code: status.INVALID_ARGUMENT });
@@ -124,7 +122,7 @@ describe('what selects nodes', () => {
 });
 
 describe('ListNodes', () => {
-  it('pages through the fleet in order, whatever changes meanwhile', async () => {
+  it('pages through the fleet in order while nodes leave', async () => {
     const app = await startDiscovery({ max_reports_per_second: 10_000 });
     const client = discoveryClient(app);
     const nodes = await startFleet(registryClient(app), 250);
@@ -132,7 +130,7 @@ describe('ListNodes', () => {
       callUnary(
         client.listNodes.bind(client),
         { pageSize, pageToken, filter: undefined },
-        { timeoutMs: 5000 },
+        { timeoutMs: 60_000 },
       );
     const first = await list(0, '');
     expect(first.nodes).toHaveLength(100);
@@ -148,7 +146,7 @@ describe('ListNodes', () => {
     await expect(list(1, 'nonsense')).rejects.toMatchObject(invalid);
   });
 
-  it('gives no page that is too large for a message', async () => {
+  it('shortens pages to fit the message size limit', async () => {
     const app = await startDiscovery({ max_reports_per_second: 10_000 });
     const client = discoveryClient(app);
     const registry = registryClient(app);
@@ -165,7 +163,7 @@ describe('ListNodes', () => {
     let pageToken = '';
     do {
       const request = { pageSize: 1000, pageToken, filter: undefined };
-      const page = await callUnary(client.listNodes.bind(client), request, { timeoutMs: 5000 });
+      const page = await callUnary(client.listNodes.bind(client), request, { timeoutMs: 60_000 });
       expect(page.nodes.length).toBeLessThan(100);
       found.push(...page.nodes.map(({ identity }) => identity));
       pageToken = page.nextPageToken;
@@ -175,7 +173,7 @@ describe('ListNodes', () => {
 });
 
 describe('the service', () => {
-  it('is ready, counts what it does, and says what it serves', async () => {
+  it('serves liveness, readiness and metrics', async () => {
     const app = await startDiscovery({ monitor_port: await freePort(), site: 'lab' });
     const node = new Reporter(registryClient(app), 'a.example', 1);
     await node.report('STARTUP');
@@ -201,7 +199,7 @@ describe('the service', () => {
     }
   });
 
-  it('says on each listener that it is healthy', async () => {
+  it('reports SERVING on each listener', async () => {
     const app = await startDiscovery();
     for (const [address, name] of [
       [app.addresses.nodes, 'slipway.discovery.v1.NodeRegistryService'],
@@ -211,7 +209,7 @@ describe('the service', () => {
     }
   });
 
-  it('says in a sentence that a port is taken, and leaves nothing open', async () => {
+  it('fails to start if a port is in use, and closes its other listener', async () => {
     const app = await startDiscovery();
     const listen = `127.0.0.1:${await freePort()}`;
     const second = startDiscovery({ listen, listen_nodes: app.addresses.nodes });

@@ -1,4 +1,4 @@
-// A process that writes the event log, killed with SIGKILL again and again.
+// Kills a process repeatedly while it writes the event log, and checks the log after each kill.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,24 +17,24 @@ const kills = 20;
 const writer = fileURLToPath(new URL('./event-log-writer.ts', import.meta.url));
 const follow = pathToFileURL(join(import.meta.dirname, '../../cli/launch/follow-launcher.ts')).href;
 
-/** Lets it write until it was told of so many commits, and kills it. @returns the last number that it told */
+/** Kills the writer after `commits` commit notices. Returns the last sequence number that it printed. */
 async function writeAndKill(dataDir: string, commits: number): Promise<number> {
   const args = ['--import', 'tsx', '--import', follow, writer, dataDir];
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   const ended = once(child, 'exit');
-  let told = '';
-  let heard = 0;
+  let output = '';
+  let notices = 0;
   child.stdout.on('data', (chunk: Buffer) => {
-    told += chunk;
-    heard += 1;
-    if (heard >= commits) child.kill('SIGKILL');
+    output += chunk;
+    notices += 1;
+    if (notices >= commits) child.kill('SIGKILL');
   });
   expect(await ended).toEqual([null, 'SIGKILL']);
-  return Number(told.split('\n').at(-2));
+  return Number(output.split('\n').at(-2));
 }
 
-test('no event that was committed is lost or told twice, whenever the writer is killed', {
+test('no committed event is lost or duplicated when the writer is killed', {
   timeout: 240_000,
 }, async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'slipway-kills-'));
@@ -42,14 +42,14 @@ test('no event that was committed is lost or told twice, whenever the writer is 
   const ids = new Map<number, string>();
   let logId: string | undefined;
   for (let kill = 0; kill < kills; kill += 1) {
-    const told = await writeAndKill(dataDir, 1 + (kill % 7));
+    const committed = await writeAndKill(dataDir, 1 + (kill % 7));
     const log = silentLogger();
     const store = await openStore({ dataDir, site: 'lab', clock: systemClock, log });
     const retention = { maxCount: 1_000_000, maxAgeMs: 86_400_000 };
     const events = new EventLog({ store, clock: systemClock, log, encode: () => Buffer.alloc(0), retention });
     logId ??= events.logId;
     expect(events.logId).toBe(logId);
-    expect(events.last).toBeGreaterThanOrEqual(told);
+    expect(events.last).toBeGreaterThanOrEqual(committed);
     const items = events.read(0, 1_000_000);
     expect(items).toHaveLength(events.last);
     items.forEach((item, index) => {

@@ -1,5 +1,5 @@
-// Writes events to a log as fast as it can until it is killed, and says how far they are committed. Started by
-// event-log-kill.test.ts: node event-log-writer.ts DATA_DIR
+// Child process for event-log-kill.test.ts: writes events until it is killed, and prints each committed sequence
+// number. Usage: event-log-writer.ts DATA_DIR
 
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
 import { EventLog } from '../../services/provisioner/events/log/event-log.js';
@@ -17,7 +17,7 @@ const events = new EventLog({
   log,
   encode: eventEncoder({ site: 'lab', provisioner: 'p1' }),
   retention: { maxCount: 1_000_000, maxAgeMs: 86_400_000 },
-  // One write follows the other, so that it is killed within them.
+  // Write continuously, so that the kill lands during a write.
   lingerMs: 0,
 });
 events.onCommitted(() => process.stdout.write(`${events.last}\n`));

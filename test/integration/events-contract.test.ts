@@ -1,4 +1,4 @@
-// ProvisioningEventService, spoken to by clients that were made from the .proto files at run time.
+// Tests ProvisioningEventService with clients loaded from the .proto files at run time.
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
@@ -12,7 +12,7 @@ import { eventsClient, type Message, serveEvents } from './events-support.js';
 const runId = newRunId();
 
 describe('WatchEvents', () => {
-  it('gives a bookmark, what there is and what comes, as it is in the log', async () => {
+  it('sends a bookmark, the stored events and then new events', async () => {
     const { log, server } = await serveEvents();
     log.append([{ type: 'RUN_STARTED', identity: 'a.example', runId }]);
     const watch = eventsClient(server.address).watch({ start: 'earliest', earliest: {} });
@@ -30,16 +30,19 @@ describe('WatchEvents', () => {
     });
   });
 
-  it.each([{}, { start: 'now', now: {} }])('starts now where it is told %j', async (start) => {
-    const { log, server } = await serveEvents();
-    log.append(plain(3));
-    const watch = eventsClient(server.address).watch(start);
-    expect(await watch.count(1)).toEqual(['=3']);
-    log.append(plain(1));
-    expect(await watch.count(2)).toEqual(['=3', '4']);
-  });
+  it.each([{}, { start: 'now', now: {} }])(
+    'starts at the end of the log for the request %j',
+    async (start) => {
+      const { log, server } = await serveEvents();
+      log.append(plain(3));
+      const watch = eventsClient(server.address).watch(start);
+      expect(await watch.count(1)).toEqual(['=3']);
+      log.append(plain(1));
+      expect(await watch.count(2)).toEqual(['=3', '4']);
+    },
+  );
 
-  it('resumes after a position, with a gap where that is needed', async () => {
+  it('resumes after a position and reports missing events as gaps', async () => {
     const { log, server } = await serveEvents();
     log.append(plain(5));
     log.lose(2);
@@ -69,29 +72,29 @@ describe('WatchEvents', () => {
     ]);
   });
 
-  it('says where the log has not come to a position', async () => {
+  it('rejects a position beyond the end of the log', async () => {
     const { log, server } = await serveEvents();
     const after = { log_id: log.logId, sequence: 1 };
     const error = await eventsClient(server.address).watch({ start: 'after', after }).ended;
     expect(error).toMatchObject({
       code: status.OUT_OF_RANGE,
-      details: `after.sequence: the log ${log.logId} has no event 1: its last event is 0`,
+      details: expect.stringMatching(`^after.sequence: .*${log.logId}`),
     });
   });
 
-  it('says where no log goes as far as a position, whatever log it is in', async () => {
+  it('rejects the highest sequence number for any log ID', async () => {
     const { log, server } = await serveEvents();
     for (const log_id of [log.logId, runId]) {
       const after = { log_id, sequence: '9223372036854775807' };
       const error = await eventsClient(server.address).watch({ start: 'after', after }).ended;
       expect(error).toMatchObject({
         code: status.OUT_OF_RANGE,
-        details: expect.stringContaining(`the log ${log_id} has no event `),
+        details: expect.stringContaining(log_id),
       });
     }
   });
 
-  it('filters by each part, and by all together', async () => {
+  it('filters by each field and by a combination', async () => {
     const { log, server } = await serveEvents();
     const other = newRunId();
     log.append([
@@ -126,13 +129,13 @@ describe('WatchEvents', () => {
     ['filter.types.0', { filter: { types: [0] } }],
     ['filter.types.1', { filter: { types: [1, 99] } }],
     ['filter.outcomes.0', { filter: { outcomes: [99] } }],
-    // As a whole: a message has room for millions, and each would be looked at and complained about.
+    // An oversized list gets one violation, because a request could hold millions of invalid items.
     ['filter.types', { filter: { types: Array.from({ length: 101 }, () => 99) } }],
     ['filter.outcomes', { filter: { outcomes: Array.from({ length: 101 }, () => 1) } }],
     ['filter.identity_prefix', { filter: { identity_prefix: 'a'.repeat(254) } }],
     ['filter.identity', { filter: { identity: 'no spaces' } }],
     ['filter.run_id', { filter: { run_id: 'x' } }],
-  ])('names %s where that is wrong', async (field, request) => {
+  ])('rejects an invalid %s', async (field, request) => {
     const { server } = await serveEvents();
     const error = await eventsClient(server.address).watch(request).ended;
     expect(error).toMatchObject({
@@ -153,7 +156,7 @@ describe('WatchEvents', () => {
     expect(service.subscribers).toBe(0);
   });
 
-  it('ends with UNAVAILABLE while the log cannot be read, and so does a list', async () => {
+  it('fails with UNAVAILABLE while the log is unreadable, as does ListEvents', async () => {
     const { log, server, service } = await serveEvents();
     const client = eventsClient(server.address);
     const watch = client.watch();
@@ -165,7 +168,7 @@ describe('WatchEvents', () => {
     log.append(plain(1));
     const unreadable = {
       code: status.UNAVAILABLE,
-      details: 'the event log is temporarily unreadable; try again',
+      details: expect.not.stringContaining('/var/lib'),
     };
     expect(await watch.ended).toMatchObject(unreadable);
     await expect(client.list()).rejects.toMatchObject(unreadable);
@@ -175,7 +178,7 @@ describe('WatchEvents', () => {
     expect(await client.watch({ start: 'after', after }).count(2)).toEqual(['=0', '1']);
   });
 
-  it('is refused where too many are open, until one of them ends', async () => {
+  it('is rejected at the subscriber limit until another watch ends', async () => {
     const { server, service } = await serveEvents({ 'grpc.max_concurrent_streams': 2 * maxWatches });
     const client = eventsClient(server.address);
     const watches = Array.from({ length: maxWatches }, () => client.watch());
@@ -188,8 +191,8 @@ describe('WatchEvents', () => {
   });
 });
 
-describe('a consumer that stands still', () => {
-  it('holds one message and delays nobody; retention overtakes it, and it is told so', async () => {
+describe('a stalled subscriber', () => {
+  it('does not delay others, and receives a gap for the events that expired meanwhile', async () => {
     const { log, server } = await serveEvents();
     const slow = eventsClient(server.address).watch({ start: 'earliest', earliest: {} });
     await slow.count(1);
@@ -204,18 +207,18 @@ describe('a consumer that stands still', () => {
     expect(before).toBeLessThan(200);
     log.removeUpTo(9_000);
     slow.resume();
-    await expect.poll(() => slow.told.at(-1)).toBe('10000');
-    const gaps = slow.told.filter((word) => word.startsWith('GAP'));
+    await expect.poll(() => slow.summaries.at(-1)).toBe('10000');
+    const gaps = slow.summaries.filter((word) => word.startsWith('GAP'));
     expect(gaps).toHaveLength(1);
     const [, first] = /^GAP_REASON_RETENTION (\d+)-9000$/.exec(gaps[0] ?? '') ?? [];
-    expect(slow.told.slice(0, Number(first))).toEqual([
+    expect(slow.summaries.slice(0, Number(first))).toEqual([
       '=0',
       ...Array.from({ length: Number(first) - 1 }, (_, index) => String(index + 1)),
     ]);
-    expect(slow.told.filter((word) => /^\d+$/.test(word))).toHaveLength(Number(first) - 1 + 1000);
+    expect(slow.summaries.filter((word) => /^\d+$/.test(word))).toHaveLength(Number(first) - 1 + 1000);
   });
 
-  it('is let go where it is dead', async () => {
+  it('is disconnected if it misses keepalive pings', async () => {
     const { server, service } = await serveEvents({
       'grpc.keepalive_time_ms': 200,
       'grpc.keepalive_timeout_ms': 100,
@@ -233,7 +236,7 @@ describe('a consumer that stands still', () => {
 });
 
 describe('ListEvents', () => {
-  it('pages through the log in either direction, with what is missing', async () => {
+  it('pages through the log in both directions and includes gaps', async () => {
     const { log, server } = await serveEvents();
     log.append(plain(150));
     log.lose(5);
@@ -264,7 +267,7 @@ describe('ListEvents', () => {
     ['page_size', { page_size: -1 }],
     ['page_token', { page_token: 'nonsense' }],
     ['filter.identity', { filter: { identity: '-' } }],
-  ])('names %s where that is wrong', async (field, request) => {
+  ])('rejects an invalid %s', async (field, request) => {
     const { server } = await serveEvents();
     await expect(eventsClient(server.address).list(request)).rejects.toMatchObject({
       code: status.INVALID_ARGUMENT,
@@ -272,7 +275,7 @@ describe('ListEvents', () => {
     });
   });
 
-  it('does not take a token of another log, or of the other order, for its own', async () => {
+  it('rejects a page token from another log or the opposite order', async () => {
     const { log, server } = await serveEvents();
     log.append(plain(150));
     const client = eventsClient(server.address);

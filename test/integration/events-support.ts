@@ -1,5 +1,4 @@
-// What the tests of the event service have in common: the service over a log in memory, and clients that were made
-// from the .proto files at run time, so that the wire is proved against the contract.
+// Helpers for event service tests: the service over an in-memory log, and clients loaded from the .proto files.
 
 import {
   credentials,
@@ -22,7 +21,7 @@ import { FakeEventLog } from '../support/fakes/fake-event-log.js';
 
 export type Message = Record<string, unknown>;
 
-/** What a client made from the .proto files calls. */
+/** The methods of the dynamically loaded client. */
 interface Methods {
   WatchEvents(request: Message): NodeJS.ReadableStream & { cancel(): void };
   ListEvents(request: Message, callback: (error: Error | null, response: Message) => void): void;
@@ -44,7 +43,7 @@ export interface EventSite {
   readonly server: RunningServer;
 }
 
-/** Serves a log in memory until the test is over. @param listen default any port of loopback */
+/** Serves an in-memory log until the test ends. */
 export async function serveEvents(options: ServerOptions = {}, listen = '127.0.0.1:0'): Promise<EventSite> {
   const log = new FakeEventLog();
   const service = provisioningEventService({ events: log, clock: systemClock, log: silentLogger() });
@@ -61,7 +60,7 @@ export async function serveEvents(options: ServerOptions = {}, listen = '127.0.0
   return { log, service, server };
 }
 
-/** A client with a connection of its own. */
+/** Creates a client with its own connection. */
 export function eventsClient(address: string) {
   const path = 'slipway.provisioner.v1.ProvisioningEventService'.split('.');
   const packages: unknown = loadPackageDefinition(definition);
@@ -80,13 +79,13 @@ export function eventsClient(address: string) {
   };
 }
 
-/** One open watch, and what it received. */
+/** An open WatchEvents stream and its messages. */
 class EventWatch {
   readonly received: Message[] = [];
-  /** The same in words: the numbers of events, `=3` for a bookmark, `GAP_REASON_RETENTION 1-3`. */
-  readonly told: string[] = [];
+  /** One string per item: `3` for an event, `=3` for a bookmark, `GAP_REASON_RETENTION 1-3` for a gap. */
+  readonly summaries: string[] = [];
   readonly ended: Promise<ServiceError | undefined>;
-  readonly #events: HeardEvent[] = [];
+  readonly #events: ReceivedEvent[] = [];
   #logId = '';
   readonly #stream: ReturnType<Methods['WatchEvents']>;
   #wake: () => void = () => {};
@@ -95,7 +94,7 @@ class EventWatch {
     this.#stream = stream;
     stream.on('data', (message: Message) => {
       this.received.push(message);
-      this.told.push(...inWords(message));
+      this.summaries.push(...summarise(message));
       const { events } = message as unknown as Wire;
       this.#events.push(...(events?.events ?? []));
       this.#logId = events?.log_id ?? this.#logId;
@@ -112,15 +111,15 @@ class EventWatch {
     this.#stream.cancel();
   }
 
-  /** Waits until an event of a type came. @returns the events that came by then */
-  async until(type: string): Promise<readonly HeardEvent[]> {
+  /** Waits for an event of the type, and returns all events received so far. */
+  async until(type: string): Promise<readonly ReceivedEvent[]> {
     while (!this.#events.some((event) => event.type === type)) {
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
     return this.#events;
   }
 
-  /** Of the last event that came. */
+  /** Returns the position of the last received event. */
   position(): { readonly log_id: string; readonly last: number } {
     return { log_id: this.#logId, last: this.#events.at(-1)?.sequence ?? 0 };
   }
@@ -133,14 +132,14 @@ class EventWatch {
     this.#stream.resume();
   }
 
-  /** Waits until so much was told; a test that waits in vain runs into its timeout. */
+  /** Waits until there are `count` summaries. Only the test timeout limits the wait. */
   async count(count: number): Promise<readonly string[]> {
-    while (this.told.length < count) await new Promise<void>((resolve) => (this.#wake = resolve));
-    return this.told;
+    while (this.summaries.length < count) await new Promise<void>((resolve) => (this.#wake = resolve));
+    return this.summaries;
   }
 }
 
-export interface HeardEvent {
+export interface ReceivedEvent {
   readonly sequence: number;
   readonly type: string;
   readonly identity: string;
@@ -148,12 +147,12 @@ export interface HeardEvent {
 }
 
 interface Wire {
-  readonly events?: { readonly log_id: string; readonly events: readonly HeardEvent[] };
+  readonly events?: { readonly log_id: string; readonly events: readonly ReceivedEvent[] };
   readonly bookmark?: { readonly position: { readonly sequence: number } };
   readonly gap?: { readonly first: number; readonly last: number; readonly reason: string };
 }
 
-function inWords(received: Message): string[] {
+function summarise(received: Message): string[] {
   const { events, bookmark, gap } = received as unknown as Wire;
   if (events) return events.events.map(({ sequence }) => String(sequence));
   if (bookmark) return [`=${bookmark.position.sequence}`];

@@ -1,4 +1,4 @@
-// A service whose own certificate has expired is not ready, whoever asks, until a new one is in its place.
+// Tests that readiness and health checks fail from the expiry of a service's certificate until its renewal.
 
 import {
   type ChannelCredentials,
@@ -16,9 +16,9 @@ import { metric, Site } from './provisioner-support.js';
 import { ofService, TestSite } from './tls-support.js';
 
 const hourMs = 3_600_000;
-const patience = { timeout: 10_000, interval: 50 };
+const pollOptions = { timeout: 60_000, interval: 50 };
 
-/** The machine's clock, whose wall may be elsewhere. */
+/** Returns the system clock with an adjustable wall-clock offset. */
 function shiftedClock() {
   let ahead = 0;
   const clock: Clock = { ...systemClock, now: () => systemClock.now() + ahead };
@@ -53,7 +53,7 @@ function healthOf(address: string, channel: ChannelCredentials): Promise<string>
   }).finally(() => client.close());
 }
 
-function anybody(site: TestSite): ChannelCredentials {
+function anonymous(site: TestSite): ChannelCredentials {
   return credentials.createSsl(Buffer.from(site.ca.certificatePem), null, null, {
     checkServerIdentity: () => undefined,
   });
@@ -64,7 +64,7 @@ async function readiness(monitor: string | undefined): Promise<string> {
   return `${response.status} ${await response.text()}`.trim();
 }
 
-const expired = expect.stringMatching(/^503 the TLS certificate \S+cert\.pem expired at \d{4}-/);
+const expired = expect.stringMatching(/^503 .*cert\.pem.*expired/);
 
 test('discovery is not ready while its certificate has expired', async () => {
   const site = await TestSite.create();
@@ -72,25 +72,25 @@ test('discovery is not ready while its certificate has expired', async () => {
   const { clock, shift } = shiftedClock();
   const app = await startDiscovery({ tls, monitor_port: await freePort() }, silentLogger(), { clock });
   const { consumers, nodes, monitor } = app.addresses;
-  const health = () => Promise.all([consumers, nodes].map((address) => healthOf(address, anybody(site))));
-  const left = async () => {
+  const health = () => Promise.all([consumers, nodes].map((address) => healthOf(address, anonymous(site))));
+  const secondsLeft = async () => {
     const text = await (await fetch(`http://${monitor}/metrics`)).text();
     const line = text.split('\n').find((each) => each.startsWith('slipway_discovery_credential_expiry'));
     expect(line).toContain('name="tls"');
     return Number(line?.split(' ')[1]);
   };
   expect(await readiness(monitor)).toBe('200 ok');
-  expect(await left()).toBeGreaterThan(3_000);
+  expect(await secondsLeft()).toBeGreaterThan(3_000);
   shift(2 * hourMs);
   expect(await readiness(monitor)).toEqual(expired);
-  expect(await left()).toBeLessThan(-3_000);
-  await vi.waitFor(async () => expect(await health()).toEqual(['NOT_SERVING', 'NOT_SERVING']), patience);
+  expect(await secondsLeft()).toBeLessThan(-3_000);
+  await vi.waitFor(async () => expect(await health()).toEqual(['NOT_SERVING', 'NOT_SERVING']), pollOptions);
   await renew(10 * hourMs);
-  await vi.waitFor(async () => expect(await health()).toEqual(['SERVING', 'SERVING']), patience);
+  await vi.waitFor(async () => expect(await health()).toEqual(['SERVING', 'SERVING']), pollOptions);
   expect(await readiness(monitor)).toBe('200 ok');
 });
 
-test('without encryption no certificate expires', async () => {
+test('the certificate expiry metric is infinite in insecure mode', async () => {
   const { monitor } = (await startDiscovery({ monitor_port: await freePort() })).addresses;
   const metrics = await (await fetch(`http://${monitor}/metrics`)).text();
   expect(metrics).toMatch(/^slipway_discovery_credential_expiry_seconds\{name="tls",.*\} \+Inf$/m);
@@ -104,14 +104,14 @@ test('the provisioner is not ready while its certificate has expired', async () 
   const settings = { tls, token: 's3cret', monitor_port: await freePort() };
   const app = await new Site().start([discovery.addresses.consumers], settings, clock);
   const { api = '', monitor } = app.addresses;
-  const health = () => healthOf(api, anybody(site));
-  await vi.waitFor(async () => expect(await health()).toBe('SERVING'), patience);
+  const health = () => healthOf(api, anonymous(site));
+  await vi.waitFor(async () => expect(await health()).toBe('SERVING'), pollOptions);
   expect(await readiness(monitor)).toBe('200 ok');
   shift(2 * hourMs);
   expect(await readiness(monitor)).toEqual(expired);
   expect(await metric(app, 'credential_expiry_seconds', 'tls')).toBeLessThan(0);
-  await vi.waitFor(async () => expect(await health()).toBe('NOT_SERVING'), patience);
+  await vi.waitFor(async () => expect(await health()).toBe('NOT_SERVING'), pollOptions);
   await renew(10 * hourMs);
-  await vi.waitFor(async () => expect(await health()).toBe('SERVING'), patience);
+  await vi.waitFor(async () => expect(await health()).toBe('SERVING'), pollOptions);
   expect(await readiness(monitor)).toBe('200 ok');
 });

@@ -1,4 +1,4 @@
-// Calls over real connections: what is known of one that failed.
+// Tests how callUnary reports failures over real connections, in particular `neverConnected`.
 
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
@@ -10,7 +10,7 @@ import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/cli
 import { RpcError } from '../../shared/grpc/errors.js';
 import { unary } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { deferred, startRig } from './grpc-support.js';
+import { deferred, startTestServer } from './grpc-support.js';
 
 const log = silentLogger();
 
@@ -18,9 +18,9 @@ function identify(client: NodeAgentServiceClient, timeoutMs = 5000): Promise<Ide
   return callUnary(client.identify.bind(client), {}, { timeoutMs });
 }
 
-test('a call that a server had in hand at its deadline may have had an effect', async () => {
+test('a call that times out in its handler may have had an effect', async () => {
   const release = deferred();
-  const { agent } = await startRig({
+  const { agent } = await startTestServer({
     agent: {
       identify: unary(log, async () => {
         await release.promise;
@@ -37,7 +37,7 @@ test('a call that a server had in hand at its deadline may have had an effect', 
 
 test('a call whose connection broke may have had an effect', async () => {
   const started = deferred();
-  const { server } = await startRig({
+  const { server } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, { signal }) => {
         started.resolve();
@@ -77,8 +77,8 @@ test('a call whose connection broke may have had an effect', async () => {
   await failed;
 });
 
-test('a server that says what grpc-js says of a call never sent is not believed', async () => {
-  const { agent } = await startRig({
+test('a server cannot fake neverConnected by copying the error text of grpc-js', async () => {
+  const { agent } = await startTestServer({
     agent: {
       identify: unary(log, () => {
         throw new RpcError(status.UNAVAILABLE, 'No connection established. Last error: none');
@@ -91,7 +91,7 @@ test('a server that says what grpc-js says of a call never sent is not believed'
   });
 });
 
-test('a name that does not resolve was never called', async () => {
+test('a call to an unresolvable name fails as neverConnected', async () => {
   const client = new NodeAgentServiceClient(
     'no-such-host.invalid:7430',
     credentials.createInsecure(),
@@ -102,13 +102,13 @@ test('a name that does not resolve was never called', async () => {
 });
 
 test('a call on a closed client fails at once', async () => {
-  const { agent } = await startRig();
+  const { agent } = await startTestServer();
   agent.close();
   await expect(identify(agent)).rejects.toMatchObject({ name: 'RpcError', neverConnected: true });
 });
 
-test('a reply over the limit of a channel is RESOURCE_EXHAUSTED without a time to retry', async () => {
-  const { server } = await startRig({
+test('an oversized reply fails with RESOURCE_EXHAUSTED and no retry delay', async () => {
+  const { server } = await startTestServer({
     agent: { identify: unary(log, () => IdentifyResponse.fromPartial({ version: 'x'.repeat(2 << 20) })) },
   });
   const client = new NodeAgentServiceClient(server.address, credentials.createInsecure(), nodeChannelOptions);
@@ -121,7 +121,7 @@ test('a reply over the limit of a channel is RESOURCE_EXHAUSTED without a time t
 
 test('an abort ends a call at once with its reason', async () => {
   const started = deferred();
-  const { agent } = await startRig({
+  const { agent } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, { signal }) => {
         started.resolve();

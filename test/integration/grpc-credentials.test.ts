@@ -1,5 +1,5 @@
-// What the credentials for nodes promise beyond grpc-js: no peer keeps a socket of ours. They rest on a part
-// of grpc-js that may change with any version.
+// Tests that the node channel credentials never leak a socket. They rely on grpc-js internals, which may change in
+// any version.
 
 import { connect, type Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
@@ -10,15 +10,15 @@ import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.j
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { unary } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { startRig } from './grpc-support.js';
+import { startTestServer } from './grpc-support.js';
 import { startPeer } from './peers.js';
 
 function clientOf(address: string): NodeAgentServiceClient {
   return new NodeAgentServiceClient(ipTarget(address), insecureNodeCredentials(), nodeChannelOptions);
 }
 
-test('a call over a node channel works, by an IP that no resolver is asked for', async () => {
-  const { server } = await startRig({
+test('a node channel calls an IP address without name resolution', async () => {
+  const { server } = await startTestServer({
     agent: {
       identify: unary(silentLogger(), (_request, { authority }) =>
         IdentifyResponse.fromPartial({ identity: authority }),
@@ -32,7 +32,7 @@ test('a call over a node channel works, by an IP that no resolver is asked for',
 });
 
 test('a channel that is closed after a call leaves no socket', async () => {
-  const { server } = await startRig({
+  const { server } = await startTestServer({
     agent: { identify: unary(silentLogger(), () => IdentifyResponse.fromPartial({})) },
   });
   const { address, sockets, allClosed } = await startPeer((near) => {
@@ -46,8 +46,8 @@ test('a channel that is closed after a call leaves no socket', async () => {
   await allClosed();
 });
 
-test('a refused connection is told at once, as one that never was', async () => {
-  const { server } = await startRig();
+test('a refused connection fails as neverConnected before the deadline', async () => {
+  const { server } = await startTestServer();
   await server.stop(0);
   const client = clientOf(server.address);
   onTestFinished(() => client.close());
@@ -58,7 +58,7 @@ test('a refused connection is told at once, as one that never was', async () => 
   });
 });
 
-test('peers that accept and say nothing cost their deadline and no socket', async () => {
+test('calls to a silent peer time out and leak no socket', async () => {
   const { address, sockets, allClosed } = await startPeer((socket) => socket.resume());
   const closed = Array.from({ length: 20 }, async () => {
     const client = clientOf(address);
@@ -69,12 +69,12 @@ test('peers that accept and say nothing cost their deadline and no socket', asyn
     client.close();
   });
   await Promise.all(closed);
-  // The peer accepts one in a turn of the event loop, and may not be through when the deadlines are.
-  await expect.poll(() => sockets.length, { timeout: 5_000 }).toBe(20);
+  // The peer accepts one connection per event-loop iteration, so it may lag behind the deadlines.
+  await expect.poll(() => sockets.length).toBe(20);
   await allClosed();
 });
 
-test('a peer that closes at once, or speaks another protocol, is unavailable and costs no socket', async () => {
+test('a call to a peer that disconnects or uses another protocol fails with UNAVAILABLE and leaks no socket', async () => {
   const greet = (socket: Socket) => socket.write('220 mail.example.net ESMTP\r\n');
   for (const onConnection of [(socket: Socket) => socket.destroy(), greet]) {
     const { address, sockets, allClosed } = await startPeer(onConnection);
@@ -89,7 +89,7 @@ test('a peer that closes at once, or speaks another protocol, is unavailable and
   }
 });
 
-test('a channel that is closed while it connects never speaks', async () => {
+test('a channel that is closed while it connects never sends its call', async () => {
   const { address, allClosed } = await startPeer((socket) => socket.resume());
   const client = clientOf(address);
   const call = callUnary(client.identify.bind(client), {}, { timeoutMs: 5000 });

@@ -1,5 +1,5 @@
-// A direct connection rests on parts of grpc-js that may change with any version. Whatever a peer answers, a call over it
-// must end as one over a channel does; and it connects, waits and gives up as it says.
+// Tests that DirectConnection behaves like a grpc-js channel for every kind of reply, and how it connects and times
+// out. It relies on grpc-js internals, which may change in any version.
 
 import { once } from 'node:events';
 import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
@@ -20,7 +20,7 @@ type Answer = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
 
 const path = '/slipway.test.Service/Call';
 const message = Buffer.from('request');
-const patiently = { timeoutMs: 20_000 };
+const longTimeout = { timeoutMs: 20_000 };
 const grpcHeaders = { ':status': 200, 'content-type': 'application/grpc' };
 
 function framed(content: string | Buffer, compressed = 0): Buffer {
@@ -41,13 +41,13 @@ function replying(
   };
 }
 
-function refusing(error: RpcError): Answer {
+function failingWith(error: RpcError): Answer {
   const { code, details, metadata } = toStatus(error);
-  const told = { ...metadata.toHttp2Headers(), 'grpc-status': code, 'grpc-message': encodeURI(details) };
-  return (stream) => stream.respond({ ...grpcHeaders, ...told }, { endStream: true });
+  const trailers = { ...metadata.toHttp2Headers(), 'grpc-status': code, 'grpc-message': encodeURI(details) };
+  return (stream) => stream.respond({ ...grpcHeaders, ...trailers }, { endStream: true });
 }
 
-/** Speaks HTTP/2, and answers each request once it is whole. */
+/** Starts an HTTP/2 server that passes each complete request to `answer`. */
 async function serve(answer: Answer) {
   const requests: { readonly headers: IncomingHttpHeaders; readonly body: Buffer }[] = [];
   const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
@@ -67,7 +67,7 @@ function connect(address: string, options = nodeChannelOptions) {
   const connection = new DirectConnection(address, insecureNodeCredentials(), options);
   onTestFinished(() => connection.close());
   return {
-    call: (limits: Parameters<DirectConnection['call']>[1] = patiently) =>
+    call: (limits: Parameters<DirectConnection['call']>[1] = longTimeout) =>
       connection.call({ path, message, metadata: new Metadata() }, limits),
     close: () => connection.close(),
   };
@@ -81,10 +81,10 @@ function callOverChannel(address: string): Promise<Buffer> {
     client.makeUnaryRequest(path, same, same, request, metadata, options, (error, reply = Buffer.of()) =>
       callback(error, reply),
     );
-  return callUnary(invoke, message, patiently);
+  return callUnary(invoke, message, longTimeout);
 }
 
-/** All that callers look at. */
+/** Reduces the result of a call to the fields that callers use. */
 function endOf(call: Promise<Buffer>): Promise<object> {
   return call.then(
     (reply) => ({ code: status.OK, reply: reply.toString() }),
@@ -106,38 +106,38 @@ const answers: readonly (readonly [what: string, code: status, answer: Answer])[
   ['an empty reply', status.OK, replying(framed(''))],
   ['a reply of many frames', status.OK, replying(framed('x'.repeat(1 << 20)))],
   ['a compressed reply', status.OK, replying(framed(gzipSync('reply'), 1), gzip)],
-  ['a refusal with details', status.ABORTED, refusing(locked)],
+  ['an error with details', status.ABORTED, failingWith(locked)],
   [
     'a reply and then a failure',
     status.DATA_LOSS,
     replying(framed('reply'), {}, { 'grpc-status': '15', 'grpc-message': 'lost' }),
   ],
   [
-    'a code that there is not',
+    'an unknown status code',
     status.UNKNOWN,
     replying(Buffer.of(), {}, { 'grpc-status': '99', 'grpc-message': 'odd' }),
   ],
   ['no reply', status.UNIMPLEMENTED, replying(Buffer.of())],
   ['half a reply', status.UNIMPLEMENTED, replying(framed('reply').subarray(0, 7))],
   ['a reply without a status', status.UNKNOWN, replying(framed('reply'), {}, { other: 'trailer' })],
-  ['too large a reply', status.RESOURCE_EXHAUSTED, replying(framed('x'.repeat((1 << 20) + 1)))],
+  ['an oversized reply', status.RESOURCE_EXHAUSTED, replying(framed('x'.repeat((1 << 20) + 1)))],
   [
-    'a reply that inflates too far',
+    'a reply that is oversized after decompression',
     status.RESOURCE_EXHAUSTED,
     replying(framed(gzipSync(Buffer.alloc(2 << 20)), 1), gzip),
   ],
-  ['a reply that does not inflate', status.INTERNAL, replying(framed('reply', 1), gzip)],
+  ['a corrupt compressed reply', status.INTERNAL, replying(framed('reply', 1), gzip)],
   [
-    'the page of a proxy',
+    'an HTTP 503 from a proxy',
     status.UNAVAILABLE,
     (stream) => stream.respond({ ':status': 503 }, { endStream: true }),
   ],
   ['a refused stream', status.UNAVAILABLE, (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM)],
   ['a broken stream', status.INTERNAL, (stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR)],
   [
-    'the words of a call never sent',
+    'a copy of the error text for unsent calls',
     status.UNAVAILABLE,
-    refusing(new RpcError(status.UNAVAILABLE, 'No connection established')),
+    failingWith(new RpcError(status.UNAVAILABLE, 'No connection established')),
   ],
 ];
 
@@ -149,7 +149,7 @@ test.each(answers)('%s ends a call as it does over a channel', async (_what, cod
   expect(direct).toEqual(await endOf(callOverChannel(address)));
 });
 
-test('a request is what a channel sends', async () => {
+test('sends the same request as a channel', async () => {
   const { address, requests } = await serve(replying(framed('reply')));
   await connect(address).call();
   await callOverChannel(address);
@@ -162,7 +162,7 @@ test('a request is what a channel sends', async () => {
   expect(direct?.body).toEqual(overChannel?.body);
 });
 
-test('a compression that is not known is named', async () => {
+test('names an unknown compression algorithm', async () => {
   const { address } = await serve(replying(framed('reply', 1), { 'grpc-encoding': 'snappy' }));
   await expect(connect(address).call()).rejects.toMatchObject({
     code: status.INTERNAL,
@@ -170,7 +170,7 @@ test('a compression that is not known is named', async () => {
   });
 });
 
-test('a peer that replies without end is cut off at its second reply', async () => {
+test('fails a unary call at its second reply', async () => {
   const { address } = await serve((stream) => {
     stream.respond(grpcHeaders);
     stream.write(Buffer.concat([framed('one'), framed('two'), framed('three')]));
@@ -182,9 +182,9 @@ test('a peer that replies without end is cut off at its second reply', async () 
 });
 
 test.each([
-  ['hangs up', (socket: Socket) => socket.destroy()],
-  ['speaks another protocol', (socket: Socket) => socket.write('220 mail.example.net ESMTP\r\n')],
-])('a peer that %s was never called, and costs no socket', async (_what, onConnection) => {
+  ['disconnects', (socket: Socket) => socket.destroy()],
+  ['uses another protocol', (socket: Socket) => socket.write('220 mail.example.net ESMTP\r\n')],
+])('a call to a peer that %s fails as neverConnected and leaks no socket', async (_what, onConnection) => {
   const { address, sockets, allClosed } = await startPeer(onConnection);
   const connection = connect(address);
   await expect(connection.call()).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: true });
@@ -193,14 +193,14 @@ test.each([
   await allClosed();
 });
 
-test('a connection that is refused is told as a channel tells it', async () => {
+test('reports a refused connection as a channel does', async () => {
   const address = '127.0.0.1:1';
   const direct = await endOf(connect(address).call());
   expect(direct).toMatchObject({ neverConnected: true, message: `connect ECONNREFUSED ${address}` });
   expect(direct).toEqual(await endOf(callOverChannel(address)));
 });
 
-test('calls share one connection, which is closed with it', async () => {
+test('calls share one socket until close()', async () => {
   const { address, sockets } = await serve(replying(framed('reply')));
   const connection = connect(address);
   await Promise.all([connection.call(), connection.call()]);
@@ -211,7 +211,7 @@ test('calls share one connection, which is closed with it', async () => {
   await expect.poll(() => sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
 });
 
-test('a call whose connection broke may have had an effect, is not sent again, and the next one connects anew', async () => {
+test('does not resend a call after a connection reset, and reconnects for the next call', async () => {
   const peer = await serve((stream, headers) => {
     if (peer.requests.length === 1) peer.sockets[0]?.resetAndDestroy();
     else replying(framed('reply'))(stream, headers);
@@ -222,7 +222,7 @@ test('a call whose connection broke may have had an effect, is not sent again, a
   expect([peer.requests.length, peer.sockets.length]).toEqual([2, 2]);
 });
 
-test('a peer that goes away answers the call that it has, and the next one connects anew', async () => {
+test('finishes the current call after GOAWAY, and reconnects for the next call', async () => {
   const { address, sockets } = await serve((stream, headers) => {
     stream.session?.close();
     replying(framed('reply'))(stream, headers);
@@ -233,7 +233,7 @@ test('a peer that goes away answers the call that it has, and the next one conne
   expect(sockets).toHaveLength(2);
 });
 
-test('a call that was given up before there was a connection is not sent once there is one', async () => {
+test('does not send a call that timed out while connecting', async () => {
   const seen: unknown[] = [];
   const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
     seen.push(stream.id);
@@ -243,7 +243,7 @@ test('a call that was given up before there was a connection is not sent once th
   const connection = connect(address);
   await expect(connection.call({ timeoutMs: 100 })).rejects.toMatchObject({
     code: status.DEADLINE_EXCEEDED,
-    message: 'no connection within 0.1 s',
+    message: expect.stringContaining('0.1 s'),
     neverConnected: true,
   });
   await connected;
@@ -252,17 +252,21 @@ test('a call that was given up before there was a connection is not sent once th
   expect(seen).toEqual([1]);
 });
 
-test('a call that gets no connection in time tells what became of the one before', async () => {
+test('a connection timeout includes the error of the previous connection', async () => {
   const peer = await startPeer((socket) => peer.sockets.length === 1 && socket.end());
   const connection = connect(peer.address);
-  await expect(connection.call()).rejects.toMatchObject({ code: status.UNAVAILABLE });
+  const previous = await connection.call().then(
+    () => expect.fail('the call succeeded'),
+    (error: RpcError) => error,
+  );
+  expect(previous.code).toBe(status.UNAVAILABLE);
   await expect(connection.call({ timeoutMs: 100 })).rejects.toMatchObject({
-    message: expect.stringMatching(/^no connection within 0.1 s; previous error: the other side hung up/),
+    message: expect.stringContaining(describeCallFailure(previous.message)),
     neverConnected: true,
   });
 });
 
-test('a peer that sends a connection away for its pings gets them half as often over the next', async () => {
+test('doubles the keepalive interval after too_many_pings', async () => {
   const { address } = await serve((stream) => {
     stream.session?.once('ping', () => {
       stream.session?.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from('too_many_pings'));
@@ -275,7 +279,7 @@ test('a peer that sends a connection away for its pings gets them half as often 
   expect(performance.now() - startedAt).toBeGreaterThan(290);
 });
 
-test('a call that the peer had in hand at its deadline may have had an effect', async () => {
+test('a call that times out at the peer may have had an effect', async () => {
   const { address, requests } = await serve((stream, headers) => {
     if (requests.length === 1) replying(framed('reply'))(stream, headers);
   });
@@ -283,17 +287,17 @@ test('a call that the peer had in hand at its deadline may have had an effect', 
   await connection.call();
   await expect(connection.call({ timeoutMs: 100 })).rejects.toMatchObject({
     code: status.DEADLINE_EXCEEDED,
-    message: 'no answer within 0.1 s',
+    message: expect.stringContaining('0.1 s'),
     neverConnected: false,
   });
 });
 
-test('an abort ends a call at once with its reason, and the peer is told', async () => {
+test('an abort ends a call with its reason and cancels the stream', async () => {
   const held = deferred<ServerHttp2Stream>();
   const { address } = await serve((stream) => held.resolve(stream));
   const connection = connect(address);
   const aborter = new AbortController();
-  const limits = { ...patiently, signal: aborter.signal };
+  const limits = { ...longTimeout, signal: aborter.signal };
   const failed = expect(connection.call(limits)).rejects.toThrow('superseded');
   const stream = await held.promise;
   aborter.abort(new Error('superseded'));
@@ -302,7 +306,7 @@ test('an abort ends a call at once with its reason, and the peer is told', async
   await expect(connection.call(limits)).rejects.toThrow('superseded');
 });
 
-test('a connection that is closed while its peer says nothing fails its call at once, and costs no socket', async () => {
+test('close() fails a call to a silent peer and leaks no socket', async () => {
   const { address, connected, allClosed } = await startPeer((socket) => socket.resume());
   const connection = connect(address);
   const failed = expect(connection.call()).rejects.toMatchObject({

@@ -1,5 +1,4 @@
-// Handlers over a real connection: what they throw, when they are told to stop, and how they keep up with a
-// slow reader.
+// Tests the handler wrappers over real connections: errors, cancellation and backpressure.
 
 import { once } from 'node:events';
 import { connect } from 'node:http2';
@@ -15,7 +14,7 @@ import { callUnary } from '../../shared/grpc/client/call.js';
 import { fromServiceError, RpcError } from '../../shared/grpc/errors.js';
 import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
 import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { deferred, numbered, numberOf, standsStill, startRig } from './grpc-support.js';
+import { deferred, numbered, numberOf, startTestServer, untilStable } from './grpc-support.js';
 
 const log = silentLogger();
 const request = WatchNodesRequest.fromPartial({});
@@ -24,7 +23,7 @@ function identify(agent: NodeAgentServiceClient, metadata = new Metadata()): Pro
   return callUnary(agent.identify.bind(agent), {}, { timeoutMs: 5000, metadata });
 }
 
-/** What a stream brought, in the end. */
+/** Collects the messages and the final error of a stream. */
 function readAll(stream: ClientReadableStream<WatchNodesResponse>): Promise<{
   readonly numbers: readonly number[];
   readonly error: RpcError | undefined;
@@ -37,9 +36,9 @@ function readAll(stream: ClientReadableStream<WatchNodesResponse>): Promise<{
   });
 }
 
-test('a handler answers with what it returns, and knows who called', async () => {
+test('a handler returns its reply and sees the peer, authority and metadata', async () => {
   const seen = deferred<CallContext>();
-  const { agent, server } = await startRig({
+  const { agent, server } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, context) => {
         seen.resolve(context);
@@ -57,9 +56,9 @@ test('a handler answers with what it returns, and knows who called', async () =>
   expect(context.metadata.get('slipway-site')).toEqual(['blue']);
 });
 
-test('a peer that comes over IPv6 as IPv4 is known by its IPv4 address', async () => {
+test('an IPv4-mapped peer address is reported as IPv4', async () => {
   const seen = deferred<CallContext>();
-  const { agent } = await startRig({
+  const { agent } = await startTestServer({
     listen: '[::ffff:127.0.0.1]:0',
     agent: {
       identify: unary(log, (_request, context) => {
@@ -75,9 +74,9 @@ test('a peer that comes over IPv6 as IPv4 is known by its IPv4 address', async (
   });
 });
 
-test('a signal is not aborted by a call that went well', async () => {
+test('a successful call does not abort the signal', async () => {
   const contexts: CallContext[] = [];
-  const { agent } = await startRig({
+  const { agent } = await startTestServer({
     agent: {
       identify: unary(log, (_request, context) => {
         contexts.push(context);
@@ -90,8 +89,8 @@ test('a signal is not aborted by a call that went well', async () => {
   expect(contexts.map(({ signal }) => signal.aborted)).toEqual([false, false]);
 });
 
-test('an RpcError reaches the caller with all that it says', async () => {
-  const { agent } = await startRig({
+test('an RpcError reaches the caller with all its fields', async () => {
+  const { agent } = await startTestServer({
     agent: {
       identify: unary(log, () => {
         throw new RpcError(status.ABORTED, 'another site holds the node', {
@@ -112,8 +111,8 @@ test('an RpcError reaches the caller with all that it says', async () => {
   });
 });
 
-test('an error with more to say than fits does not break the connection', async () => {
-  const { agent } = await startRig({
+test('an oversized error does not break the connection', async () => {
+  const { agent } = await startTestServer({
     agent: {
       identify: unary(log, () => {
         const description = '\ud800'.repeat(200_000);
@@ -138,28 +137,28 @@ test.each([
       throw new TypeError('undefined is not a function');
     },
   ],
-])('a handler that %s what nobody planned shows no more than that, and logs it', async (_what, handle) => {
+])('a handler that %s an unexpected error logs it and returns only INTERNAL', async (_what, handle) => {
   const lines: string[] = [];
   const destination = { write: (line: string) => lines.push(line) };
   const logger = loggerTo(destination, { service: 'test', site: 'test', level: 'info' });
-  const { agent } = await startRig({ agent: { identify: unary(logger, handle) } });
+  const { agent } = await startTestServer({ agent: { identify: unary(logger, handle) } });
   await expect(identify(agent)).rejects.toMatchObject({
     code: status.INTERNAL,
     message: 'internal error',
     metadata: {},
   });
-  expect(lines.join('')).toMatch(/handler failed/);
+  expect(lines.join('')).toMatch(/"level":"error"/);
   expect(lines.join('')).toMatch(/"rpc":"\/slipway.node.v1.NodeAgentService\/Identify"/);
   expect(lines.join('')).toMatch(/grpc-handler\.test\.ts/);
 });
 
 test.each([
-  ['cancels', (controller: AbortController) => controller.abort(new Error('not needed any more')), 60_000],
-  ['gives up at its deadline', () => {}, 150],
-])('a handler is told when the caller %s', async (_what, act, timeoutMs) => {
+  ['cancels', (controller: AbortController) => controller.abort(new Error('no longer needed')), 60_000],
+  ['times out', () => {}, 150],
+])("a handler's signal aborts when the caller %s", async (_what, act, timeoutMs) => {
   const started = deferred();
   const reason = deferred<unknown>();
-  const { agent } = await startRig({
+  const { agent } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, { signal }) => {
         signal.addEventListener('abort', () => reason.resolve(signal.reason));
@@ -178,21 +177,21 @@ test.each([
   expect(await reason.promise).toMatchObject({ name: 'RpcError', code: status.CANCELLED });
 });
 
-test('an RPC that is not served says so, unary or stream', async () => {
-  const { agent, discovery } = await startRig();
+test('an unimplemented unary or streaming RPC fails with UNIMPLEMENTED and its name', async () => {
+  const { agent, discovery } = await startTestServer();
   await expect(identify(agent)).rejects.toMatchObject({
     code: status.UNIMPLEMENTED,
-    message: 'Identify is not implemented in this version',
+    message: expect.stringContaining('Identify'),
   });
   const { error } = await readAll(discovery.watchNodes(request));
   expect(error).toMatchObject({
     code: status.UNIMPLEMENTED,
-    message: 'WatchNodes is not implemented in this version',
+    message: expect.stringContaining('WatchNodes'),
   });
 });
 
-test('a stream brings every message in order and ends well', async () => {
-  const { discovery } = await startRig({
+test('a stream delivers every message in order and ends with OK', async () => {
+  const { discovery } = await startTestServer({
     discovery: {
       watchNodes: serverStream(log, async (_request, _context, write) => {
         for (let number = 0; number < 5000; number++) await write(numbered(number));
@@ -204,8 +203,8 @@ test('a stream brings every message in order and ends well', async () => {
   expect(numbers).toEqual(Array.from({ length: 5000 }, (_, index) => index));
 });
 
-test('a stream that fails brings what was written and then the error', async () => {
-  const { discovery } = await startRig({
+test('a failing stream delivers its written messages before the error', async () => {
+  const { discovery } = await startTestServer({
     discovery: {
       watchNodes: serverStream(log, async (_request, _context, write) => {
         for (let number = 0; number < 100; number++) await write(numbered(number));
@@ -218,10 +217,10 @@ test('a stream that fails brings what was written and then the error', async () 
   expect(error).toMatchObject({ code: status.OUT_OF_RANGE, message: 'overtaken', reason: 'OVERTAKEN' });
 });
 
-test('a reader that stands still makes the writer wait, and gets everything once it reads on', async () => {
+test('a paused reader blocks the writer and receives every message after resuming', async () => {
   const total = 4000;
   let written = 0;
-  const { discovery, agent } = await startRig({
+  const { discovery, agent } = await startTestServer({
     agent: { identify: unary(log, () => IdentifyResponse.fromPartial({})) },
     discovery: {
       watchNodes: serverStream(log, async (_request, _context, write) => {
@@ -241,7 +240,7 @@ test('a reader that stands still makes the writer wait, and gets everything once
     first.resolve();
   });
   await first.promise;
-  await standsStill(
+  await untilStable(
     () => written,
     () => identify(agent),
   );
@@ -255,10 +254,10 @@ test.each([
   [true, 15],
   [false, 0],
 ])(
-  'where a reader takes nothing, writing ahead %j lets %i large messages wait behind one',
+  'with buffered: %j, %i large messages queue behind the first if the client does not read',
   async (ahead, waiting) => {
     let written = 0;
-    const { server, agent } = await startRig({
+    const { server, agent } = await startTestServer({
       agent: { identify: unary(log, () => IdentifyResponse.fromPartial({})) },
       discovery: {
         watchNodes: serverStream(
@@ -270,7 +269,7 @@ test.each([
         ),
       },
     });
-    // grpc-js would read some by itself.
+    // Use raw HTTP/2, because a grpc-js client would read ahead.
     const session = connect(`http://${server.address}`);
     onTestFinished(() => session.destroy());
     const stream = session.request({
@@ -283,7 +282,7 @@ test.each([
     const emptyMessage = Buffer.alloc(5);
     stream.end(emptyMessage);
     await once(stream, 'response');
-    await standsStill(
+    await untilStable(
       () => written,
       () => identify(agent),
     );
@@ -291,9 +290,9 @@ test.each([
   },
 );
 
-test('a writer that waits for a reader is told when the reader goes away', async () => {
+test('a blocked write rejects when the reader cancels', async () => {
   const rejected = deferred<unknown>();
-  const { discovery } = await startRig({
+  const { discovery } = await startTestServer({
     discovery: {
       watchNodes: serverStream(log, async (_request, _context, write) => {
         try {

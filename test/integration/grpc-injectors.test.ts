@@ -1,4 +1,4 @@
-// A server that chooses its credentials for each connection, and lets go of them: what of it stays, and what is cut.
+// Tests a server that selects credentials per connection, and the effect of releasing them.
 
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
@@ -33,20 +33,20 @@ function credentialsOf({ certificatePem, keyPem }: TestCertificate): ServerCrede
   return fixedServerCredentials(certificatePem, keyPem);
 }
 
-interface Choosing {
+interface SelectingServer {
   readonly server: RunningServer;
-  /** What the next connection is served with; undefined: it is closed. */
-  chosen: ServerCredentials | undefined;
-  /** Lets the calls that wait be answered. */
+  /** The credentials for the next connection. If undefined, that connection is closed. */
+  selected: ServerCredentials | undefined;
+  /** Completes the pending GetInventory calls. */
   answer(): void;
 }
 
-async function startChoosing(): Promise<Choosing> {
+async function startSelectingServer(): Promise<SelectingServer> {
   let answer = () => {};
   const answered = new Promise<GetInventoryResponse>((resolve) => {
     answer = () => resolve(GetInventoryResponse.fromPartial({}));
   });
-  const choosing = { chosen: undefined as ServerCredentials | undefined, answer: () => answer() };
+  const selector = { selected: undefined as ServerCredentials | undefined, answer: () => answer() };
   const server = await startServer({
     listen: '127.0.0.1:0',
     log: silentLogger(),
@@ -57,10 +57,10 @@ async function startChoosing(): Promise<Choosing> {
       }),
     ],
     reflection: false,
-    credentialsFor: () => choosing.chosen,
+    credentialsFor: () => selector.selected,
   });
   onTestFinished(() => server.stop(0));
-  return Object.assign(choosing, { server });
+  return Object.assign(selector, { server });
 }
 
 function clientOf({ address }: RunningServer, { sha256 }: TestCertificate): NodeAgentServiceClient {
@@ -77,58 +77,58 @@ function identify(client: NodeAgentServiceClient): Promise<string> {
   return callUnary(client.identify.bind(client), {}, { timeoutMs: 5_000 }).then(({ identity }) => identity);
 }
 
-test('each connection is served with what is chosen for it, and one that gets nothing is closed', async () => {
-  const choosing = await startChoosing();
+test('each connection uses the selected credentials, or is closed if there are none', async () => {
+  const selector = await startSelectingServer();
   const [first, second] = certificates;
-  choosing.chosen = credentialsOf(first);
-  const ofFirst = clientOf(choosing.server, first);
-  expect(await identify(ofFirst)).toBe('n1');
-  choosing.chosen = credentialsOf(second);
-  expect(await identify(clientOf(choosing.server, second))).toBe('n1');
-  expect(await identify(ofFirst)).toBe('n1');
-  choosing.chosen = undefined;
-  await expect(identify(clientOf(choosing.server, first))).rejects.toMatchObject({
+  selector.selected = credentialsOf(first);
+  const firstClient = clientOf(selector.server, first);
+  expect(await identify(firstClient)).toBe('n1');
+  selector.selected = credentialsOf(second);
+  expect(await identify(clientOf(selector.server, second))).toBe('n1');
+  expect(await identify(firstClient)).toBe('n1');
+  selector.selected = undefined;
+  await expect(identify(clientOf(selector.server, first))).rejects.toMatchObject({
     code: status.UNAVAILABLE,
   });
 });
 
-test('credentials that are let go of end their connections once calls are answered, and no others', async () => {
-  const choosing = await startChoosing();
+test('releasing credentials closes only their connections, after pending calls finish', async () => {
+  const selector = await startSelectingServer();
   const [first, second] = certificates;
   const old = credentialsOf(first);
-  choosing.chosen = old;
-  const ofFirst = clientOf(choosing.server, first);
-  await identify(ofFirst);
-  const waiting = callUnary(ofFirst.getInventory.bind(ofFirst), {}, { timeoutMs: 5_000 });
-  choosing.chosen = credentialsOf(second);
-  const ofSecond = clientOf(choosing.server, second);
-  await identify(ofSecond);
-  choosing.server.release(old, 5_000);
-  choosing.answer();
+  selector.selected = old;
+  const firstClient = clientOf(selector.server, first);
+  await identify(firstClient);
+  const waiting = callUnary(firstClient.getInventory.bind(firstClient), {}, { timeoutMs: 5_000 });
+  selector.selected = credentialsOf(second);
+  const secondClient = clientOf(selector.server, second);
+  await identify(secondClient);
+  selector.server.release(old, 5_000);
+  selector.answer();
   await waiting;
-  await expect(identify(ofFirst)).rejects.toThrow();
-  expect(await identify(ofSecond)).toBe('n1');
+  await expect(identify(firstClient)).rejects.toThrow();
+  expect(await identify(secondClient)).toBe('n1');
 });
 
-test('a call that is not answered in time is cut, and so is a handshake', async () => {
-  const choosing = await startChoosing();
+test('releasing credentials aborts calls and handshakes that exceed the grace period', async () => {
+  const selector = await startSelectingServer();
   const [first] = certificates;
-  choosing.chosen = credentialsOf(first);
-  const client = clientOf(choosing.server, first);
+  selector.selected = credentialsOf(first);
+  const client = clientOf(selector.server, first);
   await identify(client);
   const waiting = callUnary(client.getInventory.bind(client), {}, { timeoutMs: 20_000 });
-  const stalled = connect(choosing.server.port, '127.0.0.1');
+  const stalled = connect(selector.server.port, '127.0.0.1');
   stalled.on('error', () => {});
   await once(stalled, 'connect');
-  // Taken in by the time that this one is.
-  await identify(clientOf(choosing.server, first));
+  // After this call, the server has also accepted the stalled connection.
+  await identify(clientOf(selector.server, first));
   const closed = once(stalled.resume(), 'close');
-  choosing.server.release(choosing.chosen, 50);
+  selector.server.release(selector.selected, 50);
   await expect(waiting).rejects.toThrow();
   await closed;
 });
 
-test('nothing of credentials that were let go of stays in the server', async () => {
+test('released credentials leave no HTTP/2 server or session behind', async () => {
   const server = new Server();
   const injectors = new Injectors(server, systemClock, silentLogger());
   let next = ServerCredentials.createInsecure();

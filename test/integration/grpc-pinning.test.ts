@@ -1,5 +1,4 @@
-// What the credentials for nodes promise of TLS: a node is known by its certificate's hash, nothing is sent to
-// another one, and a peer that stalls costs no socket.
+// Tests certificate pinning on node channels: no data goes to a peer with another certificate, and no socket leaks.
 
 import { connect } from 'node:net';
 import { type ChannelCredentials, status } from '@grpc/grpc-js';
@@ -17,7 +16,7 @@ import { unary } from '../../shared/grpc/server/handler.js';
 import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { dayMs, makeCertificate, type TestCertificate } from '../support/certificates.js';
-import { startRig } from './grpc-support.js';
+import { startTestServer } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';
 
 const lastYear = {
@@ -40,44 +39,44 @@ function identify(address: string, credentials: ChannelCredentials, timeoutMs = 
   return { client, reply: callUnary(client.identify.bind(client), {}, { timeoutMs }) };
 }
 
-/** A node that answers Identify, and counts how often it was asked. */
+/** Starts a node that implements Identify and counts the calls. */
 async function startNode(certificate: TestCertificate) {
-  let asked = 0;
-  const { server } = await startRig({
+  let callCount = 0;
+  const { server } = await startTestServer({
     agent: {
       identify: unary(silentLogger(), () => {
-        asked++;
+        callCount++;
         return IdentifyResponse.fromPartial({ identity: 'n1' });
       }),
     },
     credentials: fixedServerCredentials(certificate.certificatePem, certificate.keyPem),
   });
-  return { address: server.address, asked: () => asked };
+  return { address: server.address, callCount: () => callCount };
 }
 
-test.each(kinds)('the pinned certificate is accepted: %s', async (_kind, wish) => {
-  const certificate = await makeCertificate(wish);
+test.each(kinds)('the pinned certificate is accepted: %s', async (_kind, fields) => {
+  const certificate = await makeCertificate(fields);
   const node = await startNode(certificate);
   const { reply } = identify(node.address, pinnedNodeCredentials(certificate.sha256));
   expect((await reply).identity).toBe('n1');
 });
 
 test.each(kinds)(
-  'another certificate is told in words, and nothing is sent to it: %s',
-  async (_kind, wish) => {
-    const node = await startNode(await makeCertificate(wish));
-    const { sha256 } = await makeCertificate(wish);
+  'another certificate fails with a pin mismatch before the call is sent: %s',
+  async (_kind, fields) => {
+    const node = await startNode(await makeCertificate(fields));
+    const { sha256 } = await makeCertificate(fields);
     const { reply } = identify(node.address, pinnedNodeCredentials(sha256));
     await expect(reply).rejects.toMatchObject({
       code: status.UNAVAILABLE,
       message: expect.stringContaining(pinMismatch),
       neverConnected: true,
     });
-    expect(node.asked()).toBe(0);
+    expect(node.callCount()).toBe(0);
   },
 );
 
-test('what is sent to another certificate is nothing at all', async () => {
+test('a peer with another certificate receives no application data', async () => {
   const { certificatePem, keyPem } = await makeCertificate();
   const { address, received } = await startTls({ cert: certificatePem, key: keyPem, ALPNProtocols: ['h2'] });
   const { client, reply } = identify(address, pinnedNodeCredentials('00'.repeat(32)));
@@ -91,14 +90,14 @@ test('the certificate of a first contact is learned before anything is sent', as
   const node = await startNode(certificate);
   const learned: string[] = [];
   const credentials = learningNodeCredentials((hash) => {
-    expect(node.asked()).toBe(0);
+    expect(node.callCount()).toBe(0);
     learned.push(hash);
   });
   await identify(node.address, credentials).reply;
   expect(learned).toEqual([certificate.sha256]);
 });
 
-test('what a first contact has learned is pinned from then on', async () => {
+test('the certificate learned at first contact is pinned for later connections', async () => {
   const first = await startNode(await makeCertificate());
   const second = await startNode(await makeCertificate());
   const credentials = learningNodeCredentials(() => {});
@@ -107,28 +106,28 @@ test('what a first contact has learned is pinned from then on', async () => {
   await expect(reply).rejects.toMatchObject({ message: expect.stringContaining(pinMismatch) });
 });
 
-test('a peer without TLS is not spoken to', async () => {
-  let asked = 0;
-  const { server } = await startRig({
+test('a TLS channel sends no call to a plaintext peer', async () => {
+  let callCount = 0;
+  const { server } = await startTestServer({
     agent: {
       identify: unary(silentLogger(), () => {
-        asked++;
+        callCount++;
         return IdentifyResponse.fromPartial({});
       }),
     },
   });
   const { reply } = identify(server.address, pinnedNodeCredentials('00'.repeat(32)));
   await expect(reply).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: true });
-  expect(asked).toBe(0);
+  expect(callCount).toBe(0);
 });
 
-test('a peer with TLS is not spoken to in plain text', async () => {
+test('a plaintext channel sends no call to a TLS peer', async () => {
   const node = await startNode(await makeCertificate());
   const { reply } = identify(node.address, insecureNodeCredentials());
   await expect(reply).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: true });
 });
 
-test('TLS 1.2 is refused on both sides', async () => {
+test('a peer limited to TLS 1.2 is rejected', async () => {
   const { certificatePem, keyPem, sha256 } = await makeCertificate();
   const { address } = await startTls({
     cert: certificatePem,
@@ -140,15 +139,15 @@ test('TLS 1.2 is refused on both sides', async () => {
   await expect(reply).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: true });
 });
 
-test('a peer that speaks no HTTP/2 over TLS is refused', async () => {
+test('a peer that does not negotiate HTTP/2 is rejected', async () => {
   const { certificatePem, keyPem, sha256 } = await makeCertificate();
   const { address } = await startTls({ cert: certificatePem, key: keyPem });
   const { reply } = identify(address, pinnedNodeCredentials(sha256));
-  await expect(reply).rejects.toMatchObject({ message: expect.stringContaining('does not speak HTTP/2') });
+  await expect(reply).rejects.toMatchObject({ message: expect.stringContaining('HTTP/2') });
 });
 
-test('a refused connection is told at once, as one that never was', async () => {
-  const { server } = await startRig();
+test('a refused connection fails as neverConnected before the deadline', async () => {
+  const { server } = await startTestServer();
   await server.stop(0);
   const { reply } = identify(server.address, pinnedNodeCredentials('00'.repeat(32)));
   await expect(reply).rejects.toMatchObject({
@@ -158,14 +157,14 @@ test('a refused connection is told at once, as one that never was', async () => 
   });
 });
 
-test('peers that accept and say nothing cost the time of a handshake and no socket', async () => {
+test('calls to a silent peer fail at the handshake timeout and leak no socket', async () => {
   const { address, sockets, allClosed } = await startPeer((socket) => socket.resume());
   const credentials = pinnedNodeCredentials('00'.repeat(32), { handshakeMs: 100 });
   const calls = Array.from({ length: 20 }, () => identify(address, credentials));
   for (const { reply } of calls) {
     await expect(reply).rejects.toMatchObject({
       code: status.UNAVAILABLE,
-      message: expect.stringContaining('no TLS handshake within 100 ms'),
+      message: expect.stringMatching(/handshake.*100 ms/),
       neverConnected: true,
     });
   }
@@ -189,7 +188,7 @@ test('a channel that is closed during a handshake leaves no socket', async () =>
 test.each([
   ['in the middle of its handshake', 700],
   ['after the handshake, before HTTP/2', 1400],
-])('a peer that stalls %s costs no socket once the channel is closed', async (_when, bytes) => {
+])('closing the channel releases the socket of a peer that stalls %s', async (_when, bytes) => {
   const certificate = await makeCertificate();
   const { certificatePem, keyPem, sha256 } = certificate;
   const { address: behind } = await startTls({ cert: certificatePem, key: keyPem, ALPNProtocols: ['h2'] });

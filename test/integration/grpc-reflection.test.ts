@@ -1,4 +1,4 @@
-// Reflection as other programs use it: whatever it gives must link by itself, imports included.
+// Tests gRPC server reflection. Each reply must include the imports needed to link its descriptors.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -26,7 +26,7 @@ interface ReflectionReply {
   readonly error_response?: { readonly error_code: number };
 }
 
-/** Asks one thing of a server's reflection. */
+/** Sends one reflection request. */
 function ask(address: string, version: string, question: object): Promise<ReflectionReply> {
   const library = dirname(createRequire(import.meta.url).resolve('@grpc/reflection/package.json'));
   const file = join(library, `build/proto/grpc/reflection/${version}/reflection.proto`);
@@ -54,7 +54,7 @@ async function startReflected(): Promise<string> {
   return server.address;
 }
 
-test.each(['v1', 'v1alpha'])('reflection %s lists what is served and nothing else', async (version) => {
+test.each(['v1', 'v1alpha'])('reflection %s lists exactly the served services', async (version) => {
   const reply = await ask(await startReflected(), version, { list_services: '*' });
   expect(reply.list_services_response?.service.map(({ name }) => name).sort()).toEqual([
     'slipway.discovery.v1.NodeRegistryService',
@@ -66,7 +66,7 @@ test.each([
   ['slipway.node.v1.NodeAgentService', 'slipway/node/v1/node.proto'],
   ['slipway.node.v1.ConfigureRequest', 'slipway/node/v1/node.proto'],
   ['slipway.discovery.v1.NodeRegistryService', 'slipway/discovery/v1/registry.proto'],
-])('the files of %s link by themselves', async (symbol, name) => {
+])('the descriptors for %s include all their imports', async (symbol, name) => {
   const reply = await ask(await startReflected(), 'v1', { file_containing_symbol: symbol });
   const files = (reply.file_descriptor_response?.file_descriptor_proto ?? []).map((bytes) =>
     fromBinary(FileDescriptorProtoSchema, bytes),
@@ -81,12 +81,12 @@ test.each([
   expect(types).toContain('google.protobuf.Timestamp');
 });
 
-test('a symbol that there is not is an error, and no more than that', async () => {
+test('an unknown symbol returns NOT_FOUND', async () => {
   const reply = await ask(await startReflected(), 'v1', { file_containing_symbol: 'no.such.Symbol' });
   expect(reply.error_response?.error_code).toBe(5);
 });
 
-test('a client that knows nothing but the address can call', async () => {
+test('buf curl can list and call methods through reflection alone', async () => {
   const address = await startReflected();
   const flags = ['curl', '--protocol', 'grpc', '--http2-prior-knowledge'];
   const { stdout } = await promisify(execFile)(buf, [...flags, '--list-methods', `http://${address}`]);
@@ -100,7 +100,7 @@ test('a client that knows nothing but the address can call', async () => {
   await expect(call).rejects.toMatchObject({ stderr: expect.stringContaining('unimplemented') });
 });
 
-test('the descriptors are those of proto/ now', () => {
+test('descriptors.binpb matches proto/', () => {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-descriptors-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const fresh = join(folder, 'descriptors.binpb');

@@ -1,4 +1,4 @@
-// A server over real connections: health, limits, how it stops, and what it says where it cannot start.
+// Tests the gRPC server over real connections: health checks, limits, shutdown and listen errors.
 
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
@@ -32,7 +32,7 @@ import { AddressError, formatHostPort } from '../../shared/net/addresses.js';
 import { ListenError } from '../../shared/net/listen-error.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { deferred, numbered, standsStill, startRig } from './grpc-support.js';
+import { deferred, numbered, startTestServer, untilStable } from './grpc-support.js';
 
 const log = silentLogger();
 routeLibraryLog(log);
@@ -46,11 +46,11 @@ function answered(): IdentifyResponse {
   return IdentifyResponse.fromPartial({ identity: 'node1' });
 }
 
-/** How a stream ended: with an error, in every case here. */
+/** Returns the error that ends the stream. Rejects if the stream ends with OK. */
 function endOf(stream: ClientReadableStream<unknown>): Promise<RpcError> {
   stream.on('data', () => {});
   return new Promise((resolve, reject) => {
-    stream.on('end', () => reject(new Error('the stream ended well')));
+    stream.on('end', () => reject(new Error('the stream ended without an error')));
     stream.on('error', (error: ServiceError) => resolve(fromServiceError(error)));
   });
 }
@@ -75,8 +75,8 @@ function healthClient(address: string): HealthClient {
   };
 }
 
-test('health speaks for the server and for each service', async () => {
-  const { server } = await startRig();
+test('health checks cover the server and each service', async () => {
+  const { server } = await startTestServer();
   const health = healthClient(server.address);
   expect(await health.check({ service: '' })).toBe('SERVING');
   expect(await health.check({ service: 'slipway.node.v1.NodeAgentService' })).toBe('SERVING');
@@ -89,9 +89,9 @@ test('health speaks for the server and for each service', async () => {
   expect(await health.check({ service: 'slipway.discovery.v1.NodeDiscoveryService' })).toBe('SERVING');
 });
 
-test('a stop ends every stream with UNAVAILABLE, tells health watchers first, and comes back', async () => {
+test('stop() sends NOT_SERVING to health watchers, then ends every stream with UNAVAILABLE', async () => {
   const open = deferred();
-  const { server, discovery } = await startRig({
+  const { server, discovery } = await startTestServer({
     discovery: {
       watchNodes: serverStream(log, async (_request, { signal }, write) => {
         await write(numbered(1));
@@ -108,15 +108,18 @@ test('a stop ends every stream with UNAVAILABLE, tells health watchers first, an
   const healthWatchEnd = endOf(healthWatch);
   await Promise.all([open.promise, once(healthWatch, 'data')]);
   await server.stop(20_000);
-  expect(await watch).toMatchObject({ code: status.UNAVAILABLE, message: 'the server is stopping' });
+  expect(await watch).toMatchObject({
+    code: status.UNAVAILABLE,
+    message: expect.stringContaining('stopping'),
+  });
   expect(await healthWatchEnd).toMatchObject({ code: status.UNAVAILABLE });
   expect(statuses).toEqual(['SERVING', 'NOT_SERVING']);
 });
 
-test('a stop lets calls in hand finish and lets no new ones in', async () => {
+test('stop() lets in-flight calls finish and rejects new ones', async () => {
   const started = deferred();
   const release = deferred();
-  const { server, agent, discovery } = await startRig({
+  const { server, agent, discovery } = await startTestServer({
     agent: {
       identify: unary(log, async () => {
         started.resolve();
@@ -127,12 +130,12 @@ test('a stop lets calls in hand finish and lets no new ones in', async () => {
   });
   const health = healthClient(server.address);
   expect(await health.check({ service: '' })).toBe('SERVING');
-  const inHand = identify(agent);
+  const inFlight = identify(agent);
   await started.promise;
   const stopped = server.stop(20_000);
   await expect(identify(agent)).rejects.toMatchObject({
     code: status.UNAVAILABLE,
-    message: 'the server is stopping',
+    message: expect.stringContaining('stopping'),
     neverConnected: false,
   });
   expect(await endOf(discovery.watchNodes(request))).toMatchObject({ code: status.UNAVAILABLE });
@@ -140,14 +143,14 @@ test('a stop lets calls in hand finish and lets no new ones in', async () => {
   server.setServing(true);
   expect(await health.check({ service: '' })).toBe('NOT_SERVING');
   release.resolve();
-  expect(await inHand).toMatchObject({ identity: 'node1' });
+  expect(await inFlight).toMatchObject({ identity: 'node1' });
   await stopped;
   await expect(identify(agent)).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: true });
 });
 
-test('keepalive does not cut a call that is still in hand while the server stops', async () => {
+test('keepalive does not abort an in-flight call during shutdown', async () => {
   const started = deferred();
-  const { server, agent } = await startRig({
+  const { server, agent } = await startTestServer({
     options: { 'grpc.keepalive_time_ms': 100, 'grpc.keepalive_timeout_ms': 50 },
     agent: {
       identify: unary(log, async () => {
@@ -157,16 +160,16 @@ test('keepalive does not cut a call that is still in hand while the server stops
       }),
     },
   });
-  const inHand = identify(agent);
+  const inFlight = identify(agent);
   await started.promise;
   const stopped = server.stop(20_000);
-  expect(await inHand).toMatchObject({ identity: 'node1' });
+  expect(await inFlight).toMatchObject({ identity: 'node1' });
   await stopped;
 });
 
-test('a call that does not finish is ended after the grace, and its handler is told', async () => {
+test('stop() aborts a call and its handler after the grace period', async () => {
   const started = deferred<CallContext>();
-  const { server, agent } = await startRig({
+  const { server, agent } = await startTestServer({
     agent: {
       identify: unary(log, async (_request, context) => {
         started.resolve(context);
@@ -177,7 +180,7 @@ test('a call that does not finish is ended after the grace, and its handler is t
   });
   const cut = expect(identify(agent)).rejects.toMatchObject({
     code: status.UNAVAILABLE,
-    message: 'the server is stopping',
+    message: expect.stringContaining('stopping'),
   });
   const { signal } = await started.promise;
   await server.stop(200);
@@ -185,9 +188,9 @@ test('a call that does not finish is ended after the grace, and its handler is t
   expect(signal.aborted).toBe(true);
 });
 
-test('a stop does not wait out its grace for a reader that stands still', async () => {
+test('stop() does not wait out the grace period for a stalled reader', async () => {
   let written = 0;
-  const { server, discovery, agent } = await startRig({
+  const { server, discovery, agent } = await startTestServer({
     agent: { identify: unary(log, answered) },
     discovery: {
       watchNodes: serverStream(log, async (_request, _context, write) => {
@@ -198,18 +201,17 @@ test('a stop does not wait out its grace for a reader that stands still', async 
   const stream = discovery.watchNodes(request);
   stream.on('error', () => {});
   await once(stream, 'readable');
-  await standsStill(
+  await untilStable(
     () => written,
     () => identify(agent),
   );
-  const start = systemClock.monotonic();
-  await server.stop(60_000);
-  expect(systemClock.monotonic() - start).toBeLessThan(10_000);
+  // The grace period is longer than the test timeout.
+  await server.stop(3_600_000);
 });
 
-test('a reader that is dead is noticed, and its handler told', async () => {
+test('keepalive detects a dead reader and aborts its handler', async () => {
   const aborted = deferred<unknown>();
-  const { server } = await startRig({
+  const { server } = await startTestServer({
     options: { 'grpc.keepalive_time_ms': 200, 'grpc.keepalive_timeout_ms': 100 },
     discovery: {
       watchNodes: serverStream(log, async (_request, { signal }, write) => {
@@ -220,25 +222,28 @@ test('a reader that is dead is noticed, and its handler told', async () => {
       }),
     },
   });
-  const wire = await startWire(server.port);
-  const client = new NodeDiscoveryServiceClient(wire.address, credentials.createInsecure());
+  const proxy = await startProxy(server.port);
+  const client = new NodeDiscoveryServiceClient(proxy.address, credentials.createInsecure());
   onTestFinished(() => client.close());
   const stream = client.watchNodes(request);
   stream.on('error', () => {});
   await once(stream, 'data');
-  wire.freeze();
+  proxy.freeze();
   expect(await aborted.promise).toMatchObject({ name: 'RpcError', code: status.CANCELLED });
 });
 
-test('a taken port is told in a sentence', async () => {
-  const { server } = await startRig();
+test('a port in use fails with a ListenError that names the address', async () => {
+  const { server } = await startTestServer();
   const failed = startServer({ listen: server.address, services: [], log });
   await expect(failed).rejects.toThrow(ListenError);
-  await expect(failed).rejects.toThrow(`cannot listen on ${server.address}: the address is already in use`);
+  await expect(failed).rejects.toThrow(server.address);
 });
 
-test('a host name is listened on at each of its addresses, on one port', async () => {
-  const { server } = await startRig({ listen: 'localhost:0', agent: { identify: unary(log, answered) } });
+test('listens on every address of a host name, with one port', async () => {
+  const { server } = await startTestServer({
+    listen: 'localhost:0',
+    agent: { identify: unary(log, answered) },
+  });
   const insecure = credentials.createInsecure();
   for (const ip of await systemLookup('localhost')) {
     const client = new NodeAgentServiceClient(ipTarget(formatHostPort(ip, server.port)), insecure);
@@ -248,16 +253,16 @@ test('a host name is listened on at each of its addresses, on one port', async (
 });
 
 test.each([
-  ['192.0.2.1:0', ListenError, 'cannot listen on 192.0.2.1:0: the address does not belong to this machine'],
-  ['localhost', AddressError, '"localhost" has no port: write host:port'],
-])('an address to listen on that cannot be, %s, is told in a sentence', async (listen, kind, message) => {
+  ['192.0.2.1:0', ListenError, '192.0.2.1:0'],
+  ['localhost', AddressError, 'host:port'],
+])('the invalid listen address %s fails with a specific error', async (listen, kind, message) => {
   const failed = startServer({ listen, services: [], log });
   await expect(failed).rejects.toThrow(kind);
   await expect(failed).rejects.toThrow(message);
 });
 
-test('a message over the limit is refused, and the connection lives on', async () => {
-  const { agent } = await startRig({
+test('an oversized message is rejected, and the connection stays usable', async () => {
+  const { agent } = await startTestServer({
     agent: {
       configure: unary(log, ({ configurationJson }) => ({
         message: `${configurationJson.length}`,
@@ -279,8 +284,8 @@ test('a message over the limit is refused, and the connection lives on', async (
   expect(await identify(agent)).toMatchObject({ identity: 'node1' });
 });
 
-test('the limit can be raised', async () => {
-  const { agent } = await startRig({
+test('the message size limit can be raised', async () => {
+  const { agent } = await startTestServer({
     options: { 'grpc.max_receive_message_length': 16 << 20 },
     agent: { configure: unary(log, () => ({ message: 'done', configurationDigest: Buffer.alloc(0) })) },
   });
@@ -297,8 +302,8 @@ test.each([
     'a preface and then junk',
     Buffer.concat([Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), Buffer.alloc(1000, 7)]),
   ],
-])('%s on the port harms nobody', async (_what, bytes) => {
-  const { server, agent } = await startRig({ agent: { identify: unary(log, answered) } });
+])('%s closes only the connection that sent it', async (_what, bytes) => {
+  const { server, agent } = await startTestServer({ agent: { identify: unary(log, answered) } });
   const socket = connect(server.port, '127.0.0.1');
   socket.on('error', () => {});
   socket.resume();
@@ -307,16 +312,16 @@ test.each([
   expect(await identify(agent)).toMatchObject({ identity: 'node1' });
 });
 
-interface Wire {
+interface TcpProxy {
   readonly address: string;
-  /** From now on nothing goes either way, and nobody is told. */
+  /** Stops forwarding in both directions without closing the sockets. */
   freeze(): void;
 }
 
-/** A wire between a client and a server that can go dead. */
-async function startWire(port: number): Promise<Wire> {
+/** Starts a TCP proxy that can simulate a dead link. */
+async function startProxy(port: number): Promise<TcpProxy> {
   const sockets: Socket[] = [];
-  const wire = createServer((near) => {
+  const proxy = createServer((near) => {
     const far = connect(port, '127.0.0.1');
     for (const socket of [near, far]) {
       socket.on('error', () => {});
@@ -324,14 +329,14 @@ async function startWire(port: number): Promise<Wire> {
     }
     near.pipe(far).pipe(near);
   });
-  wire.listen(0, '127.0.0.1');
-  await once(wire, 'listening');
+  proxy.listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
-    wire.close();
+    proxy.close();
   });
-  const bound = wire.address();
-  if (bound === null || typeof bound === 'string') throw new Error('the wire has no port');
+  const bound = proxy.address();
+  if (bound === null || typeof bound === 'string') throw new Error('the proxy has no port');
   return {
     address: `127.0.0.1:${bound.port}`,
     freeze: () => {

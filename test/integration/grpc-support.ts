@@ -1,5 +1,4 @@
-// What the tests of shared/grpc have in common: a real server on a free port and real clients of it, all
-// gone when the test is.
+// Helpers for tests of shared/grpc: a real server on a free port and its clients, stopped after the test.
 
 import {
   credentials,
@@ -25,24 +24,24 @@ import { unimplemented } from '../../shared/grpc/server/handler.js';
 import { type RunningServer, type ServedService, startServer } from '../../shared/grpc/server/server.js';
 import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 
-export interface Rig {
+export interface TestServer {
   readonly server: RunningServer;
   readonly agent: NodeAgentServiceClient;
   readonly discovery: NodeDiscoveryServiceClient;
 }
 
-export interface RigOptions {
+export interface TestServerOptions {
   readonly agent?: Partial<NodeAgentServiceServer>;
   readonly discovery?: Partial<NodeDiscoveryServiceServer>;
   readonly listen?: string;
   readonly log?: Logger;
   readonly options?: ServerOptions;
-  /** The rig's own clients are for a server without TLS. */
+  /** Server credentials. The returned clients always use plaintext. */
   readonly credentials?: ServerCredentials;
 }
 
-/** Serves the node contract and the discovery contract on one port; what is not given is unimplemented. */
-export async function startRig(options: RigOptions = {}): Promise<Rig> {
+/** Serves the node and discovery contracts on one port. RPCs without a handler are unimplemented. */
+export async function startTestServer(options: TestServerOptions = {}): Promise<TestServer> {
   const server = await startServer({
     listen: options.listen ?? '127.0.0.1:0',
     log: options.log ?? silentLogger(),
@@ -64,7 +63,7 @@ export async function startRig(options: RigOptions = {}): Promise<Rig> {
   return { server, agent, discovery };
 }
 
-/** A service that everybody may call. */
+/** Returns a service whose RPCs need no authentication. */
 export function open(
   definition: ServiceDefinition,
   implementation: UntypedServiceImplementation,
@@ -99,18 +98,18 @@ function discoveryServing(given: Partial<NodeDiscoveryServiceServer> = {}): Node
   };
 }
 
-/** A message of a watch that is told from others by its number. */
+/** Creates a watch message that carries a number. */
 export function numbered(number: number, padding = 0): WatchNodesResponse {
   const position = { epoch: 'x'.repeat(padding), revision: BigInt(number) };
   return { message: { $case: 'synced', value: { position, interval: undefined } } };
 }
 
-/** @returns the number that {@link numbered} was given */
+/** Returns the number that was passed to {@link numbered}. */
 export function numberOf(response: WatchNodesResponse): number {
   return response.message?.$case === 'synced' ? Number(response.message.value.position?.revision ?? -1) : -1;
 }
 
-/** A promise, and the means to resolve it. */
+/** Returns a promise and its resolve function. */
 export function deferred<T = void>(): {
   readonly promise: Promise<T>;
   readonly resolve: (value: T) => void;
@@ -122,8 +121,8 @@ export function deferred<T = void>(): {
   return { promise, resolve };
 }
 
-/** Waits until a number has not risen during many round trips. */
-export async function standsStill(read: () => number, roundTrip: () => Promise<unknown>): Promise<void> {
+/** Waits until `read()` stays the same for 20 round trips. */
+export async function untilStable(read: () => number, roundTrip: () => Promise<unknown>): Promise<void> {
   for (let seen = -1; seen !== read(); ) {
     seen = read();
     for (let trip = 0; trip < 20; trip++) await roundTrip();

@@ -1,5 +1,4 @@
-// Long-lived programs where the helper itself does not show them: with a clock of the test's own, and with every
-// answer of the shared cases.
+// Tests the pool of persistent helper processes with a fake clock, and replays the helper reply vectors through it.
 
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -17,16 +16,16 @@ import type {
 import { HelperError } from '../../services/provisioner/model/helper.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
-import { ask, eventually, HelperBench, inputOf } from './helper-support.js';
+import { ask, eventually, HelperHarness, inputOf } from './helper-support.js';
 
-let bench: HelperBench;
+let harness: HelperHarness;
 
 beforeEach(async () => {
-  bench = await HelperBench.open();
+  harness = await HelperHarness.open();
 });
 
 afterEach(async () => {
-  await bench.close();
+  await harness.close();
 });
 
 interface Answered {
@@ -34,14 +33,14 @@ interface Answered {
   readonly report: ProgramReport;
 }
 
-/** A pool over a script, and what it says of its processes. */
-async function poolOver(body: string, clock: FakeClock, pipes = new PipePool(() => {})) {
+/** Creates a pool that runs the script, and records its process starts and losses. */
+async function createPool(body: string, clock: FakeClock, pipes = new PipePool(() => {})) {
   const started: number[] = [];
   const losses: Array<ProcessLoss | undefined> = [];
   const setup: Setup = {
     mode: 'persistent',
-    command: [await bench.script(body)],
-    env: Object.fromEntries(Object.entries(bench.env).map(([name, value]) => [name, value ?? ''])),
+    command: [await harness.script(body)],
+    env: Object.fromEntries(Object.entries(harness.env).map(([name, value]) => [name, value ?? ''])),
     timeoutMs: 5_000,
     maxOutputBytes: 1_000,
   };
@@ -49,15 +48,15 @@ async function poolOver(body: string, clock: FakeClock, pipes = new PipePool(() 
     started: (pid) => started.push(pid),
     gone: (_pid, loss) => losses.push(loss),
   });
-  const asked = (line = '{}\n', fits = true): Promise<Answered> => {
+  const asked = (line = '{}\n', valid = true): Promise<Answered> => {
     let output = '';
     return new Promise((resolve, reject) => {
       const events = {
         output: (chunk: Buffer) => {
           output += chunk.toString();
         },
-        ended: (report: ProgramReport, release?: (fits: boolean) => void) => {
-          release?.(fits);
+        ended: (report: ProgramReport, release?: (valid: boolean) => void) => {
+          release?.(valid);
           resolve({ output, report });
         },
       };
@@ -69,9 +68,9 @@ async function poolOver(body: string, clock: FakeClock, pipes = new PipePool(() 
 
 const answered = { how: 'ANSWERED' };
 
-test('what a program writes within 2 ms of its answer is no answer to what it is asked next', async () => {
+test('output within 2 ms of a reply is not taken as the reply to the next request', async () => {
   const clock = new FakeClock();
-  const { pool, started, losses, asked } = await poolOver(
+  const { pool, started, losses, asked } = await createPool(
     `read -r line; echo answer
      if mkdir "$FOLDER/first" 2>/dev/null; then
        until [ -e "$FOLDER/go" ]; do sleep 0.01; done; echo again
@@ -81,7 +80,7 @@ test('what a program writes within 2 ms of its answer is no answer to what it is
   expect(await asked()).toMatchObject({ output: 'answer', report: { end: answered } });
   await clock.advance(1);
   const next = asked();
-  await writeFile(join(bench.folder, 'go'), '');
+  await writeFile(join(harness.folder, 'go'), '');
   await eventually(
     async () => losses,
     ({ length }) => length === 1,
@@ -96,9 +95,9 @@ test('what a program writes within 2 ms of its answer is no answer to what it is
   await closed;
 });
 
-test('a program that rests is waited for: no other is started', async () => {
+test('waits out the quiet period after a reply instead of starting another process', async () => {
   const clock = new FakeClock();
-  const { pool, started, asked } = await poolOver('while read -r line; do echo "$line"; done', clock);
+  const { pool, started, asked } = await createPool('while read -r line; do echo "$line"; done', clock);
   expect(await asked('one\n')).toMatchObject({ output: 'one' });
   const next = asked('two\n');
   await clock.advance(2);
@@ -107,9 +106,12 @@ test('a program that rests is waited for: no other is started', async () => {
   await pool.close();
 });
 
-test('a program whose answer does not fit is killed, and another is asked next', async () => {
+test('replaces a process whose reply was rejected', async () => {
   const clock = new FakeClock();
-  const { pool, started, losses, asked } = await poolOver('while read -r line; do echo "$line"; done', clock);
+  const { pool, started, losses, asked } = await createPool(
+    'while read -r line; do echo "$line"; done',
+    clock,
+  );
   await asked('one\n', false);
   await clock.advance(2);
   expect(await asked('two\n')).toMatchObject({ output: 'two' });
@@ -118,16 +120,16 @@ test('a program whose answer does not fit is killed, and another is asked next',
     async () => losses,
     ({ length }) => length === 1,
   );
-  // The run that it failed says so.
+  // The failed run already reports the error, so no loss is recorded.
   expect(losses).toEqual([undefined]);
   await pool.close();
 });
 
-test('a program is not asked before its answer was looked at', async () => {
+test('does not reuse a process until its reply has been validated', async () => {
   const clock = new FakeClock();
-  const { pool, started, asked } = await poolOver('while read -r line; do echo "$line"; done', clock);
-  const first = await new Promise<(fits: boolean) => void>((resolve, reject) => {
-    const ended = (_report: ProgramReport, release?: (fits: boolean) => void) => {
+  const { pool, started, asked } = await createPool('while read -r line; do echo "$line"; done', clock);
+  const first = await new Promise<(valid: boolean) => void>((resolve, reject) => {
+    const ended = (_report: ProgramReport, release?: (valid: boolean) => void) => {
       if (release !== undefined) resolve(release);
     };
     pool.start(Buffer.from('one\n'), { output: () => {}, ended }).catch(reject);
@@ -142,9 +144,9 @@ test('a program is not asked before its answer was looked at', async () => {
   await pool.close();
 });
 
-test('the time limit is that of the question, whoever is asked', async () => {
+test('a retry on a new process keeps the original deadline', async () => {
   const clock = new FakeClock();
-  const { pool, started, losses, asked } = await poolOver(
+  const { pool, started, losses, asked } = await createPool(
     `if mkdir "$FOLDER/first" 2>/dev/null; then
        read -r line; echo '{}'; read -r line; exit 0
      fi; touch "$FOLDER/second"; sleep 600`,
@@ -164,10 +166,10 @@ test('the time limit is that of the question, whoever is asked', async () => {
   await pool.close();
 });
 
-test('where a system has no pipes to give, programs answer all the same', async () => {
+test('works if named pipes are unavailable', async () => {
   const clock = new FakeClock();
   const none = { take: async () => undefined } as unknown as PipePool;
-  const { pool, asked } = await poolOver('while read -r line; do echo "$line"; done', clock, none);
+  const { pool, asked } = await createPool('while read -r line; do echo "$line"; done', clock, none);
   for (const line of ['one', 'two']) {
     const reply = asked(`${line}\n`);
     await clock.advance(2);
@@ -181,12 +183,12 @@ const shape = z.object({
   vectors: z.array(z.object({ name: z.string(), stdout: z.string(), exit_code: z.number().nullable() })),
 });
 
-test('what may be an answer means the same as in exec mode', async () => {
+test('interprets each reply vector as exec mode does', async () => {
   const { vectors } = shape.parse(JSON.parse(await readFile(vectorsFile, 'utf8')));
-  // An empty line is no output at all, and of what has no end nobody says what it was.
+  // Empty output and exit codes have no equivalent in a persistent helper's reply.
   const apply = vectors.filter(({ stdout, exit_code }) => exit_code === 0 && stdout.trim() !== '');
   expect(apply.length).toBeGreaterThan(20);
-  const script = await bench.script(
+  const script = await harness.script(
     `#!${process.execPath}
      const { vectors } = JSON.parse(require('node:fs').readFileSync(${JSON.stringify(vectorsFile)}, 'utf8'));
      require('node:readline').createInterface({ input: process.stdin }).on('line', (line) => {
@@ -194,7 +196,7 @@ test('what may be an answer means the same as in exec mode', async () => {
        process.stdout.write(vectors.find((vector) => vector.name === name).stdout.replace(/\\n$/, '') + '\\n');
      });`,
   );
-  const helper = bench.helper([script], { mode: 'persistent', log: silentLogger() });
+  const helper = harness.helper([script], { mode: 'persistent', log: silentLogger() });
   const { inventory, ...node } = inputOf();
   for (const { name, stdout } of apply) {
     const got = await ask(helper, {

@@ -1,5 +1,4 @@
-// The example helpers that most sites start from, run as they are on what Slipway gives them: certificates that
-// are then verified with OpenSSL's command line, and configuration for an organisation's nodes.
+// Runs the x509 and organisation-issuer example helpers on real input, and verifies their certificates with OpenSSL.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -22,7 +21,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** What a node could write into its facts to pass for something else. */
+/** Facts with a JSON injection attempt. */
 const facts = {
   role: 'web',
   trap: '","csr":{"csr":"evil","public_key":"x","ssldir":"/evil"},"ed25519_pubkey":{',
@@ -33,7 +32,7 @@ interface NodeInput {
   readonly key?: HelperInput['key'];
 }
 
-/** What the provisioner writes to a helper. */
+/** Returns the input that the provisioner sends to a helper. */
 function inputOf(node: NodeInput): string {
   const { identity, inventory } = sampleInput();
   return encodeInput({ identity, inventory: { ...inventory, factsJson: JSON.stringify(facts) }, ...node });
@@ -43,14 +42,14 @@ function example(name: string): string {
   return fileURLToPath(new URL(`../../examples/helpers/${name}`, import.meta.url));
 }
 
-interface Ran {
+interface RunResult {
   readonly code: number | null;
   readonly reply: HelperReply | undefined;
   readonly err: string;
 }
 
-/** Runs a helper with nothing of this process's environment but PATH. */
-function run(name: string, input: string, env: Readonly<Record<string, string>> = {}): Ran {
+/** Runs an example helper. It inherits only PATH from this process. */
+function run(name: string, input: string, env: Readonly<Record<string, string>> = {}): RunResult {
   const { status, stdout, stderr } = spawnSync(example(name), {
     input,
     encoding: 'utf8',
@@ -68,7 +67,7 @@ const languages = [
 describe.each(languages)('the x509 example in $language', ({ extension, missing }) => {
   const name = `x509.${extension}`;
 
-  /** A request as a node makes it, that asks for another name as well. */
+  /** Creates a node CSR that also requests a foreign DNS name. */
   function request(): NonNullable<HelperInput['csr']> {
     const subject = ['-subj', '/CN=n1.example.net'];
     const names = ['-addext', 'subjectAltName=DNS:n1.example.net,DNS:vault.example.net'];
@@ -84,13 +83,13 @@ describe.each(languages)('the x509 example in $language', ({ extension, missing 
     return { csrPem: made.stdout, publicKeyPem: key.stdout, sslDir: '/etc/choria/ssl' };
   }
 
-  /** What openssl says of the certificate that a helper gave. */
+  /** Runs openssl in the test folder and returns its output. */
   function openssl(...args: string[]): string {
     const { stdout, stderr } = spawnSync('openssl', args, { cwd: folder, encoding: 'utf8' });
     return stdout + stderr;
   }
 
-  test.skipIf(missing)('gives a certificate that verifies, of the key and the name of the node alone', () => {
+  test.skipIf(missing)("issues a valid certificate for the node's key and identity only", () => {
     const csr = request();
     const env = { X509_CA_DIR: join(folder, 'ca') };
     const { reply, err } = run(name, inputOf({ csr }), env);
@@ -117,7 +116,7 @@ describe.each(languages)('the x509 example in $language', ({ extension, missing 
     );
   });
 
-  test.skipIf(missing)('the CA is made once, and only its owner can read it', () => {
+  test.skipIf(missing)('creates the CA once, readable only by its owner', () => {
     const csr = request();
     const env = { X509_CA_DIR: join(folder, 'ca') };
     const [first, second] = [run(name, inputOf({ csr }), env), run(name, inputOf({ csr }), env)];
@@ -126,7 +125,7 @@ describe.each(languages)('the x509 example in $language', ({ extension, missing 
     expect(statSync(join(folder, 'ca/ca-with-key.pem')).mode & 0o777).toBe(0o600);
   });
 
-  test.skipIf(missing)('defers where there is no request, and where the signing command cannot now', () => {
+  test.skipIf(missing)('defers if there is no CSR or the signing command fails temporarily', () => {
     expect(run(name, inputOf({})).reply).toMatchObject({
       defer: true,
       msg: expect.stringContaining('features.pki'),
@@ -136,7 +135,7 @@ describe.each(languages)('the x509 example in $language', ({ extension, missing 
     expect(busy.reply).toMatchObject({ defer: true, msg: expect.stringContaining('cannot sign now') });
   });
 
-  test.skipIf(missing)('fails where the signing command does, with what that said', () => {
+  test.skipIf(missing)('fails with the stderr of a failing signing command', () => {
     const broken = run(name, inputOf({ csr: request() }), {
       X509_CA: signingCommand('echo the vault is sealed >&2; exit 3'),
     });
@@ -152,7 +151,7 @@ describe.each(languages)('the x509 example in $language', ({ extension, missing 
 });
 
 describe('the CA of the examples', () => {
-  test('two helpers that find none at the same time end up with one', async () => {
+  test('is created once if several helpers start concurrently', async () => {
     const env = { ...process.env, X509_CA_DIR: join(folder, 'ca') };
     const script = `for i in 1 2 3 4; do "${example('x509-ca.sh')}" ca >"$1/$i" & done; wait`;
     expect(spawnSync('sh', ['-c', script, 'sh', folder], { env }).status).toBe(0);
@@ -161,7 +160,7 @@ describe('the CA of the examples', () => {
     expect(new Set(seen).size).toBe(1);
   });
 
-  test('a name with a line break would be a setting, and is refused', () => {
+  test('rejects a name with a line break, which would inject an OpenSSL setting', () => {
     const env = { ...process.env, X509_CA_DIR: join(folder, 'ca') };
     const { status, stderr } = spawnSync(example('x509-ca.sh'), ['sign', 'a\nb = c'], {
       env,
@@ -178,7 +177,7 @@ describe.each(languages)('the organisation-issuer example in $language', ({ exte
   const key = { publicKey: Buffer.alloc(32, 1), directory: '/etc/choria', signature: Buffer.alloc(64, 2) };
   const issuer = 'c0'.repeat(32);
 
-  test.skipIf(missing)('points the node at its key, its token and the organisation', () => {
+  test.skipIf(missing)('configures the seed file, the token file and the issuer', () => {
     const file = join(folder, 'issuer.public');
     writeFileSync(file, `${issuer}\n`);
     const { reply, err } = run(name, inputOf({ key }), { ORG_ISSUER_FILE: file });
@@ -197,7 +196,7 @@ describe.each(languages)('the organisation-issuer example in $language', ({ exte
     });
   });
 
-  test.skipIf(missing)('defers where there is no key, and where the organisation is not known', () => {
+  test.skipIf(missing)('defers if the node key or the issuer key is missing', () => {
     expect(run(name, inputOf({})).reply).toMatchObject({
       defer: true,
       msg: expect.stringContaining('features.ed25519'),

@@ -6,21 +6,21 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { maxFilesBytes } from '../../shared/model/node-files.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { HelperBench, inputOf } from './helper-support.js';
+import { HelperHarness, inputOf } from './helper-support.js';
 
 const { signal } = new AbortController();
-let bench: HelperBench;
+let harness: HelperHarness;
 
 beforeEach(async () => {
-  bench = await HelperBench.open();
+  harness = await HelperHarness.open();
 });
 
-afterEach(() => bench.close());
+afterEach(() => harness.close());
 
 /** Writes a helper that prints `output` for each input line, which works in both modes. */
 async function helperPrinting(output: string | Buffer): Promise<[string]> {
-  await writeFile(join(bench.folder, 'reply'), output);
-  return [await bench.script('while read -r line; do cat "$FOLDER/reply"; echo; done')];
+  await writeFile(join(harness.folder, 'reply'), output);
+  return [await harness.script('while read -r line; do cat "$FOLDER/reply"; echo; done')];
 }
 
 function replyWith(content: Buffer): string {
@@ -33,7 +33,10 @@ describe.each(['exec', 'persistent'] as const)('helper_mode %s', (mode) => {
 
   it('accepts 16 MiB of base64 content with features.files', async () => {
     const content = randomBytes(maxFilesBytes);
-    const helper = bench.helper(await helperPrinting(replyWith(content)), { ...options, filesEnabled: true });
+    const helper = harness.helper(await helperPrinting(replyWith(content)), {
+      ...options,
+      filesEnabled: true,
+    });
     const { files } = await helper.ask(inputOf(), signal);
     expect(files[0]?.content.equals(content)).toBe(true);
   });
@@ -43,7 +46,7 @@ describe.each(['exec', 'persistent'] as const)('helper_mode %s', (mode) => {
     [32, true],
   ])('limits the output to %i MiB if features.files is %s', async (mebibytes, filesEnabled) => {
     const limit = mebibytes * 2 ** 20;
-    const helper = bench.helper(await helperPrinting('{}'.padEnd(limit + 1)), { ...options, filesEnabled });
+    const helper = harness.helper(await helperPrinting('{}'.padEnd(limit + 1)), { ...options, filesEnabled });
     await expect(helper.ask(inputOf(), signal)).rejects.toMatchObject({
       reason: 'HELPER_TOO_LARGE',
       message: expect.stringContaining(String(limit)),
@@ -53,14 +56,14 @@ describe.each(['exec', 'persistent'] as const)('helper_mode %s', (mode) => {
 
 it('rejects text content that is not UTF-8', async () => {
   const output = Buffer.from('{"files":[{"path":"a","content":"café"}]}', 'latin1');
-  const helper = bench.helper(await helperPrinting(output), { filesEnabled: true });
+  const helper = harness.helper(await helperPrinting(output), { filesEnabled: true });
   await expect(helper.ask(inputOf(), signal)).rejects.toMatchObject({ reason: 'HELPER_INVALID' });
 });
 
 it('logs one warning for repeated replies with files if features.files is off', async () => {
   const log = silentLogger();
   const warn = vi.spyOn(log, 'warn');
-  const helper = bench.helper(await helperPrinting(replyWith(Buffer.from('x'))), { log });
+  const helper = harness.helper(await helperPrinting(replyWith(Buffer.from('x'))), { log });
   await helper.ask(inputOf(), signal);
   expect((await helper.ask(inputOf(), signal)).files).toEqual([]);
   expect(warn.mock.calls).toEqual([[expect.anything(), expect.stringContaining('features.files')]]);

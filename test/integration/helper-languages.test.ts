@@ -1,19 +1,19 @@
-// The example helpers, and helpers as existing sites have them, through the real thing.
+// Runs the example helpers and Choria-style helpers in several languages as real processes.
 
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { HelperInput } from '../../services/provisioner/model/helper.js';
-import { ask, HelperBench, inputOf } from './helper-support.js';
+import { ask, HelperHarness, inputOf } from './helper-support.js';
 
-let bench: HelperBench;
+let harness: HelperHarness;
 
 beforeEach(async () => {
-  bench = await HelperBench.open();
+  harness = await HelperHarness.open();
 });
 
 afterEach(async () => {
-  await bench.close();
+  await harness.close();
 });
 
 function projectFile(path: string): string {
@@ -30,7 +30,7 @@ function withFacts(facts: string): HelperInput {
 }
 
 test('the minimal example configures every node', async () => {
-  const reply = await ask(bench.helper([projectFile('examples/helpers/minimal.sh')]));
+  const reply = await ask(harness.helper([projectFile('examples/helpers/minimal.sh')]));
   expect('configuration' in reply && reply.configuration.get('plugin.choria.server.provision')).toBe('false');
 });
 
@@ -44,7 +44,7 @@ describe.each([
   ['TypeScript', 'node', 'persistent', [...tsx, projectFile('examples/helpers/facts-lines.ts')]],
 ] as const)('the example in %s', (_language, interpreter, mode, command) => {
   test.skipIf(!isInstalled(interpreter))(`decides by the facts (helper_mode: ${mode})`, async () => {
-    const helper = bench.helper(command, { mode });
+    const helper = harness.helper(command, { mode });
     expect(await ask(helper, withFacts('{"role":"web"}'))).toMatchObject({
       defer: false,
       configuration: new Map([
@@ -60,7 +60,7 @@ describe.each([
       defer: true,
       retryAfterMs: 600_000,
     });
-    const running = (await bench.programs()).map(({ command: words }) => words);
+    const running = (await harness.programs()).map(({ command: words }) => words);
     expect(running).toHaveLength(mode === 'persistent' ? 1 : 0);
   });
 });
@@ -70,9 +70,9 @@ describe.each([
   ['python', 'python3', 'site.py'],
   ['ruby', 'ruby', 'site.rb'],
   ['perl', 'perl', 'site.pl'],
-] as const)('a helper of an existing site in %s', (language, needs, file) => {
-  test.skipIf(!isInstalled(needs))('works as it is', async () => {
-    const helper = bench.helper([projectFile(`test/e2e/helpers/${file}`)]);
+] as const)('a Choria-style helper in %s', (language, needs, file) => {
+  test.skipIf(!isInstalled(needs))('works unchanged', async () => {
+    const helper = harness.helper([projectFile(`test/e2e/helpers/${file}`)]);
     const reply = await ask(helper, withFacts('{"os":{"family":"Debian"},"serial_number":9007199254740993}'));
     expect(reply).toMatchObject({ defer: false, msg: 'Done', certificate: '' });
     const configuration = 'configuration' in reply ? reply.configuration : new Map();

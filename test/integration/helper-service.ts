@@ -1,5 +1,5 @@
-// A service with nothing but a helper, for tests that kill it: asks the program named by its first argument, in the mode
-// of its second, and says when it was answered.
+// A minimal service for tests that kill it: sends one request to a helper and prints "answered". Usage:
+// helper-service.ts PROGRAM [persistent]
 
 import { createHelper } from '../../services/provisioner/helper/site-helper.js';
 import { systemClock } from '../../shared/async/clock.js';

@@ -1,4 +1,4 @@
-// The spawner's parts with real processes, where the helper itself does not show them.
+// Tests the spawner's process start-up and pipe pool with real processes.
 
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
@@ -34,27 +34,27 @@ function run(script: string, pool?: PipePool): Promise<{ output: string; report:
   });
 }
 
-test('where a system has no pipes to give, a program runs all the same', async () => {
+test('a program runs if named pipes are unavailable', async () => {
   const { output, report } = await run('cat; echo note >&2');
   expect(output).toBe('hello');
   expect(report).toEqual({ end: { how: 'EXITED', code: 0, signal: null }, stderr: 'note\n', stderrBytes: 5 });
 });
 
-test('pipes are used again, and empty each time', async () => {
-  const whys: string[] = [];
-  const pool = new PipePool((why) => whys.push(why));
+test('pipes are drained and reused', async () => {
+  const errors: string[] = [];
+  const pool = new PipePool((why) => errors.push(why));
   const seen = new Set<string>();
   for (let i = 0; i < 20; i += 1) {
-    // It reads nothing of its input and shows which pipe that is.
+    // The program leaves its input unread and prints the name of its stdin pipe.
     const { output } = await run('readlink /proc/self/fd/0', pool);
     seen.add(output);
   }
   expect(seen.size).toBeLessThanOrEqual(12);
   expect((await run('cat', pool)).output).toBe('hello');
-  expect(whys).toEqual([]);
+  expect(errors).toEqual([]);
 });
 
-test('a pipe that somebody still holds is not used again', async () => {
+test('a pipe that another process still holds is not reused', async () => {
   const pool = new PipePool(() => {});
   const first = await pool.take();
   const inode = async (fd: number) => {

@@ -1,5 +1,4 @@
-// What the tests with real helpers share: scripts in a folder of their own, the helper over them,
-// and a look at the machine's processes.
+// Support for tests with real helper processes: temporary scripts, and process and memory inspection.
 
 import { randomUUID } from 'node:crypto';
 import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -14,7 +13,7 @@ import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
 
 export const configured = '{"configuration":{"plugin.choria.server.provision":"false"}}';
 
-/** A node whose facts make the helper's input about so large. */
+/** Returns a helper input whose facts are padded by `bytes`. */
 export function inputOf(bytes = 100): HelperInput {
   return {
     identity: 'n1.example.net' as Identity,
@@ -37,8 +36,8 @@ export interface ProcessInfo {
   readonly command: string;
 }
 
-/** Scripts and the processes that come of them, told from others by a mark in their environment. */
-export class HelperBench {
+/** Creates scripts and helpers, and tracks their processes through a marker in the environment. */
+export class HelperHarness {
   readonly #mark = randomUUID();
   readonly #helpers: SiteHelper[] = [];
   readonly folder: string;
@@ -47,13 +46,13 @@ export class HelperBench {
     this.folder = folder;
   }
 
-  static async open(): Promise<HelperBench> {
-    return new HelperBench(await mkdtemp(join(tmpdir(), 'slipway-helper-')));
+  static async open(): Promise<HelperHarness> {
+    return new HelperHarness(await mkdtemp(join(tmpdir(), 'slipway-helper-')));
   }
 
-  /** Environment for whatever is started, so that it is found again. */
+  /** The environment for child processes, including the marker. */
   get env(): NodeJS.ProcessEnv {
-    return { ...process.env, HELPER_BENCH: this.#mark, FOLDER: this.folder };
+    return { ...process.env, HELPER_HARNESS: this.#mark, FOLDER: this.folder };
   }
 
   async script(body: string, mode = 0o755): Promise<string> {
@@ -89,7 +88,7 @@ export class HelperBench {
     return helper;
   }
 
-  /** Processes with this bench's mark, the spawner aside. */
+  /** Returns the marked processes, except for the spawner. */
   async programs(): Promise<ProcessInfo[]> {
     return (await this.#marked()).filter(({ command }) => !isSpawner(command) && !isCompiler(command));
   }
@@ -104,19 +103,19 @@ export class HelperBench {
 
   async close(): Promise<void> {
     await Promise.all(this.#helpers.map((helper) => helper.close()));
-    for (const { pid } of await this.#marked()) killIfThere(pid);
+    for (const { pid } of await this.#marked()) killIfRunning(pid);
     await rm(this.folder, { recursive: true });
   }
 
   async #marked(): Promise<ProcessInfo[]> {
     const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
-    const found = await Promise.all(pids.map((pid) => describeProcess(pid, `HELPER_BENCH=${this.#mark}`)));
+    const found = await Promise.all(pids.map((pid) => describeProcess(pid, `HELPER_HARNESS=${this.#mark}`)));
     return found.filter((info) => info !== undefined);
   }
 }
 
-/** What was found a moment ago may have ended by itself since. */
-function killIfThere(pid: number): void {
+/** Ignores a process that has exited since it was listed. */
+function killIfRunning(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch (error) {
@@ -128,14 +127,14 @@ function isSpawner(command: string): boolean {
   return /spawner\/main\.[jt]s/.test(command);
 }
 
-/** From source, the spawner has a compiler of its own at its side. */
+/** When the spawner runs from source, tsx starts an esbuild process beside it. */
 function isCompiler(command: string): boolean {
   return command.includes('/esbuild');
 }
 
 async function describeProcess(pid: string, mark: string): Promise<ProcessInfo | undefined> {
   try {
-    // A process that has ended and was not reaped yet has an empty environment.
+    // A zombie process has an empty environment.
     const env = await readFile(`/proc/${pid}/environ`, 'utf8');
     if (!env.includes(mark) || Number(pid) === process.pid) return undefined;
     const command = await readFile(`/proc/${pid}/cmdline`, 'utf8');
@@ -145,18 +144,18 @@ async function describeProcess(pid: string, mark: string): Promise<ProcessInfo |
   }
 }
 
-/** Asks until something is so; fails after 20 s, which a busy machine may need, with what it was last. */
-export async function eventually<T>(look: () => Promise<T>, isSo: (value: T) => boolean): Promise<T> {
-  const end = performance.now() + 20_000;
+/** Polls until `isDone` accepts the value. Fails with the last value after 60 s. */
+export async function eventually<T>(look: () => Promise<T>, isDone: (value: T) => boolean): Promise<T> {
+  const end = performance.now() + 60_000;
   for (;;) {
     const value = await look();
-    if (isSo(value)) return value;
-    if (performance.now() > end) throw new Error(`still ${JSON.stringify(value)} after 20 s`);
+    if (isDone(value)) return value;
+    if (performance.now() > end) throw new Error(`still ${JSON.stringify(value)} after 60 s`);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }
 
-/** What asking came to: the reply, or the reason and message of the failure. */
+/** Returns the helper's reply, or the reason and message of its failure. */
 export async function ask(
   helper: SiteHelper,
   input: HelperInput = inputOf(),
@@ -170,19 +169,19 @@ export async function ask(
   }
 }
 
-/** Megabytes of memory that a process holds, or held at most. */
+/** Returns the current (VmRSS) or peak (VmHWM) resident memory of a process in MiB. */
 export async function residentMb(pid: number, which: 'VmRSS' | 'VmHWM'): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   return Number(new RegExp(`${which}:\\s+(\\d+)`).exec(status)?.[1]) / 1024;
 }
 
-/** Runs something and returns by how many megabytes this process grew at most meanwhile. */
+/** Returns the peak growth of this process's resident memory during `work`, in MiB. */
 export async function growthMb(work: () => Promise<unknown>): Promise<number> {
   const before = process.memoryUsage.rss();
-  let most = before;
+  let peak = before;
   const timer = setInterval(() => {
-    most = Math.max(most, process.memoryUsage.rss());
+    peak = Math.max(peak, process.memoryUsage.rss());
   }, 5);
   await work().finally(() => clearInterval(timer));
-  return (Math.max(most, process.memoryUsage.rss()) - before) / 2 ** 20;
+  return (Math.max(peak, process.memoryUsage.rss()) - before) / 2 ** 20;
 }

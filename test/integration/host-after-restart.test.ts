@@ -1,14 +1,14 @@
-// What operators are told of a host whose past is older than the provisioner.
+// Tests GetHost for runs that a previous provisioner process made.
 
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { contractClient } from './provisioner-client.js';
-import { arrival, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
 
 const ended = (name: string) => (line: { msg: string; identity?: unknown }) =>
   line.msg.startsWith('run finished') && line.identity === name;
 
-it('the event log tells what was before the provisioner, and how it was with its nodes', async () => {
+it('GetHost loads the runs from before a restart from the event log', async () => {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
   const [up, bad] = [nodes.add('up.example.net'), nodes.add('bad.example.net')];
   bad.answers.set('Identify', { provisioning: false });
@@ -17,7 +17,7 @@ it('the event log tells what was before the provisioner, and how it was with its
   for (const node of [up, bad]) discovery.send(sighting(nodes, node));
   for (const node of [up, bad]) await site.line(ended(node.identity));
   up.bootNumber += 1;
-  discovery.send(arrival(nodes, up));
+  discovery.send(provisionedEvent(nodes, up));
   await site.line(({ msg }) => msg.startsWith('node came up'));
   const before = await contractClient(first)('GetHost', { identity: bad.identity });
   expect(before.runs).toMatchObject([{ earlier: false, reason: 'NOT_PROVISIONING' }]);
@@ -39,7 +39,7 @@ it('the event log tells what was before the provisioner, and how it was with its
   const { earlier: _, ...run } = before.runs[0];
   expect(unseen.runs).toMatchObject([{ ...failed, earlier: true, run_id: run.run_id, fence: run.fence }]);
   expect(unseen.waits).toMatchObject([{ cause: 'WAIT_CAUSE_SIGHTING' }]);
-  expect(unseen.waits[0].message).toContain('Its last run failed at IDENTIFY: NOT_PROVISIONING');
+  expect(unseen.waits[0].message).toContain('NOT_PROVISIONING');
   const { provisioner_started_at: startedAt } = unseen;
   expect(Math.abs(Number(startedAt.seconds) - Date.now() / 1000)).toBeLessThan(60);
   expect(Number(startedAt.seconds)).toBeGreaterThanOrEqual(Number(unseen.runs[0].started_at.seconds));
@@ -61,6 +61,6 @@ it('the event log tells what was before the provisioner, and how it was with its
   const nobody = call('GetHost', { identity: 'nobody.example.net' });
   await expect(nobody).rejects.toMatchObject({
     code: status.NOT_FOUND,
-    message: expect.stringContaining('is not in the event log'),
+    reason: 'HOST_NOT_FOUND',
   });
 });

@@ -1,4 +1,4 @@
-// Peers that are no servers of Slipway: they listen, and do with each connection what a test wants.
+// Raw TCP and TLS servers with scripted behaviour, for testing clients.
 
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -8,13 +8,13 @@ import { onTestFinished } from 'vitest';
 export interface Peer {
   readonly address: string;
   readonly sockets: readonly Socket[];
-  /** Resolves when a connection is there. */
+  /** Resolves at the first connection. */
   readonly connected: Promise<unknown>;
-  /** Resolves when every connection that is there was ended or broken from the other side. */
+  /** Resolves when the client has ended or reset every connection accepted so far. */
   allClosed(): Promise<void>;
 }
 
-/** Listens, and does with each connection what it is told. */
+/** Starts a TCP server that passes each connection to `onConnection`. */
 export async function startPeer(onConnection: (socket: Socket) => void): Promise<Peer> {
   const sockets: Socket[] = [];
   const peer = createServer({ allowHalfOpen: true }, (socket) => {
@@ -39,7 +39,7 @@ export async function startPeer(onConnection: (socket: Socket) => void): Promise
   };
 }
 
-/** A TLS server of any kind, which reads and says nothing. */
+/** Starts a TLS server that records its input and never responds. */
 export async function startTls(options: TlsOptions): Promise<{
   readonly address: string;
   readonly received: readonly Buffer[];

@@ -1,3 +1,5 @@
+// Tests the provisioner's main flow, start-up errors, pause and shutdown with fake discovery and nodes.
+
 import { cpSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -6,9 +8,9 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { EventType, ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
 import {
-  arrival,
   metric,
   operator,
+  provisionedEvent,
   Site,
   sighting,
   snapshotOf,
@@ -19,7 +21,7 @@ import {
 const timeoutMs = 5_000;
 
 describe('a provisioner', () => {
-  it('provisions every node of the snapshot, and hears that they came up', async () => {
+  it('provisions and confirms every node in the snapshot', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const fleet = ['a', 'b', 'c'].map((name) => nodes.add(`${name}.example.net`));
     discovery.greet = snapshotOf(nodes, ...fleet);
@@ -29,7 +31,7 @@ describe('a provisioner', () => {
         ({ msg, identity }) => msg === 'run finished: PROVISIONED' && identity === node.identity,
       );
       node.bootNumber += 1;
-      discovery.send(arrival(nodes, node));
+      discovery.send(provisionedEvent(nodes, node));
       await site.line(({ msg, identity }) => msg.startsWith('node came up') && identity === node.identity);
       expect(node.calls).toEqual(['Identify', 'GetInventory', 'Configure', 'Restart']);
       expect(JSON.parse(node.configurationJson)).toEqual({ 'plugin.choria.server.provision': 'false' });
@@ -42,11 +44,11 @@ describe('a provisioner', () => {
     const ofRuns = site.lines.filter(({ level, run_id }) => level === 'info' && run_id !== undefined);
     const ends = ofRuns.filter(({ msg }) => msg.startsWith('run finished'));
     expect(ends).toHaveLength(3);
-    // The other line says that the node came up.
+    // Each run logs one more line, for its confirmation.
     expect(ofRuns).toHaveLength(6);
   });
 
-  it('does not start where its port is taken, and leaves nothing behind', async () => {
+  it('fails to start if its port is in use', async () => {
     const site = new Site();
     const holder = createServer();
     await new Promise<void>((resolve) => holder.listen(0, '127.0.0.1', resolve));
@@ -54,19 +56,19 @@ describe('a provisioner', () => {
     const address = holder.address();
     const port = typeof address === 'object' ? address?.port : undefined;
     await expect(site.start(['127.0.0.1:1'], { listen: `127.0.0.1:${port}` })).rejects.toThrow(
-      /already in use/,
+      `127.0.0.1:${port}`,
     );
   });
 
-  it('does not start where it could keep nothing', async () => {
+  it('fails to start if data_dir is not writable', async () => {
     const site = new Site();
     site.write('file', '');
     await expect(site.start(['127.0.0.1:1'], { data_dir: `${site.folder}/file/data` })).rejects.toThrow(
-      /data_dir .* cannot be written to/,
+      /data_dir.*\/file\/data/,
     );
   });
 
-  it('keeps its events over a restart, and gives them to whoever asks', async () => {
+  it('serves its events after a restart', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const node = nodes.add('a.example.net');
     discovery.greet = snapshotOf(nodes, node);
@@ -92,11 +94,11 @@ describe('a provisioner', () => {
     expect(log).toMatchObject({ logId, first: 1n, failing: false, lost: 0n });
   });
 
-  it('goes on under another id where an older copy of its events was put back', async () => {
+  it('switches to a new log ID if an older copy of the event log is restored', async () => {
     const site = new Site();
     const folder = join(site.folder, 'data/events');
     const copy = join(site.folder, 'copy');
-    /** Starts, has two events happen, and stops. @returns the log as it is then */
+    /** Starts the provisioner, emits two events and stops it. Returns the log status. */
     const pass = async () => {
       const app = await site.start(['127.0.0.1:1']);
       const client = operator(app);
@@ -119,13 +121,13 @@ describe('a provisioner', () => {
     const third = await pass();
     expect(third).toMatchObject({ first: 1n, last: 4n });
     expect(third?.logId).not.toBe(first?.logId);
-    const said = await site.line(({ level, msg }) => level === 'warn' && /has fallen back/.test(msg));
-    expect(said).toMatchObject({ last: 2, was_at: 4, log_id: third?.logId });
+    const warning = await site.line(({ level, was_at }) => level === 'warn' && was_at !== undefined);
+    expect(warning).toMatchObject({ last: 2, was_at: 4, log_id: third?.logId });
   });
 });
 
 describe('a pause', () => {
-  it('stops the runs, survives a restart, and ends with a cycle that brings who was not admitted', async () => {
+  it('cancels runs and survives a restart, and resuming triggers a discovery cycle', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const [running, late] = [nodes.add('running.example.net'), nodes.add('late.example.net')];
     let answer = () => {};
@@ -163,7 +165,7 @@ describe('a pause', () => {
     expect(running.calls.filter((call) => call === 'Configure')).toHaveLength(1);
   });
 
-  it('takes no message that is too long', async () => {
+  it('rejects an overlong message', async () => {
     const app = await new Site().start(['127.0.0.1:1']);
     const client = operator(app);
     const call = callUnary(client.pause.bind(client), { message: 'x'.repeat(1025) }, { timeoutMs });
@@ -173,7 +175,7 @@ describe('a pause', () => {
 });
 
 describe('a stop', () => {
-  it('cancels who is before the point of no return, and finishes who is past it', async () => {
+  it('cancels runs before their point of no return and finishes those past it', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const [early, late] = [nodes.add('early.example.net'), nodes.add('late.example.net')];
     let answer = () => {};

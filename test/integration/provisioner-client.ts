@@ -1,5 +1,5 @@
-// A client of the provisioner's contracts that was made from the .proto files at run time: the wire is proved against
-// the contract, and not against generated code twice.
+// A ProvisionerService client loaded from the .proto files at run time, so that the wire format is checked
+// independently of the generated code.
 
 import {
   credentials,
@@ -12,8 +12,8 @@ import { onTestFinished } from 'vitest';
 import type { ProvisionerApp } from '../../services/provisioner/app.js';
 import { fromServiceError } from '../../shared/grpc/errors.js';
 
-/** A message as its proto spells it: enums by name, 64-bit numbers as text, what is not set as null. */
-// biome-ignore lint/suspicious/noExplicitAny: what is in a message only the contract says
+/** A message with proto field names. Enums and 64-bit numbers are strings, and unset messages are null. */
+// biome-ignore lint/suspicious/noExplicitAny: the message types are only known at run time
 export type Message = any;
 
 type Call = (request: object, callback: (error: ServiceError | null, response: Message) => void) => void;
@@ -24,7 +24,7 @@ const definition = loadSync(
 );
 
 /**
- * @returns what calls an RPC of ProvisionerService by its name
+ * Returns a function that calls a ProvisionerService RPC by name.
  * @throws RpcError
  */
 export function contractClient(app: ProvisionerApp): (name: string, request?: object) => Promise<Message> {

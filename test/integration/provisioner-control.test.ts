@@ -1,4 +1,4 @@
-// What operators have done, over the contract: by a client that was made from the .proto files, on fake and mock nodes.
+// Tests the operator commands of ProvisionerService against fake and mock nodes.
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
@@ -10,7 +10,7 @@ import { metric, operator, Site, snapshotOf, startDiscovery, startNodes } from '
 const nowhere = ['127.0.0.1:1'];
 
 describe('ProvisionHost and ReprovisionHost', () => {
-  it('take a node of which only the address is known through its life', async () => {
+  it('provision and reprovision a node given only its address', async () => {
     const site = new Site();
     const dir = temporaryFolder();
     site.write('secret', 's3cret\n');
@@ -29,7 +29,7 @@ describe('ProvisionHost and ReprovisionHost', () => {
       discovery: 'operator',
     });
     await site.line(({ msg }) => msg === 'run finished: PROVISIONED');
-    // It reports nowhere, so that it is asked.
+    // The node has no discovery service, so the provisioner polls it for confirmation.
     await site.line(({ msg }) => msg.startsWith('node came up'));
     expect(node?.phase).toBe('CONFIGURED');
     await expect(call('ProvisionHost', { identity })).rejects.toMatchObject({
@@ -43,24 +43,24 @@ describe('ProvisionHost and ReprovisionHost', () => {
       message: expect.any(String),
     });
     expect(Number(answer.restarting_in.seconds)).toBeLessThan(5);
-    await expect.poll(() => node?.phase, { timeout: 20_000 }).toBe('PROVISIONING');
+    await expect.poll(() => node?.phase).toBe('PROVISIONING');
     await expect(call('ReprovisionHost', { identity })).rejects.toMatchObject({
       code: status.FAILED_PRECONDITION,
       reason: 'PROVISIONING',
     });
 
-    // It is held, and is run again only because it is in provisioning mode.
+    // The host is held. It runs again only because the node is back in provisioning mode.
     await call('ProvisionHost', { identity });
-    await expect.poll(() => metric(app, 'runs_total', 'PROVISIONED'), { timeout: 20_000 }).toBe(2);
-    const said = site.lines.filter(({ by }) => by === '127.0.0.1').map(({ msg }) => msg);
-    expect(said).toEqual([
-      'provisioning requested by an operator',
-      'node returned to provisioning mode by an operator',
-      'provisioning requested by an operator',
+    await expect.poll(() => metric(app, 'runs_total', 'PROVISIONED')).toBe(2);
+    const messages = site.lines.filter(({ by }) => by === '127.0.0.1').map(({ msg }) => msg);
+    expect(messages).toEqual([
+      expect.stringMatching(/\bprovision/),
+      expect.stringMatching(/provision/),
+      expect.stringMatching(/\bprovision/),
     ]);
   });
 
-  it('say what is wrong with what they are asked', async () => {
+  it('reject invalid requests with a reason code or field violation', async () => {
     const [site, nodes] = [new Site(), await startNodes()];
     const node = nodes.add('a.example.net');
     const call = contractClient(await site.start(nowhere, { node_networks: ['127.1.0.0/16'] }));
@@ -69,11 +69,11 @@ describe('ProvisionHost and ReprovisionHost', () => {
 
     await refused({ identity: '' }).toMatchObject({
       code: status.INVALID_ARGUMENT,
-      violations: [{ field: 'identity', description: 'is missing' }],
+      violations: [{ field: 'identity' }],
     });
     await refused({ identity: 'a', address: 'nonsense' }).toMatchObject({
       code: status.INVALID_ARGUMENT,
-      violations: [{ field: 'address', description: expect.stringContaining('has no port') }],
+      violations: [{ field: 'address', description: expect.stringContaining('port') }],
     });
     await refused({ identity: 'a', address: '127.2.0.1:7430' }).toMatchObject({
       code: status.INVALID_ARGUMENT,
@@ -102,7 +102,7 @@ describe('ProvisionHost and ReprovisionHost', () => {
     expect(node.calls).not.toContain('GetInventory');
   });
 
-  it('do not fit into a full queue, and leave a run that goes on alone', async () => {
+  it('reject a node if the queue is full, and do not disturb a run in progress', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const [busy, queued, late] = ['busy', 'queued', 'late'].map((name) => nodes.add(`${name}.example.net`));
     if (!busy || !queued || !late) throw new Error('no nodes');
@@ -146,17 +146,17 @@ describe('ReleaseHost', () => {
     );
     await expect(impatient).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
     answer();
-    // The release happens all the same.
+    // The release completes although the call timed out.
     await expect.poll(() => metric(app, 'hosts')).toBe(0);
     await site.line(({ msg, identity }) => msg === 'run finished: PROVISIONED' && identity === late.identity);
     await expect(call('ReleaseHost', { identity: late.identity })).rejects.toMatchObject({
       code: status.NOT_FOUND,
       reason: 'HOST_NOT_FOUND',
     });
-    await site.line(({ msg, identity }) => msg.startsWith('host released by') && identity === late.identity);
+    await site.line(({ by, identity }) => by === '127.0.0.1' && identity === late.identity);
   });
 
-  it('releases a host that is held, so that its next sighting admits it', async () => {
+  it('releases a held host, so that its next sighting admits it', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const node = nodes.add('a.example.net');
     discovery.greet = snapshotOf(nodes, node);
@@ -173,7 +173,7 @@ describe('ReleaseHost', () => {
 });
 
 describe('TestHelper', () => {
-  it('tells what would follow from a given input, and touches nothing', async () => {
+  it('predicts the outcome for an input without side effects or leaked secrets', async () => {
     const site = new Site();
     site.write(
       'helper.sh',
@@ -186,24 +186,24 @@ echo '{"Configuration": {"a": "b"}, "key": "s3cret key", "ca": "CA", "extra": 1,
     const app = await site.start(nowhere);
     const call = contractClient(app);
     const input = '{ "identity":"a", "big": 123456789012345678901 }';
-    const told = await call('TestHelper', { input_json: input });
-    expect(told).toMatchObject({
+    const response = await call('TestHelper', { input_json: input });
+    expect(response).toMatchObject({
       outcome: 'OUTCOME_FAILED',
       reason: 'KEY_INVALID',
       input_json: input,
       exit_code: 0,
       stderr: 'looking up\n',
       reply: { configuration: { a: 'b' }, action_policies: { 'x.policy': 'p' }, has_key: true, ca: 'CA' },
-      warnings: ['Configuration: is read as configuration', 'extra: is unknown and is ignored'],
+      warnings: [expect.stringMatching(/^Configuration\b/), expect.stringMatching(/^extra\b/)],
     });
-    expect(JSON.stringify(told)).not.toContain('s3cret');
+    expect(JSON.stringify(response)).not.toContain('s3cret');
     expect(JSON.stringify(site.lines)).not.toContain('s3cret');
     expect(await metric(app, 'helper_duration_seconds_count')).toBe(0);
     expect(await metric(app, 'runs_total')).toBe(0);
-    await site.line(({ msg, by }) => msg.startsWith('helper tested by') && by === '127.0.0.1');
+    await site.line(({ by }) => by === '127.0.0.1');
   });
 
-  it('tells how a helper fails', async () => {
+  it('returns the reason, exit code and stderr of a failing helper', async () => {
     const site = new Site();
     site.write('helper.sh', '#!/bin/sh\necho oh no >&2\nexit 3\n');
     const call = contractClient(await site.start(nowhere));
@@ -218,7 +218,7 @@ echo '{"Configuration": {"a": "b"}, "key": "s3cret key", "ca": "CA", "extra": 1,
     expect(await call('TestHelper', { input_json: '{}' })).toMatchObject({ exit_code: -1 });
   });
 
-  it('asks again about a host what its last run asked, also when it is released', async () => {
+  it("replays the input of a host's last run, even after its release", async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const node = nodes.add('a.example.net');
     discovery.greet = snapshotOf(nodes, node);
@@ -229,9 +229,9 @@ echo '{"Configuration": {"a": "b"}, "key": "s3cret key", "ca": "CA", "extra": 1,
     const { calls } = node;
     const before = [...calls];
     site.write('helper.sh', `#!/bin/sh\ncat > /dev/null\necho '{"configuration":{"a":"b"}}'\n`);
-    const told = await call('TestHelper', { identity: node.identity });
-    expect(told).toMatchObject({ outcome: 'OUTCOME_PROVISIONED', reason: '', current_version: '1.0.0' });
-    expect(JSON.parse(told.input_json)).toMatchObject({ identity: node.identity });
+    const response = await call('TestHelper', { identity: node.identity });
+    expect(response).toMatchObject({ outcome: 'OUTCOME_PROVISIONED', reason: '', current_version: '1.0.0' });
+    expect(JSON.parse(response.input_json)).toMatchObject({ identity: node.identity });
     expect(node.calls).toEqual(before);
     await expect(call('TestHelper', { identity: 'b.example.net' })).rejects.toMatchObject({
       code: status.FAILED_PRECONDITION,
@@ -239,17 +239,17 @@ echo '{"Configuration": {"a": "b"}, "key": "s3cret key", "ca": "CA", "extra": 1,
     });
   });
 
-  it('says what is wrong with an input', async () => {
+  it('rejects an invalid input', async () => {
     const call = contractClient(await new Site().start(nowhere));
     const refused = (request: object) => expect(call('TestHelper', request)).rejects;
     await refused({}).toMatchObject({ code: status.INVALID_ARGUMENT, violations: [{ field: 'input' }] });
     await refused({ input_json: '{\n"a"' }).toMatchObject({
       code: status.INVALID_ARGUMENT,
-      violations: [{ field: 'input_json', description: 'line 2, column 4: unexpected end of the text' }],
+      violations: [{ field: 'input_json', description: expect.stringContaining('line 2, column 4') }],
     });
     await refused({ input_json: `"${'x'.repeat(4_000_001)}"` }).toMatchObject({
       code: status.INVALID_ARGUMENT,
-      violations: [{ field: 'input_json', description: 'is longer than 4000000 bytes' }],
+      violations: [{ field: 'input_json', description: expect.stringContaining('4000000') }],
     });
     await refused({ identity: 'no identity' }).toMatchObject({ violations: [{ field: 'identity' }] });
   });

@@ -1,4 +1,4 @@
-// Starts a provisioner, with a discovery service and nodes that do as they are told.
+// Starts a real provisioner with a fake discovery service and fake nodes.
 
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ export interface LogLine {
   readonly [field: string]: unknown;
 }
 
-/** A folder for one test, with a helper that always answers the same. */
+/** A temporary folder with a helper that returns a fixed configuration. Collects the provisioner's log lines. */
 export class Site {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'slipway-provisioner-'));
   readonly lines: LogLine[] = [];
@@ -45,7 +45,7 @@ export class Site {
     chmodSync(file, 0o755);
   }
 
-  /** Starts a provisioner, stopped at the end of the test where the test does not. */
+  /** Starts a provisioner that is stopped after the test. */
   async start(
     discoveries: readonly string[],
     settings: Readonly<Record<string, unknown>> = {},
@@ -72,10 +72,10 @@ export class Site {
     return app;
   }
 
-  /** The first log line that fits, now or later. */
-  async line(fits: (line: LogLine) => boolean): Promise<LogLine> {
+  /** Waits for the first matching log line, which may already have been written. */
+  async line(matches: (line: LogLine) => boolean): Promise<LogLine> {
     for (;;) {
-      const found = this.lines.find(fits);
+      const found = this.lines.find(matches);
       if (found !== undefined) return found;
       await new Promise<void>((resolve) => this.#waiting.add(resolve));
     }
@@ -97,14 +97,14 @@ export async function startDiscovery(port = 0, credentials?: ServerCredentials):
   return discovery;
 }
 
-/** @param certificate one for all of them; without it they speak in the clear */
+/** @param certificate shared by all the nodes; without it they use plaintext */
 export async function startNodes(certificate?: TestCertificate): Promise<FakeNodes> {
   const nodes = await FakeNodes.start(certificate);
   onTestFinished(() => nodes.stop());
   return nodes;
 }
 
-/** A snapshot that names these nodes. */
+/** Returns a discovery greeting whose snapshot lists these nodes. */
 export function snapshotOf(nodes: FakeNodes, ...present: readonly FakeNode[]) {
   return () => [...present.map((node) => sighting(nodes, node)), synced()];
 }
@@ -113,8 +113,8 @@ export function sighting(nodes: FakeNodes, node: FakeNode) {
   return eventMessage({ node: wire(nodes, node) });
 }
 
-/** The node reports that it came up with the configuration that it was last given. */
-export function arrival(nodes: FakeNodes, node: FakeNode) {
+/** Returns the PROVISIONED event that confirms the node's last configuration. */
+export function provisionedEvent(nodes: FakeNodes, node: FakeNode) {
   return eventMessage({
     type: NodeEventType.PROVISIONED,
     node: wire(nodes, node),
@@ -132,14 +132,14 @@ function wire(nodes: FakeNodes, node: FakeNode) {
   });
 }
 
-/** An operator's client. */
+/** Creates a generated ProvisionerService client. */
 export function operator(app: ProvisionerApp): ProvisionerServiceClient {
   const client = new ProvisionerServiceClient(app.addresses.api ?? '', credentials.createInsecure());
   onTestFinished(() => client.close());
   return client;
 }
 
-/** @returns whether health says SERVING of the service as a whole */
+/** Returns true if the health check of the whole server is SERVING. */
 export async function isServing(app: ProvisionerApp): Promise<boolean> {
   const client = new Client(app.addresses.api ?? '', credentials.createInsecure());
   const pass = (bytes: Buffer) => bytes;
@@ -154,7 +154,7 @@ export async function isServing(app: ProvisionerApp): Promise<boolean> {
       (error, reply = Buffer.alloc(0)) => callback(error, reply),
     );
   try {
-    // An empty request asks about the server; in the reply, field 1 is the status and 1 is SERVING.
+    // An empty request checks the whole server. In the reply, field 1 is the status and 1 is SERVING.
     const reply = await callUnary(check, Buffer.alloc(0), { timeoutMs: 5_000 });
     return reply.equals(Buffer.from([0x08, 1]));
   } finally {
@@ -162,7 +162,7 @@ export async function isServing(app: ProvisionerApp): Promise<boolean> {
   }
 }
 
-/** The sum of a metric over the series that hold all of these words. */
+/** Sums the series of a metric whose lines contain all the words. */
 export async function metric(
   app: ProvisionerApp,
   name: string,

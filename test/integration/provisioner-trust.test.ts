@@ -1,4 +1,4 @@
-// The provisioner with TLS, and with credentials that change while it works.
+// Tests the provisioner with TLS, and credential rotation while it runs.
 
 import { randomBytes } from 'node:crypto';
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -33,8 +33,8 @@ function pair({ keyPem, certificatePem }: TestCertificate) {
   return { private_key: Buffer.from(keyPem), cert_chain: Buffer.from(certificatePem) };
 }
 
-/** A discovery service and nodes, all with certificates. */
-async function startSurroundings() {
+/** Starts a discovery service and nodes, all with certificates. */
+async function startFakes() {
   const server = ServerCredentials.createSsl(
     Buffer.from(authority.certificatePem),
     [pair(await issue('discovery'))],
@@ -66,17 +66,17 @@ function endOf(site: Site, { identity }: FakeNode) {
   return site.line((line) => line.identity === identity && String(line.msg).startsWith('run finished'));
 }
 
-/** Puts a file in the place of another, as those who rotate credentials do it. */
+/** Replaces a file atomically, as rotation tools do. */
 function replace(file: string, content: string): void {
   writeFileSync(`${file}.new`, content);
   renameSync(`${file}.new`, file);
 }
 
 describe('a provisioner with TLS', () => {
-  it('shows its certificate to discovery, and takes orders by role', async () => {
-    const { site, discovery, nodes, tls } = await startSurroundings();
-    const wish = { name: 'provisioner', dns: ['provisioner'] };
-    tls.put(await issue('provisioner', wish), [authority]);
+  it('presents its certificate to discovery and authorises calls by role', async () => {
+    const { site, discovery, nodes, tls } = await startFakes();
+    const fields = { name: 'provisioner', dns: ['provisioner'] };
+    tls.put(await issue('provisioner', fields), [authority]);
     const app = await site.start([discovery.address], {
       tls: { mode: 'required', ...tls.paths },
       token: 's3cret',
@@ -94,20 +94,19 @@ describe('a provisioner with TLS', () => {
     await expect(pauseAs(undefined)).rejects.toMatchObject({ code: 16 });
     await expect(pauseAs('viewer')).rejects.toMatchObject({
       code: 7,
-      message: expect.stringContaining(
-        'needs the role operator; the certificate of "a viewer" has the role viewer',
-      ),
+      reason: 'ROLE_MISSING',
+      message: expect.stringMatching(/(?=.*operator)(?=.*a viewer)/),
     });
     const pause = { paused: true, by: 'a operator' };
     await expect(pauseAs('operator')).resolves.toMatchObject({ pause });
-    const told = await site.line(({ msg }) => String(msg).startsWith('paused by'));
-    expect(told.by).toBe('a operator');
+    const pauseLine = await site.line(({ msg }) => String(msg).startsWith('paused by'));
+    expect(pauseLine.by).toBe('a operator');
   });
 
-  it('does not speak to a discovery of another authority', async () => {
+  it('rejects a discovery service with a certificate from another CA', async () => {
     const foreign = await makeAuthority();
     const impostor = await issue('discovery', { issuer: foreign });
-    const { site, tls } = await startSurroundings();
+    const { site, tls } = await startFakes();
     const server = ServerCredentials.createSsl(null, [pair(impostor)]);
     const discovery = await startDiscovery(0, server);
     await site.start([discovery.address], { tls: { mode: 'required', ...tls.paths } });
@@ -117,13 +116,13 @@ describe('a provisioner with TLS', () => {
   });
 });
 
-describe('credentials that change while nodes are provisioned', () => {
+describe('credential rotation during provisioning', () => {
   const organisation = new SiteKeys();
   const now = Math.floor(Date.now() / 1000);
 
   async function start() {
-    const surroundings = await startSurroundings();
-    const { site, discovery, tls } = surroundings;
+    const fakes = await startFakes();
+    const { site, discovery, tls } = fakes;
     const file = (name: string) => join(site.folder, name);
     const seed = randomBytes(32).toString('hex');
     replace(file('signing.seed'), seed);
@@ -140,10 +139,10 @@ describe('credentials that change while nodes are provisioned', () => {
       jwt_signing_token: 'signing.jwt',
     });
     await discovery.watched(1);
-    return { ...surroundings, app, file };
+    return { ...fakes, app, file };
   }
 
-  it('lose none of them: signing key and token, provisioning secret, certificates', {
+  it('fails no node when the signing key, signing token, secret and certificate change', {
     timeout: 60_000,
   }, async () => {
     const { site, discovery, nodes, tls, app, file } = await start();
@@ -160,7 +159,7 @@ describe('credentials that change while nodes are provisioned', () => {
     for (const node of fleet.slice(0, 30)) discovery.send(sighting(nodes, node));
     await endOf(site, fleet[5] as FakeNode);
 
-    // One after the other: in between the halves do not fit together.
+    // The key and the token are replaced separately, so they do not match for a while.
     const next = randomBytes(32).toString('hex');
     replace(file('signing.seed'), next);
     await site.line(({ msg }) => msg.startsWith('server tokens cannot be signed'));
@@ -184,12 +183,12 @@ describe('credentials that change while nodes are provisioned', () => {
     expect(discovery.watches).toHaveLength(1);
     const warnings = site.lines.filter(({ msg }) => msg.startsWith('server tokens cannot be signed'));
     expect(warnings).toHaveLength(1);
-    const said = JSON.stringify(site.lines);
+    const logText = JSON.stringify(site.lines);
     for (const secret of [next, tokens.old.slice(-40), tokens.new.slice(-40)])
-      expect(said).not.toContain(secret);
+      expect(logText).not.toContain(secret);
   });
 
-  it('hold nodes up while they are missing, and say so once', async () => {
+  it('makes runs wait while the signing token is missing', async () => {
     const { site, discovery, nodes, file } = await start();
     rmSync(file('signing.jwt'));
     const node = nodes.add('a.example.net');

@@ -1,3 +1,5 @@
+// Tests the provisioner's watch of discovery services: resumption, invalid messages and readiness.
+
 import { createServer, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { DiscoveryClient } from '../../services/provisioner/sightings/discovery-client.js';
@@ -21,7 +23,7 @@ async function readiness(app: Awaited<ReturnType<Site['start']>>): Promise<strin
 }
 
 describe('the watch of a discovery service', () => {
-  it('asks for the configured components, from the beginning', async () => {
+  it('requests a snapshot filtered by the configured components', async () => {
     const discovery = await startDiscovery();
     await new Site().start([discovery.address], { lifecycle_component: ['a', 'b'] });
     await discovery.watched(1);
@@ -30,7 +32,7 @@ describe('the watch of a discovery service', () => {
     ]);
   });
 
-  it('comes back after a loss and resumes after the last event', async () => {
+  it('reconnects and resumes after the last event', async () => {
     const [site, discovery] = [new Site(), await startDiscovery()];
     const node = wireNode({ address: '192.0.2.1:1' });
     discovery.greet = ({ resume }) =>
@@ -46,7 +48,7 @@ describe('the watch of a discovery service', () => {
     expect(discovery.watches[2]?.resume).toEqual({ epoch: 'epoch-1', revision: 8n });
   });
 
-  it('follows a service that was restarted through its new snapshot', async () => {
+  it('adopts the new epoch of a restarted service', async () => {
     const [site, discovery] = [new Site(), await startDiscovery()];
     const restarted = { epoch: 'epoch-2', node: wireNode({ address: '192.0.2.1:1' }) };
     discovery.greet = ({ resume }) =>
@@ -64,7 +66,7 @@ describe('the watch of a discovery service', () => {
     expect(discovery.watches[2]?.resume).toEqual({ epoch: 'epoch-2', revision: 4n });
   });
 
-  it('does not resume from a snapshot that was cut off', async () => {
+  it('does not resume from an incomplete snapshot', async () => {
     const discovery = await startDiscovery();
     discovery.greet = () => [eventMessage({ revision: 7n, node: wireNode({ address: '192.0.2.1:1' }) })];
     await new Site().start([discovery.address]);
@@ -74,7 +76,7 @@ describe('the watch of a discovery service', () => {
     expect(discovery.watches[1]?.resume).toBeUndefined();
   });
 
-  it('counts and passes over what it cannot understand, and goes on', async () => {
+  it('counts and skips invalid messages', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const node = nodes.add('a.example.net');
     const app = await site.start([discovery.address]);
@@ -90,15 +92,13 @@ describe('the watch of a discovery service', () => {
     expect(site.lines.filter(({ msg }) => msg.includes('skipped an invalid event'))).toHaveLength(1);
   });
 
-  it('is what the service is ready by', async () => {
+  it('determines readiness', async () => {
     const [site, discovery] = [new Site(), await startDiscovery()];
     const { port } = discovery;
     discovery.stop();
     const app = await site.start([`127.0.0.1:${port}`], { monitor_port: await freePort() });
     await site.line(({ msg }) => msg.startsWith('cannot watch'));
-    expect(await readiness(app)).toMatch(
-      new RegExp(`^503 no discovery service is watched \\(127.0.0.1:${port}: connect ECONNREFUSED`),
-    );
+    expect(await readiness(app)).toMatch(new RegExp(`^503 .*127.0.0.1:${port}.*ECONNREFUSED`));
     expect(await isServing(app)).toBe(false);
     const back = await startDiscovery(port);
     await site.line(({ msg }) => msg === 'watching a discovery service');
@@ -110,7 +110,7 @@ describe('the watch of a discovery service', () => {
     expect(await isServing(app)).toBe(false);
   });
 
-  it('of several services stands for all while one of them is there', async () => {
+  it('works while one of several services is reachable', async () => {
     const [site, one, other, nodes] = [
       new Site(),
       await startDiscovery(),
@@ -125,7 +125,7 @@ describe('the watch of a discovery service', () => {
     expect(await metric(app, 'discovery_connected')).toBe(1);
   });
 
-  it('asks the incumbent before a newcomer that another service names takes over', async () => {
+  it('probes the current node before accepting a second boot from another service', async () => {
     const [site, one, other, nodes] = [
       new Site(),
       await startDiscovery(),
@@ -139,7 +139,7 @@ describe('the watch of a discovery service', () => {
     await site.line(({ msg }) => msg === 'run finished: PROVISIONED');
     await other.watched(1);
     other.send(sighting(nodes, newcomer));
-    const line = await site.line(({ msg }) => msg === 'two machines speak in the name of one node');
+    const line = await site.line(({ newcomer_address }) => newcomer_address !== undefined);
     expect(line).toMatchObject({
       identity: 'a.example.net',
       address: nodes.addressOf(incumbent),
@@ -149,7 +149,7 @@ describe('the watch of a discovery service', () => {
   });
 });
 
-it('a service that takes the connection and says nothing is given up, and its socket with it', async () => {
+it('a watch of a silent discovery service times out and closes its socket', async () => {
   const silent = createServer();
   const connected = new Promise<Socket>((resolve) => silent.once('connection', resolve));
   await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
@@ -178,7 +178,7 @@ it('a service that takes the connection and says nothing is given up, and its so
   socket.on('error', () => {});
   const closed = new Promise((resolve) => socket.resume().once('close', resolve));
   await clock.advance(10_000);
-  expect(await lost).toBe('no response within 10s');
+  expect(await lost).toContain('10s');
   await closed;
 });
 

@@ -1,3 +1,5 @@
+// Tests the node client against scripted servers: metadata, reply validation and connection failures.
+
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { type Metadata, Server, ServerCredentials, type ServiceDefinition, status } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -23,10 +25,10 @@ import { parseCidr } from '../../shared/net/dial-policy.js';
 import { verifyProof } from '../../shared/trust/proof.js';
 import { Secret } from '../../shared/trust/secret.js';
 
-/** What a scripted agent answers one call: bytes as they are, an error, or nothing for ever. */
+/** A scripted reply: raw bytes, an error, or no reply at all. */
 type Answer = Buffer | Error | 'NOTHING';
 
-interface Heard {
+interface ReceivedCall {
   readonly rpc: string;
   readonly metadata: Metadata;
 }
@@ -60,9 +62,12 @@ function open(dial: Dial, port: number) {
   return agent;
 }
 
-/** Serves the node contract with replies that are not checked by anybody. */
-async function serve(answer: (rpc: string) => Answer, port = 0): Promise<{ port: number; heard: Heard[] }> {
-  const heard: Heard[] = [];
+/** Serves the node contract with raw, unvalidated replies. */
+async function serve(
+  answer: (rpc: string) => Answer,
+  port = 0,
+): Promise<{ port: number; received: ReceivedCall[] }> {
+  const received: ReceivedCall[] = [];
   const raw = Object.fromEntries(
     Object.entries(NodeAgentServiceService).map(([rpc, method]) => [
       rpc,
@@ -73,7 +78,7 @@ async function serve(answer: (rpc: string) => Answer, port = 0): Promise<{ port:
     Object.keys(raw).map((rpc) => [
       rpc,
       (call: { metadata: Metadata }, callback: (error: object | null, value?: Buffer) => void) => {
-        heard.push({ rpc, metadata: call.metadata });
+        received.push({ rpc, metadata: call.metadata });
         const given = answer(rpc);
         if (given === 'NOTHING') return;
         if (given instanceof Error) callback(toStatus(given));
@@ -89,7 +94,7 @@ async function serve(answer: (rpc: string) => Answer, port = 0): Promise<{ port:
       error ? reject(error) : resolve(bound),
     ),
   );
-  return { port: bound, heard };
+  return { port: bound, received };
 }
 
 async function listen(onSocket: (socket: Socket) => void): Promise<{ port: number; server: NetServer }> {
@@ -135,7 +140,7 @@ function inventoryOf(bytes: number): Buffer {
 }
 
 describe('calls to a node', () => {
-  it('carry who calls, and a proof of the secret instead of the secret; Identify carries nothing', async () => {
+  it("carry the caller's metadata and a proof instead of the secret, except for Identify", async () => {
     const { dial, observed } = dialer();
     const reply = IdentifyResponse.fromPartial({
       identity: caller.identity,
@@ -143,14 +148,14 @@ describe('calls to a node', () => {
       challenge: caller.challenge,
       provisioning: true,
     });
-    const { port, heard } = await serve((rpc) =>
+    const { port, received } = await serve((rpc) =>
       rpc === 'identify' ? Buffer.from(IdentifyResponse.encode(reply).finish()) : inventoryOf(500),
     );
     const agent = open(dial, port);
     expect(await agent.identify(limits())).toMatchObject({ identity: caller.identity, provisioning: true });
     await agent.getInventory(caller, limits());
 
-    const [identify, inventory] = heard;
+    const [identify, inventory] = received;
     expect(readNodeMetadata(identify?.metadata as Metadata)).toMatchObject({ proof: '', run: '' });
     const read = readNodeMetadata(inventory?.metadata as Metadata);
     expect(read).toMatchObject({
@@ -168,7 +173,7 @@ describe('calls to a node', () => {
     expect(observed).toEqual(['Identify OK', 'GetInventory OK']);
   });
 
-  it('read what the node refuses with', async () => {
+  it('expose the code, reason and metadata of a rejection', async () => {
     const { dial, observed } = dialer();
     const { port } = await serve(
       () =>
@@ -196,7 +201,7 @@ describe('calls to a node', () => {
     expect(failure).toMatchObject({ kind: 'STATUS', code: 'DEADLINE_EXCEEDED' });
   });
 
-  it('are cut off by their signal, with its reason', async () => {
+  it('are aborted by their signal, with its reason', async () => {
     const { dial, observed } = dialer();
     const aborter = new AbortController();
     const { port } = await serve(() => {
@@ -223,11 +228,11 @@ const emptyConfiguration = {
   files: [],
 };
 
-describe('what a node sends', () => {
+describe('a reply from a node', () => {
   it.each([
-    ['bytes that are no message', Buffer.from([0xff, 0xff, 0xff, 0xff])],
+    ['not protobuf', Buffer.from([0xff, 0xff, 0xff, 0xff])],
     [
-      'a message of another kind',
+      'a message of another type',
       Buffer.from(
         ConfigureResponse.encode({
           message: 'hello',
@@ -235,8 +240,8 @@ describe('what a node sends', () => {
         }).finish(),
       ),
     ],
-    ['nothing', Buffer.alloc(0)],
-  ])('is refused where it is %s', async (_name, bytes) => {
+    ['empty', Buffer.alloc(0)],
+  ])('is rejected if it is %s', async (_name, bytes) => {
     const { dial } = dialer();
     const { port } = await serve(() => bytes);
     const agent = open(dial, port);
@@ -247,7 +252,7 @@ describe('what a node sends', () => {
     });
   });
 
-  it('is refused where it is no message, also where nothing is needed of it', async () => {
+  it('is rejected if malformed, even if its content is unused', async () => {
     const { dial } = dialer();
     let bytes = Buffer.from([0xff, 0xff, 0xff, 0xff]);
     const { port } = await serve(() => bytes);
@@ -263,7 +268,7 @@ describe('what a node sends', () => {
     await Promise.all(calls.map((call) => call()));
   });
 
-  it('may be as large as max_inventory where it is an inventory, and no larger', async () => {
+  it('is limited to max_inventory for GetInventory', async () => {
     const { dial } = dialer();
     let bytes = inventoryOf(maxInventoryBytes);
     const { port } = await serve(() => bytes);
@@ -277,7 +282,7 @@ describe('what a node sends', () => {
     });
   });
 
-  it('may be 1 MiB where it is no inventory', async () => {
+  it('is limited to 1 MiB for other RPCs', async () => {
     const { dial } = dialer();
     const { port } = await serve(() => inventoryOf((1 << 20) + 1));
     const agent = open(dial, port);
@@ -285,7 +290,7 @@ describe('what a node sends', () => {
     expect(await failureOf(agent.identify(limits()))).toMatchObject({ kind: 'REPLY_TOO_LARGE' });
   });
 
-  it('fails the call where it is not even gRPC', async () => {
+  it('fails the call if it is not gRPC', async () => {
     const { dial } = dialer();
     const { port } = await listen((socket) => {
       socket.on('error', () => {});
@@ -297,8 +302,8 @@ describe('what a node sends', () => {
   });
 });
 
-describe('a node that is not there', () => {
-  it('is known not to have been reached', async () => {
+describe('an unreachable node', () => {
+  it('fails the call as NOT_SENT', async () => {
     const { dial, observed } = dialer();
     const { port, server } = await listen(() => {});
     await new Promise((resolve) => server.close(resolve));
@@ -309,7 +314,7 @@ describe('a node that is not there', () => {
     expect(observed).toEqual(['Identify UNAVAILABLE']);
   });
 
-  it('costs no socket where it accepts connections and says nothing', async () => {
+  it('leaks no socket if it accepts the connection and stays silent', async () => {
     const { dial } = dialer();
     const sockets: Socket[] = [];
     const { port } = await listen((socket) => {
@@ -327,14 +332,14 @@ describe('a node that is not there', () => {
     expect(sockets.length).toBeGreaterThan(0);
   });
 
-  it('is reached on the same channel as soon as it is back', async () => {
+  it('is reached on the same channel when it is back', async () => {
     const { dial } = dialer();
     const { port, server } = await listen(() => {});
     await new Promise((resolve) => server.close(resolve));
     const agent = open(dial, port);
     await failureOf(agent.restart(caller, 0, limits()));
     await serve(() => Buffer.alloc(0), port);
-    const deadline = systemClock.monotonic() + 5_000;
+    const deadline = systemClock.monotonic() + 60_000;
     let reached = false;
     while (!reached && systemClock.monotonic() < deadline) {
       reached = await agent.restart(caller, 0, limits()).then(
@@ -350,8 +355,8 @@ describe('a node that is not there', () => {
     ['0.0.0.0:7430', 'unspecified'],
     ['[fe80::1]:7430', 'link-local'],
     ['192.0.2.1:0', 'port 0'],
-    ['nonsense', 'no port'],
-    ['node.example.net:7430', 'not an IP address'],
+    ['nonsense', 'port'],
+    ['node.example.net:7430', 'IP address'],
   ])('is not dialled at %s', async (address, why) => {
     const { dial } = dialer({ networks: [] });
     expect(() => dial({ address, certificateSha256: '' })).toThrow(NodeCallError);

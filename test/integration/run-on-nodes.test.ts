@@ -1,3 +1,5 @@
+// Tests complete runs against mock nodes, including dropped calls.
+
 import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,7 +12,7 @@ import { verifyServerToken } from '../../shared/trust/server-token.js';
 import { makeCertificate } from '../support/certificates.js';
 import type { RecordingSink } from '../support/fakes/recording-sink.js';
 
-import { cleanUp, createBench, losing, site, startNodes, waitFor } from './run-support.js';
+import { cleanUp, createRunHarness, droppingCall, site, startNodes, waitFor } from './run-support.js';
 
 afterEach(cleanUp);
 
@@ -19,9 +21,9 @@ function confirmedOf(sink: RecordingSink): Identity[] {
 }
 
 describe('runs on real nodes', () => {
-  it('configure each node once, restart it, and hear from it what it came up with', async () => {
+  it('configure, restart and confirm each node once', async () => {
     const { app, nodes } = await startNodes(10);
-    const { sink, runAll } = createBench();
+    const { sink, runAll } = createRunHarness();
     const results = await runAll(nodes);
     expect(results.map(({ outcome }) => outcome.kind)).toEqual(nodes.map(() => 'PROVISIONED'));
     await waitFor(() => sink.of('NODE_CONFIRMED').length === nodes.length);
@@ -34,9 +36,9 @@ describe('runs on real nodes', () => {
     ['configure', 'AFTER'],
     ['restart', 'BEFORE'],
     ['restart', 'AFTER'],
-  ] as const)('do so though each %s loses its reply %s it had its effect', async (rpc, when) => {
+  ] as const)('succeed if %s loses its connection %s taking effect', async (rpc, when) => {
     const { nodes } = await startNodes(5);
-    const { sink, runAll } = createBench({ wrap: (dial) => losing(dial, rpc, when) });
+    const { sink, runAll } = createRunHarness({ wrap: (dial) => droppingCall(dial, rpc, when) });
     const results = await runAll(nodes);
     expect(results.map(({ outcome }) => outcome)).toEqual(
       nodes.map(() => ({ kind: 'PROVISIONED', unsettled: false })),
@@ -45,10 +47,10 @@ describe('runs on real nodes', () => {
   });
 
   it.each(['BEFORE', 'AFTER'] as const)(
-    'shut nodes down though the reply is lost %s the effect',
+    'shut nodes down if the connection drops %s the call takes effect',
     async (when) => {
       const { app, nodes } = await startNodes(3);
-      const { helper, runAll } = createBench({ wrap: (dial) => losing(dial, 'shutdown', when) });
+      const { helper, runAll } = createRunHarness({ wrap: (dial) => droppingCall(dial, 'shutdown', when) });
       helper.replies({ shutdown: true, msg: 'retired' });
       const results = await runAll(nodes);
       expect(results.map(({ outcome }) => outcome.kind)).toEqual(nodes.map(() => 'SHUT_DOWN'));
@@ -56,18 +58,18 @@ describe('runs on real nodes', () => {
     },
   );
 
-  it('find the secret of a node in a list, and fail with none that fits', async () => {
+  it('try each configured secret, and fail if none matches', async () => {
     const { nodes } = await startNodes(2);
     const [first, second] = nodes;
-    const wrong = await createBench({ tokens: ['new'] }).runAll(first ? [first] : []);
+    const wrong = await createRunHarness({ tokens: ['new'] }).runAll(first ? [first] : []);
     expect(wrong[0]?.outcome).toMatchObject({ kind: 'FAILED', reason: 'PROOF_INVALID' });
-    const right = await createBench({ tokens: ['new', 's3cret'] }).runAll(second ? [second] : []);
+    const right = await createRunHarness({ tokens: ['new', 's3cret'] }).runAll(second ? [second] : []);
     expect(right[0]?.outcome.kind).toBe('PROVISIONED');
   });
 
-  it('fail where the configuration keeps the node in provisioning mode', async () => {
+  it('fail if the configuration keeps the node in provisioning mode', async () => {
     const { nodes } = await startNodes(2);
-    const { helper, runAll } = createBench();
+    const { helper, runAll } = createRunHarness();
     helper.replies({ configuration: new Map([['plugin.choria.server.provision', 'true']]) });
     const results = await runAll(nodes);
     expect(results.map(({ outcome }) => outcome)).toEqual(
@@ -75,9 +77,9 @@ describe('runs on real nodes', () => {
     );
   });
 
-  it('say which argument a node refused', async () => {
+  it('name the argument that a node rejected', async () => {
     const { nodes } = await startNodes(2);
-    const { helper, runAll } = createBench();
+    const { helper, runAll } = createRunHarness();
     helper.replies({ actionPolicies: new Map([['../puppet.policy', 'policy default allow']]) });
     const [result] = await runAll(nodes);
     expect(result?.outcome).toMatchObject({
@@ -92,9 +94,9 @@ describe('runs on real nodes with TLS', () => {
   const features = { jwt: true, ed25519: true };
   const now = systemClock.now() / 1000;
 
-  it('give each a server token for the key that it made, and hear from it on the certificate of its next boot', async () => {
+  it("issue a server token for each node's key, and confirm the node on its next boot certificate", async () => {
     const { app, nodes } = await startNodes(5, await site.token(now));
-    const { sink, helper, runAll } = createBench({ features });
+    const { sink, helper, runAll } = createRunHarness({ features });
     const results = await runAll(nodes);
     expect(results.map(({ outcome }) => outcome)).toEqual(
       nodes.map(() => ({ kind: 'PROVISIONED', unsettled: false })),
@@ -116,17 +118,17 @@ describe('runs on real nodes with TLS', () => {
     ['configure', 'AFTER'],
     ['restart', 'BEFORE'],
     ['restart', 'AFTER'],
-  ] as const)('do so though each %s loses its reply %s it had its effect', async (rpc, when) => {
+  ] as const)('succeed if %s loses its connection %s taking effect', async (rpc, when) => {
     const { nodes } = await startNodes(3, await site.token(now));
-    const { sink, runAll } = createBench({ features, wrap: (dial) => losing(dial, rpc, when) });
+    const { sink, runAll } = createRunHarness({ features, wrap: (dial) => droppingCall(dial, rpc, when) });
     const results = await runAll(nodes);
     expect(results.map(({ outcome }) => outcome.kind)).toEqual(nodes.map(() => 'PROVISIONED'));
     await waitFor(() => sink.of('NODE_CONFIRMED').length === nodes.length);
   });
 
-  it('bring a key from the helper that only the node can read', async () => {
+  it('deliver an encrypted private key from the helper', async () => {
     const { nodes } = await startNodes(2, await site.token(now));
-    const { helper, runAll } = createBench({ features: { jwt: true } });
+    const { helper, runAll } = createRunHarness({ features: { jwt: true } });
     const issued = await makeCertificate({ name: 'n', key: 'RSA' });
     const key = createPrivateKey(issued.keyPem).export({ type: 'pkcs1', format: 'pem' }).toString();
     const certificate = issued.certificatePem;
@@ -135,9 +137,9 @@ describe('runs on real nodes with TLS', () => {
     expect(results.map(({ outcome }) => outcome.kind)).toEqual(nodes.map(() => 'PROVISIONED'));
   });
 
-  it('are of the boot whose certificate is known: one that has another is not run', async () => {
+  it('are superseded if the node presents another certificate', async () => {
     const { nodes } = await startNodes(1, await site.token(now));
-    const { runAll } = createBench({ features });
+    const { runAll } = createRunHarness({ features });
     const stale = nodes.map((node) => ({ ...node, certificateSha256: 'ab'.repeat(32) }));
     const [result] = await runAll(stale);
     expect(result?.outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'BOOT' });

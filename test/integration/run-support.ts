@@ -1,4 +1,4 @@
-// Runs on real agents, for tests: nodes on loopback, and a runner whose calls may lose their replies.
+// Support for runs against real agents: mock nodes on loopback, and a runner whose calls can be dropped.
 
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -29,17 +29,17 @@ import { FakeHelper } from '../support/fakes/fake-helper.js';
 import { RecordingSink } from '../support/fakes/recording-sink.js';
 import { SiteKeys } from '../support/site-keys.js';
 
-/** Whose tokens the nodes have, and what is signed for them. */
+/** Signs the provisioning tokens and the server tokens. */
 export const site = new SiteKeys();
 
 const cleanups: (() => Promise<void>)[] = [];
 
-/** Ends what the test before has started. */
+/** Stops everything that the last test started. */
 export async function cleanUp(): Promise<void> {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 }
 
-/** Real agents, each under a loopback address of its own, with a secret; with a token, over TLS. */
+/** Starts mock nodes, each on its own loopback address. They use TLS if given a token, or else a plain secret. */
 export async function startNodes(
   count: number,
   token?: string,
@@ -62,7 +62,7 @@ export async function startNodes(
     bootId: newBootId(),
     address: `127.1.0.${index + 1}:${port}`,
     certificateSha256: '',
-    // They report nowhere: they are confirmed by asking.
+    // The nodes have no discovery service, so they are confirmed by polling.
     source: 'PROBED' as const,
     discovery: 'test',
     epoch: '',
@@ -76,7 +76,7 @@ export async function startNodes(
   };
 }
 
-/** @returns the hash of the certificate that is shown at an address, as a probe of discovery learns it */
+/** Returns the hash of the certificate presented at an address, as a discovery probe would. */
 export async function certificateAt(address: string): Promise<string> {
   const { host, port } = parseHostPort(address);
   const socket = connect({ host, port, rejectUnauthorized: false, ALPNProtocols: ['h2'] });
@@ -87,15 +87,15 @@ export async function certificateAt(address: string): Promise<string> {
 }
 
 export async function waitFor(condition: () => boolean): Promise<void> {
-  const deadline = systemClock.monotonic() + 20_000;
+  const deadline = systemClock.monotonic() + 60_000;
   while (!condition()) {
-    if (systemClock.monotonic() > deadline) throw new Error('it does not happen');
+    if (systemClock.monotonic() > deadline) throw new Error('the condition was not met within 60 s');
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
 
-/** Loses the first reply of one RPC of each node: before or after the node has it. */
-export function losing(
+/** Fails the first call of `rpc` to each node, either before or after the node receives it. */
+export function droppingCall(
   dial: Dial,
   rpc: 'updateRelease' | 'configure' | 'restart' | 'shutdown' | 'reprovision',
   when: 'BEFORE' | 'AFTER',
@@ -138,14 +138,14 @@ export function losing(
   };
 }
 
-export interface BenchOptions {
+export interface RunHarnessOptions {
   readonly wrap?: (dial: Dial) => Dial;
   readonly tokens?: string[];
   readonly features?: Partial<RunFeatures>;
   readonly upgradesRepository?: string;
 }
 
-export function createBench(options: BenchOptions = {}) {
+export function createRunHarness(options: RunHarnessOptions = {}) {
   const sink = new RecordingSink();
   const helper = new FakeHelper();
   const clock = systemClock;

@@ -1,8 +1,18 @@
+// Tests upgrade runs against mock nodes.
+
 import { afterEach, describe, expect, it } from 'vitest';
 import type { MockNodeApp } from '../../services/mock-node/app.js';
 import type { SightedNode } from '../../services/provisioner/model/node-event.js';
 import { systemClock } from '../../shared/async/clock.js';
-import { certificateAt, cleanUp, createBench, losing, site, startNodes, waitFor } from './run-support.js';
+import {
+  certificateAt,
+  cleanUp,
+  createRunHarness,
+  droppingCall,
+  site,
+  startNodes,
+  waitFor,
+} from './run-support.js';
 
 afterEach(cleanUp);
 
@@ -13,21 +23,25 @@ function bootsOf(app: MockNodeApp, nodes: readonly SightedNode[]) {
   return nodes.map((_, index) => app.swarm.node(index)?.agent?.identify().bootId);
 }
 
-/** Waits until the nodes are there again, in another boot than before. */
-async function back(app: MockNodeApp, nodes: readonly SightedNode[], before: ReturnType<typeof bootsOf>) {
+/** Waits until every node is in provisioning mode with a new boot ID. */
+async function untilRebooted(
+  app: MockNodeApp,
+  nodes: readonly SightedNode[],
+  before: ReturnType<typeof bootsOf>,
+) {
   const isBack = (boot: (typeof before)[number], index: number) =>
     app.swarm.node(index)?.phase === 'PROVISIONING' && boot !== before[index];
   await waitFor(() => bootsOf(app, nodes).every(isBack));
 }
 
 describe('upgrades of real nodes', () => {
-  it('are done before nodes are configured, and the next run configures them', async () => {
+  it('end the run, and the next run configures the node', async () => {
     const { app, nodes } = await startNodes(3, undefined, '--release 1.0.0 --upgrade-time 50ms');
-    const { helper, sink, runAll } = createBench(upgrades);
+    const { helper, sink, runAll } = createRunHarness(upgrades);
     helper.replies({ upgrade: '2.0.0' });
     const boots = bootsOf(app, nodes);
     expect((await runAll(nodes)).map(({ outcome }) => outcome)).toEqual(nodes.map(() => upgraded));
-    await back(app, nodes, boots);
+    await untilRebooted(app, nodes, boots);
     expect((await runAll(nodes)).map(({ outcome }) => outcome.kind)).toEqual(nodes.map(() => 'PROVISIONED'));
     expect(helper.inputs.slice(-3).map(({ inventory }) => inventory.version)).toEqual(
       nodes.map(() => '2.0.0'),
@@ -36,32 +50,32 @@ describe('upgrades of real nodes', () => {
   });
 
   it.each(['BEFORE', 'AFTER'] as const)(
-    'are settled though the reply is lost %s the effect',
+    'succeed if the connection drops %s the call takes effect',
     async (when) => {
       const { app, nodes } = await startNodes(3, undefined, '--release 1.0.0 --upgrade-time 50ms');
-      const { helper, runAll } = createBench({
+      const { helper, runAll } = createRunHarness({
         ...upgrades,
-        wrap: (dial) => losing(dial, 'updateRelease', when),
+        wrap: (dial) => droppingCall(dial, 'updateRelease', when),
       });
       helper.replies({ upgrade: '2.0.0' });
       const boots = bootsOf(app, nodes);
       expect((await runAll(nodes)).map(({ outcome }) => outcome)).toEqual(nodes.map(() => upgraded));
-      await back(app, nodes, boots);
+      await untilRebooted(app, nodes, boots);
     },
   );
 
-  it('lead back to an older release likewise, over TLS and on the certificate of the next boot', async () => {
+  it('can install an older release over TLS, with a new boot certificate afterwards', async () => {
     const now = systemClock.now() / 1000;
     const flags = '--release 1.0.0 --upgrade-time 50ms';
     const { app, nodes } = await startNodes(2, await site.token(now), flags);
     const features = { jwt: true, ed25519: true, upgrades: true };
-    const { helper, runAll } = createBench({ ...upgrades, features });
+    const { helper, runAll } = createRunHarness({ ...upgrades, features });
     helper.replies({ upgrade: '0.9' });
     const boots = bootsOf(app, nodes);
     expect((await runAll(nodes)).map(({ outcome }) => outcome)).toEqual(
       nodes.map(() => ({ ...upgraded, to: '0.9' })),
     );
-    await back(app, nodes, boots);
+    await untilRebooted(app, nodes, boots);
     const sighted = await Promise.all(
       nodes.map(async (node) => ({ ...node, certificateSha256: await certificateAt(node.address) })),
     );
@@ -70,9 +84,9 @@ describe('upgrades of real nodes', () => {
     );
   });
 
-  it('are refused by a node that cannot, without a call', async () => {
+  it('fail without a call if the node is not upgradable', async () => {
     const { app, nodes } = await startNodes(1, undefined, '--release 1.0.0 --upgradable no');
-    const { helper, runAll } = createBench(upgrades);
+    const { helper, runAll } = createRunHarness(upgrades);
     helper.replies({ upgrade: '2.0.0' });
     const boots = bootsOf(app, nodes);
     const [result] = await runAll(nodes);

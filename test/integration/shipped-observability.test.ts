@@ -1,5 +1,5 @@
-// What deploy/ has for Prometheus and Grafana, as far as it can be looked at without them. That its queries find
-// something in what services serve is test/e2e/metrics.test.ts.
+// Static checks of the Prometheus and Grafana files in deploy/. test/e2e/metrics.test.ts checks their queries against
+// real metrics.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -30,13 +30,13 @@ interface ComposeFile {
 }
 
 describe('alerts', () => {
-  test.each(rules)('$alert leads to the manual', ({ annotations: { manual } }) => {
+  test.each(rules)('$alert links to the manual', ({ annotations: { manual } }) => {
     const [path = '', anchor = ''] = manual.split('#');
     expect(existsSync(join(projectRoot(), path))).toBe(true);
     expect(new Page(path).hasAnchor(anchor)).toBe(true);
   });
 
-  test('the manual has each, once', () => {
+  test('the manual lists each alert once', () => {
     const names = rules.map(({ alert }) => alert);
     expect(new Set(names).size).toBe(names.length);
     const documented = new Page('docs/reference/metrics-and-alerts.md')
@@ -47,34 +47,34 @@ describe('alerts', () => {
 });
 
 describe('the dashboard', () => {
-  test('has panels with numbers of their own that do not lie on one another', () => {
+  test('has panels with unique IDs that do not overlap', () => {
     expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
     const taken = new Map<string, string>();
     for (const { title, gridPos } of panels) {
       expect(gridPos.x + gridPos.w).toBeLessThanOrEqual(24);
       for (let x = gridPos.x; x < gridPos.x + gridPos.w; x++) {
         for (let y = gridPos.y; y < gridPos.y + gridPos.h; y++) {
-          expect(taken.get(`${x},${y}`), `${title} lies on`).toBeUndefined();
+          expect(taken.get(`${x},${y}`), `${title} overlaps another panel`).toBeUndefined();
           taken.set(`${x},${y}`, title);
         }
       }
     }
   });
 
-  test('asks something in every panel that is not the title of a row', () => {
+  test('has a query in every panel except row headers', () => {
     const silent = panels.filter(({ type, targets }) => type !== 'row' && targets.length === 0);
     expect(silent).toEqual([]);
   });
 });
 
-test.each(shippedQueries())('the query of $where can be read', ({ expr }) => {
+test.each(shippedQueries())('the query of $where parses', ({ expr }) => {
   expect(readQuery(expr).selectors).not.toEqual([]);
 });
 
-describe('the profile observability of docker-compose.yml', () => {
+describe('the observability profile of docker-compose.yml', () => {
   const { services } = parse(read('docker-compose.yml'), { merge: true }) as ComposeFile;
 
-  test('is Prometheus and Grafana, of one version each; all else starts without it', () => {
+  test('contains only Prometheus and Grafana, with pinned versions', () => {
     const names = Object.keys(services).filter((name) => services[name]?.profiles !== undefined);
     expect(names).toEqual(['prometheus', 'grafana']);
     for (const name of names) {
@@ -83,14 +83,14 @@ describe('the profile observability of docker-compose.yml', () => {
     }
   });
 
-  test('mounts what is there', () => {
+  test('mounts paths that exist', () => {
     const mounted = ['prometheus', 'grafana'].flatMap((name) => services[name]?.volumes ?? []);
     const paths = mounted.map((volume) => volume.split(':')[0] ?? '').filter((path) => path.startsWith('.'));
     expect(paths).not.toEqual([]);
     for (const path of paths) expect(existsSync(join(projectRoot(), path)), path).toBe(true);
   });
 
-  test('scrapes services that are there, and reads rules that are there', () => {
+  test('refers to services and rule files that exist', () => {
     const { scrape_configs: jobs, rule_files: files } = prometheusConfig();
     const hosts = jobs.flatMap(({ static_configs: configs }) =>
       configs.flatMap(({ targets }) => targets.map((target) => target.split(':')[0] ?? '')),
@@ -101,10 +101,11 @@ describe('the profile observability of docker-compose.yml', () => {
 });
 
 const promtool = spawnSync('promtool', ['--version']).error === undefined;
-if (!promtool) process.stderr.write('There is no promtool: its own checks of the alerts are skipped.\n');
+if (!promtool)
+  process.stderr.write('promtool is not installed: skipping the Prometheus configuration check.\n');
 
 describe.skipIf(!promtool)('promtool', () => {
-  test('takes the configuration and the alerts', () => {
+  test('accepts the configuration and the alert rules', () => {
     const file = join(projectRoot(), 'deploy/prometheus/prometheus.yml');
     const { status, stdout, stderr } = spawnSync('promtool', ['check', 'config', file], { encoding: 'utf8' });
     expect(status, stdout + stderr).toBe(0);

@@ -1,4 +1,4 @@
-// The slipway command as a process: standard input, exit codes, and the folder that it is called from.
+// Tests the CLI as a real process: stdin, exit codes, signals and the working directory.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -34,15 +34,15 @@ function run(args: readonly string[], input = '') {
   return spawnSync(process.execPath, [...command, ...args], { cwd: folder, input, encoding: 'utf8' });
 }
 
-/** Starts one that goes on until it is stopped. */
+/** Starts a long-running command that is killed after the test. */
 function start(args: readonly string[]): ChildProcess {
   const child = spawn(process.execPath, [...command, ...args], { cwd: folder });
   onTestFinished(() => void child.kill('SIGKILL'));
   return child;
 }
 
-/** Resolves when a stream has said that; what comes after is read as well, so that nobody waits for a reader. */
-function said(stream: ChildProcess['stdout'], text: string): Promise<void> {
+/** Resolves when the stream has printed `text`. Keeps reading afterwards, so that the child never blocks. */
+function untilPrinted(stream: ChildProcess['stdout'], text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     let all = '';
     stream?.on('data', (bytes: Buffer) => {
@@ -54,7 +54,7 @@ function said(stream: ChildProcess['stdout'], text: string): Promise<void> {
   });
 }
 
-/** The address of a provisioner whose events never end. */
+/** Starts a fake provisioner with an endless event stream, and returns its address. */
 async function endlessEvents(): Promise<string> {
   const logId = '0192f0c0-0000-4000-8000-000000000001';
   const watchEvents = serverStream<WatchEventsRequest, WatchEventsResponse>(
@@ -70,7 +70,7 @@ async function endlessEvents(): Promise<string> {
   return (await startFakeServices({ events: { watchEvents } })).address;
 }
 
-test('a token comes from standard input, and the exit code says what it is worth', () => {
+test('token verify reads stdin and reports the result in its exit code', () => {
   const own = run(['keys', 'new', 'site.seed']).stdout.trim();
   const other = run(['keys', 'new', 'other.seed']).stdout.trim();
   expect(run(['token', 'provisioning', 'node.jwt', '--signing-key', 'site.seed']).status).toBe(0);
@@ -80,7 +80,7 @@ test('a token comes from standard input, and the exit code says what it is worth
   expect(run(['token', 'verify', '-'], token)).toMatchObject({ status: 2, stdout: '' });
 });
 
-test('paths are meant from the folder that it is called from, also as a script of npm', () => {
+test("paths are relative to the caller's directory, also through npm run", () => {
   expect(run(['keys', 'new', 'here.seed']).status).toBe(0);
   const { status, stderr } = spawnSync(
     'npm',
@@ -91,25 +91,25 @@ test('paths are meant from the folder that it is called from, also as a script o
   for (const name of ['here.seed', 'there.seed']) expect(existsSync(join(folder, name))).toBe(true);
 });
 
-test('what follows events ends well on a signal', async () => {
+test('events --follow prints its position and exits with 0 on SIGINT', async () => {
   const child = start(['events', '--follow', '--insecure', '--provisioner', await endlessEvents()]);
   const exited = once(child, 'exit');
-  const place = said(child.stderr, 'to go on from here: --after 0192f0c0-0000-4000-8000-000000000001:');
-  await said(child.stdout, 'n1');
+  const position = untilPrinted(child.stderr, '--after 0192f0c0-0000-4000-8000-000000000001:');
+  await untilPrinted(child.stdout, 'n1');
   child.kill('SIGINT');
-  await place;
+  await position;
   expect(await exited).toEqual([0, null]);
 });
 
-test('what follows events ends when nobody reads along any more', async () => {
+test('events --follow exits with 0 when stdout is closed', async () => {
   const child = start(['events', '--follow', '--insecure', '--provisioner', await endlessEvents()]);
   const exited = once(child, 'exit');
-  await said(child.stdout, 'n1');
+  await untilPrinted(child.stdout, 'n1');
   child.stdout?.destroy();
   expect(await exited).toEqual([0, null]);
 });
 
-test('services run in its process, with their flags and exit codes', () => {
+test('service subcommands keep their own flags and exit codes', () => {
   expect(run(['mock-node', '--help'])).toMatchObject({
     status: 0,
     stdout: expect.stringContaining('slipway mock-node'),
@@ -118,10 +118,10 @@ test('services run in its process, with their flags and exit codes', () => {
   expect(run(['provisioner', '--version']).stdout).toMatch(/^slipway provisioner \d/);
 });
 
-test('a service stops as it does alone', async () => {
+test('a service subcommand exits with 0 on SIGTERM', async () => {
   const child = start(['mock-node', '--listen', '127.0.0.1:0', '--tls-mode', 'insecure', '--identity', 'n1']);
   const exited = once(child, 'exit');
-  await said(child.stdout, '"started"');
+  await untilPrinted(child.stdout, '"started"');
   child.kill('SIGTERM');
   expect(await exited).toEqual([0, null]);
 });

@@ -1,4 +1,4 @@
-// slipway events: reads a log, and follows what happens across losses, without leaving out or repeating anything.
+// Tests `slipway events`: listing and following the log across reconnects, without skipped or repeated events.
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
@@ -48,10 +48,10 @@ function gap(first: number, last: number, reason: GapReason, of = logId): WatchE
   return WatchEventsResponse.create({ message: { $case: 'gap', value } });
 }
 
-/** What a watch gives; an error ends it, and one that gives nothing more stays open. */
+/** The messages of one watch. An error ends the stream; otherwise it stays open. */
 type Script = (WatchEventsResponse | RpcError)[];
 
-/** Answers each watch by the next script. */
+/** Serves each watch from the next script. */
 function scripted(...scripts: Script[]) {
   const requests: WatchEventsRequest[] = [];
   const watchEvents = serverStream<WatchEventsRequest, WatchEventsResponse>(
@@ -80,20 +80,20 @@ async function events(
   });
 }
 
-/** Follows until that was printed. */
+/** Returns options that stop the command once it has printed `text`. */
 function until(text: string) {
   const stop = new AbortController();
   const look = (printed: string) => void (printed.includes(text) && stop.abort());
   return { stop: stop.signal, onOut: look, onErr: look };
 }
 
-const away = new RpcError(status.UNAVAILABLE, 'the provisioner stops');
+const unavailable = new RpcError(status.UNAVAILABLE, 'the provisioner stops');
 
 describe('slipway events --follow', () => {
-  test('goes on where it was after a loss, and says at its end where that is', async () => {
+  test('resumes after a lost connection and prints its position on exit', async () => {
     const { watchEvents, requests } = scripted(
-      [bookmark(4), batch(5, 6), away],
-      [away],
+      [bookmark(4), batch(5, 6), unavailable],
+      [unavailable],
       [bookmark(6), batch(7)],
     );
     const { code, out, err } = await events({ watchEvents }, ['--follow'], until('by eve7'));
@@ -110,8 +110,11 @@ describe('slipway events --follow', () => {
     expect(err).toContain(`to go on from here: --after ${logId}:7\n`);
   });
 
-  test('a bookmark moves the place on where a filter leaves events out', async () => {
-    const { watchEvents, requests } = scripted([bookmark(4), bookmark(90), away], [bookmark(90), batch(91)]);
+  test('advances its position on a bookmark if a filter hides events', async () => {
+    const { watchEvents, requests } = scripted(
+      [bookmark(4), bookmark(90), unavailable],
+      [bookmark(90), batch(91)],
+    );
     await events(
       { watchEvents },
       ['-f', '--type', 'paused', '--host', 'n1', '--outcome', 'failed'],
@@ -125,10 +128,10 @@ describe('slipway events --follow', () => {
     });
   });
 
-  test('gaps are told, and gone on after', async () => {
+  test('prints gaps and resumes after them', async () => {
     const old = 'old-log';
     const { watchEvents, requests } = scripted(
-      [gap(9, 0, GapReason.LOG_REPLACED, old), bookmark(0), gap(1, 3, GapReason.RETENTION), away],
+      [gap(9, 0, GapReason.LOG_REPLACED, old), bookmark(0), gap(1, 3, GapReason.RETENTION), unavailable],
       [bookmark(3), batch(4)],
     );
     const { out } = await events({ watchEvents }, ['-f', '--after', `${logId}:9`], until('eve4'));
@@ -141,7 +144,7 @@ describe('slipway events --follow', () => {
     expect(requests[1]?.start).toEqual({ $case: 'after', value: { logId, sequence: 3n } });
   });
 
-  test('--json is a line for each event, and for each gap', async () => {
+  test('--json prints one line per event or gap', async () => {
     const { watchEvents } = scripted([bookmark(4), batch(5), gap(6, 7, GapReason.WRITE_FAILED), batch(8)]);
     const { out } = await events({ watchEvents }, ['-f', '--json'], until('"8"'));
     const lines = out.trimEnd().split('\n');
@@ -158,12 +161,12 @@ describe('slipway events --follow', () => {
     ]);
   });
 
-  test('a provisioner that is not there at first is an error', async () => {
+  test('fails if the first connection is refused', async () => {
     const words = ['events', '-f', '--insecure', '--provisioner', '127.0.0.1:1'];
     expect(await slipway(words)).toMatchObject({ code: 4, out: '' });
   });
 
-  test('so is one that says nothing', async () => {
+  test('fails if the first watch times out', async () => {
     const { watchEvents } = scripted([]);
     expect(await events({ watchEvents }, ['-f', '--timeout', '200ms'])).toMatchObject({ code: 4 });
   });
@@ -171,13 +174,13 @@ describe('slipway events --follow', () => {
   test.each([
     [status.PERMISSION_DENIED, 5],
     [status.OUT_OF_RANGE, 1],
-  ])('a refusal (%i) ends it, also when it comes back', async (code, exitCode) => {
-    const { watchEvents } = scripted([bookmark(4), away], [new RpcError(code, 'no')]);
+  ])('exits on the non-retryable status %i after a reconnect', async (code, exitCode) => {
+    const { watchEvents } = scripted([bookmark(4), unavailable], [new RpcError(code, 'no')]);
     expect(await events({ watchEvents }, ['-f'])).toMatchObject({ code: exitCode });
   });
 
-  test('stops while it waits to come back', async () => {
-    const { watchEvents } = scripted([bookmark(4), away]);
+  test('can be stopped while it waits to reconnect', async () => {
+    const { watchEvents } = scripted([bookmark(4), unavailable]);
     const { code, err } = await events({ watchEvents }, ['-f'], until('trying again'));
     expect(code).toBe(0);
     expect(err).toContain(`--after ${logId}:4`);
@@ -185,7 +188,7 @@ describe('slipway events --follow', () => {
 });
 
 describe('slipway events', () => {
-  test('prints the newest, oldest first, with what is missing between them', async () => {
+  test('prints the newest events in chronological order, with gaps', async () => {
     const pages: Record<string, Partial<ListEventsResponse>> = {
       '': { events: [event(9), event(8)], nextPageToken: '2' },
       '2': {
@@ -206,7 +209,7 @@ describe('slipway events', () => {
     ]);
   });
 
-  test('--json is one document', async () => {
+  test('--json prints one document', async () => {
     const listEvents = answering(() =>
       ListEventsResponse.create({ logId, events: [event(2), event(1)] }),
     ).handler;
@@ -218,9 +221,12 @@ describe('slipway events', () => {
     });
   });
 
-  test('--after ends with what was the newest that matches', async () => {
+  test('--after stops at the newest event that matched at the start', async () => {
     const newest = ListEventsResponse.create({ logId, events: [event(7)] });
-    const { watchEvents, requests } = scripted([bookmark(4), batch(5), away], [bookmark(5), batch(7, 8)]);
+    const { watchEvents, requests } = scripted(
+      [bookmark(4), batch(5), unavailable],
+      [bookmark(5), batch(7, 8)],
+    );
     const words = ['--after', `${logId}:4`, '--prefix', 'n'];
     const { code, out } = await events({ listEvents: answering(() => newest).handler, watchEvents }, words);
     expect(code).toBe(0);
@@ -228,7 +234,7 @@ describe('slipway events', () => {
     expect(requests[0]).toMatchObject({ start: { $case: 'after' }, filter: { identityPrefix: 'n' } });
   });
 
-  test('what matches is found also where it is far back', async () => {
+  test('finds matching events beyond an empty first page', async () => {
     const pages: Record<string, Partial<ListEventsResponse>> = {
       '': { nextPageToken: '2' },
       '2': { events: [event(3)], nextPageToken: '3' },
@@ -242,19 +248,19 @@ describe('slipway events', () => {
     expect(out.match(/eve\d/g)).toEqual(['eve3']);
   });
 
-  test.each([[[]], [['--json']]])('what is read is printed as it comes %j', async (words) => {
+  test.each([[[]], [['--json']]])('prints events as they arrive with %j', async (words) => {
     const newest = ListEventsResponse.create({ logId, events: [event(900)] });
     const { watchEvents } = scripted([bookmark(0), batch(1, 2), gap(3, 4, GapReason.WRITE_FAILED), batch(5)]);
     const listEvents = answering(() => newest).handler;
     const read = await events({ listEvents, watchEvents }, ['--earliest', ...words], until('eve5'));
     expect(read.code).toBe(0);
     expect(read.out.match(/eve\d/g)).toEqual(['eve1', 'eve2', 'eve5']);
-    const told = [{ logId, first: '3', last: '4', reason: 'GAP_REASON_WRITE_FAILED' }];
+    const expectedGaps = [{ logId, first: '3', last: '4', reason: 'GAP_REASON_WRITE_FAILED' }];
     if (words.length === 0) expect(read.out).toMatch(/eve2\n-- events 3 to 4 are missing.*\n.*eve5\n$/);
-    else expect(JSON.parse(read.out)).toMatchObject({ logId, gaps: told, nextPageToken: '' });
+    else expect(JSON.parse(read.out)).toMatchObject({ logId, gaps: expectedGaps, nextPageToken: '' });
   });
 
-  test('no more is taken from the provisioner than whoever reads along takes', async () => {
+  test('stops reading from the provisioner while stdout is blocked', async () => {
     const stop = new AbortController();
     const { watchEvents } = scripted([bookmark(0), batch(1), batch(2), batch(3)]);
     const listEvents = answering(() => ListEventsResponse.create({ logId, events: [event(900)] })).handler;
@@ -262,7 +268,7 @@ describe('slipway events', () => {
     const room = () => {
       asked += 1;
       if (asked < 2) return undefined;
-      // Whoever never has room gets nothing more, however long the command goes on.
+      // stdout never drains, so nothing more may be printed before the stop.
       setTimeout(() => stop.abort(), 200);
       return new Promise<void>(() => {});
     };
@@ -273,7 +279,7 @@ describe('slipway events', () => {
     expect({ asked, out: out.match(/eve\d/g) }).toEqual({ asked: 2, out: ['eve1'] });
   });
 
-  test('a great number of the newest is not held: where they begin is looked for', async () => {
+  test('a large --last finds its start position and streams from there', async () => {
     const listEvents = answering(({ pageToken, pageSize }: ListEventsRequest) => {
       const from = pageToken === '' ? 20_000 : Number(pageToken);
       const found = Array.from({ length: pageSize }, (_, index) => event(from - index));
@@ -287,7 +293,7 @@ describe('slipway events', () => {
     expect(listEvents.requests.map(({ pageSize }) => pageSize)).toEqual([...Array(10).fill(1_000), 1, 1]);
   });
 
-  test('--earliest of an empty log', async () => {
+  test('--earliest succeeds on an empty log', async () => {
     const listEvents = answering(() => ListEventsResponse.create({ logId })).handler;
     const { watchEvents } = scripted([bookmark(0)]);
     expect(await events({ listEvents, watchEvents }, ['--earliest'])).toEqual({
@@ -302,9 +308,9 @@ describe('slipway events', () => {
     [['--earliest', '--after', `${logId}:1`], 'cannot be used with'],
     [['--type', 'run-finishd'], 'did you mean RUN_FINISHED?'],
     [['--last', '0'], 'Expected a whole number'],
-  ])('%j is told', async (words, said) => {
+  ])('rejects %j', async (words, message) => {
     const { code, err } = await events({}, words);
     expect(code).toBe(2);
-    expect(err).toContain(said);
+    expect(err).toContain(message);
   });
 });

@@ -1,4 +1,4 @@
-// The slipway command and a provisioner that works: what it does is seen, and what it is told happens.
+// Tests the CLI against a real provisioner and a real event service.
 
 import { describe, expect, test } from 'vitest';
 import { plain } from '../support/fakes/fake-event-log.js';
@@ -6,13 +6,13 @@ import { type SlipwayResult, slipway } from '../support/fakes/fake-terminal.js';
 import { serveEvents } from './events-support.js';
 import { Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
 
-interface Stage {
+interface Fixture {
   readonly site: Site;
   run(...words: string[]): Promise<SlipwayResult>;
 }
 
-/** A provisioner with one node that is provisioned, and one that says that it is already. */
-async function stage(): Promise<Stage> {
+/** Starts a provisioner with one provisioned node and one that fails with NOT_PROVISIONING. */
+async function setUp(): Promise<Fixture> {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
   const [good, bad] = [nodes.add('good.example.net'), nodes.add('bad.example.net')];
   bad.answers.set('Identify', { provisioning: false });
@@ -26,8 +26,8 @@ async function stage(): Promise<Stage> {
 }
 
 describe('slipway and a provisioner', () => {
-  test('what it did, and why a host is where it is', async () => {
-    const { run } = await stage();
+  test('status, hosts, why and host show the results of runs', async () => {
+    const { run } = await setUp();
     const status = await run('status');
     expect(status).toMatchObject({ code: 0, err: '' });
     expect(status.out).toMatch(/^ready +yes$/m);
@@ -48,8 +48,8 @@ describe('slipway and a provisioner', () => {
     });
   });
 
-  test('what nobody has heard of is exit code 3', async () => {
-    const { run } = await stage();
+  test('why exits with 3 for an unknown host', async () => {
+    const { run } = await setUp();
     expect(await run('why', 'nobody.example.net')).toMatchObject({
       code: 3,
       out: '',
@@ -57,8 +57,8 @@ describe('slipway and a provisioner', () => {
     });
   });
 
-  test('a pause, its reason, and its end', async () => {
-    const { run } = await stage();
+  test('pause shows in status and blocks provision until resume', async () => {
+    const { run } = await setUp();
     expect((await run('pause', 'switch maintenance')).out).toMatch(/^paused: yes, .*: switch maintenance\n$/);
     expect((await run('status')).out).toMatch(/^paused +yes, .*switch maintenance$/m);
     expect(await run('provision', 'good.example.net')).toMatchObject({ code: 1, out: '' });
@@ -66,8 +66,8 @@ describe('slipway and a provisioner', () => {
     expect((await run('status')).out).toMatch(/^paused +no$/m);
   });
 
-  test('a host is released, and provisioned again', async () => {
-    const { run, site } = await stage();
+  test('provision runs a held host again, and release removes it', async () => {
+    const { run, site } = await setUp();
     expect(await run('provision', 'good.example.net')).toMatchObject({ code: 0 });
     const again = () =>
       site.lines.filter(
@@ -83,21 +83,21 @@ describe('slipway and a provisioner', () => {
 });
 
 describe('slipway events and the event service', () => {
-  test('read and follow the same log, with what is missing told where it is missing', async () => {
+  test('list and follow the same log, with gaps in the right positions', async () => {
     const { log, server } = await serveEvents();
     const words = ['events', '--insecure', '--provisioner', server.address];
     log.append(plain(5));
     log.lose(2);
     log.append([{ type: 'PAUSED' }, { type: 'RUN_FINISHED', identity: 'n1.example.net' }]);
     log.removeUpTo(2);
-    const told = (out: string) => out.match(/events? \d+ to \d+ are missing|event \d is missing/g);
+    const gapsIn = (out: string) => out.match(/events? \d+ to \d+ are missing|event \d is missing/g);
     const { logId } = log;
     const all = await slipway([...words, '--earliest']);
     expect(all).toMatchObject({ code: 0, err: '' });
     expect(all.out.trimEnd().split('\n')).toHaveLength(6);
-    expect(told(all.out)).toEqual(['events 6 to 7 are missing']);
+    expect(gapsIn(all.out)).toEqual(['events 6 to 7 are missing']);
     const after = await slipway([...words, '--after', `${logId}:0`]);
-    expect(told(after.out)).toEqual(['events 1 to 2 are missing', 'events 6 to 7 are missing']);
+    expect(gapsIn(after.out)).toEqual(['events 1 to 2 are missing', 'events 6 to 7 are missing']);
     const filtered = await slipway([...words, '--after', `${logId}:7`, '--type', 'run-finished', '--json']);
     expect(JSON.parse(filtered.out)).toMatchObject({ logId, events: [{ sequence: '9' }], gaps: [] });
     const newest = await slipway([...words, '--last', '2']);

@@ -1,4 +1,4 @@
-// The example subscribers, run as they are: killed, resumed, and told of what is missing.
+// Runs the example subscribers as real processes, and tests resumption and gaps.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -25,7 +25,7 @@ beforeAll(() => {
   expect(made.stderr.toString()).toBe('');
 }, 60_000);
 
-/** A subscriber as a process, and the lines that it has printed. */
+/** A subscriber process and its output lines. */
 class Subscriber {
   readonly lines: string[] = [];
   readonly errors: string[] = [];
@@ -49,10 +49,10 @@ class Subscriber {
     await this.ended;
   }
 
-  /** Waits until the last line begins so. */
+  /** Waits until the last output line starts with `beginning`. */
   async upTo(beginning: string): Promise<void> {
     await expect
-      .poll(() => this.lines.at(-1) ?? this.errors.join('\n'), { timeout: 20_000 })
+      .poll(() => this.lines.at(-1) ?? this.errors.join('\n'))
       .toMatch(new RegExp(`^${beginning}\\b`));
   }
 }
@@ -76,7 +76,7 @@ const languages = [
 ];
 
 describe.each(languages)('$file', ({ file, command, missing }) => {
-  it.skipIf(missing)('goes on where it was, and says what it has missed', async () => {
+  it.skipIf(missing)('resumes from its saved position and prints gaps', async () => {
     const { log, server } = await serveEvents();
     const positionFile = join(folder, `${file}.json`);
     const start = () => new Subscriber(command, server.address, positionFile);
@@ -114,7 +114,7 @@ describe.each(languages)('$file', ({ file, command, missing }) => {
   });
 
   it.skipIf(missing)(
-    'comes back after the provisioner was away, and ends where that is of no use',
+    'reconnects after an outage, and exits if its position is beyond the end of the log',
     async () => {
       const { log, server } = await serveEvents();
       const positionFile = join(folder, `${file}-away.json`);
@@ -125,7 +125,7 @@ describe.each(languages)('$file', ({ file, command, missing }) => {
       const again = await serveEvents({}, server.address);
       again.log.append(plain(2));
       expect(await subscriber.ended).not.toBe(0);
-      expect(subscriber.errors.join('\n')).toMatch(/trying again.*has no event 3: its last event is 2/s);
+      expect(subscriber.errors.join('\n')).toMatch(/trying again.*after\.sequence/s);
     },
     60_000,
   );

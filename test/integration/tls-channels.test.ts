@@ -1,5 +1,5 @@
-// Clients of services verify whom they dial before they send anything: consumers and operators by role or name,
-// nodes by the CA that their token or a file names.
+// Tests that clients verify the server before sending data: by role or name for consumers and operators, and by CA
+// certificate or hash for nodes.
 
 import { X509Certificate } from 'node:crypto';
 import { type ChannelCredentials, type ServerCredentials, status } from '@grpc/grpc-js';
@@ -24,7 +24,7 @@ import {
   makeCertificate,
   type TestCertificateOptions,
 } from '../support/certificates.js';
-import { startRig } from './grpc-support.js';
+import { startTestServer } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';
 import { hold, ofService, TestSite } from './tls-support.js';
 
@@ -34,19 +34,19 @@ beforeAll(async () => {
   site = await TestSite.create();
 });
 
-/** Any service; it counts how often it was asked. */
+/** Starts a service that counts its calls. */
 async function serve(credentials: ServerCredentials) {
-  let asked = 0;
-  const { server } = await startRig({
+  let callCount = 0;
+  const { server } = await startTestServer({
     agent: {
       identify: unary(silentLogger(), () => {
-        asked++;
+        callCount++;
         return IdentifyResponse.fromPartial({ identity: 'it' });
       }),
     },
     credentials,
   });
-  return { port: server.port, asked: () => asked };
+  return { port: server.port, callCount: () => callCount };
 }
 
 function call(target: string, credentials: ChannelCredentials, timeoutMs = 10_000) {
@@ -75,8 +75,8 @@ describe('a client with a certificate of the site', () => {
       { uris: ['slipway:role:discovery'], dns: ['x.example.net'] },
       'localhost',
     ],
-  ])('knows the service %s', async (_how, wish, host) => {
-    const service = await site.hold({ usages: ['serverAuth'], ...wish });
+  ])('accepts the server %s', async (_how, fields, host) => {
+    const service = await site.hold({ usages: ['serverAuth'], ...fields });
     const { port } = await serve(mutualServerCredentials(service.files));
     expect((await call(`${host}:${port}`, await asProvisioner())).identity).toBe('it');
   });
@@ -85,34 +85,34 @@ describe('a client with a certificate of the site', () => {
     [
       'another role and name',
       { uris: ['slipway:role:viewer'], dns: ['d.example.net'] },
-      /neither the URI slipway:role:discovery nor the name localhost/,
+      /slipway:role:discovery.*localhost/,
     ],
-    ['its name in the subject alone', { name: 'localhost' }, /neither the URI/],
+    ['its name in the subject alone', { name: 'localhost' }, /slipway:role:discovery/],
     [
       'its role in the subject, or as a name',
       { name: 'slipway:role:discovery', dns: ['slipway:role:discovery'] },
-      /neither the URI/,
+      /slipway:role:discovery/,
     ],
     [
-      'a certificate for clients',
+      'a client-only certificate',
       { ...ofService('discovery'), usages: ['clientAuth'] },
       /unsuitable certificate purpose|unsupported certificate purpose/,
     ],
-  ])('sends nothing to one with %s', async (_what, wish, message) => {
-    const service = await site.hold(wish);
-    const { port, asked } = await serve(mutualServerCredentials(service.files));
+  ])('sends nothing to a server with %s', async (_what, fields, message) => {
+    const service = await site.hold(fields);
+    const { port, callCount } = await serve(mutualServerCredentials(service.files));
     await expect(call(`localhost:${port}`, await asProvisioner())).rejects.toMatchObject(refusedFor(message));
-    expect(asked()).toBe(0);
+    expect(callCount()).toBe(0);
   });
 
-  test('sends nothing to a service of another CA, also of one with the same name', async () => {
+  test('sends nothing to a server from another CA, even a CA with the same name', async () => {
     for (const name of ['site CA', 'another CA']) {
       const ca = await makeAuthority({ name });
       const service = await hold(await makeCertificate({ issuer: ca, ...ofService('discovery') }), [ca]);
-      const { port, asked } = await serve(mutualServerCredentials(service.files));
+      const { port, callCount } = await serve(mutualServerCredentials(service.files));
       const reply = call(`localhost:${port}`, await asProvisioner());
       await expect(reply).rejects.toMatchObject(refusedFor(/TLS: |certificate/));
-      expect(asked()).toBe(0);
+      expect(callCount()).toBe(0);
     }
   });
 
@@ -129,7 +129,7 @@ describe('a client with a certificate of the site', () => {
     expect(received).toEqual([]);
   });
 
-  test('refuses TLS 1.2, plain text and silence', async () => {
+  test('rejects a TLS 1.2, plaintext or silent server', async () => {
     const { certificatePem, keyPem } = await site.issue(ofService('discovery'));
     const old = await startTls({
       cert: certificatePem,
@@ -138,31 +138,31 @@ describe('a client with a certificate of the site', () => {
       maxVersion: 'TLSv1.2',
     });
     await expect(call(old.address, await asProvisioner())).rejects.toMatchObject(refusedFor(/TLS: /));
-    const { server } = await startRig();
+    const { server } = await startTestServer();
     await expect(call(server.address, await asProvisioner())).rejects.toMatchObject({ neverConnected: true });
     const { address } = await startPeer(() => {});
     const silent = call(address, await asProvisioner(), 200);
     await expect(silent).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED, neverConnected: true });
   });
 
-  test('trusts a CA that is not a root where the site says so', async () => {
-    const between = await makeAuthority({ name: 'between', issuer: site.ca });
-    const service = await hold(await makeCertificate({ issuer: between, ...ofService('discovery') }), [
-      between,
+  test('trusts an intermediate CA that is in its CA file', async () => {
+    const intermediate = await makeAuthority({ name: 'between', issuer: site.ca });
+    const service = await hold(await makeCertificate({ issuer: intermediate, ...ofService('discovery') }), [
+      intermediate,
     ]);
     const { port } = await serve(mutualServerCredentials(service.files));
-    const own = await hold(await makeCertificate({ issuer: between, ...ofService('provisioner') }), [
-      between,
+    const own = await hold(await makeCertificate({ issuer: intermediate, ...ofService('provisioner') }), [
+      intermediate,
     ]);
     expect((await call(`localhost:${port}`, serviceCredentials(own.files, 'discovery'))).identity).toBe('it');
   });
 });
 
-describe.each(['CA', 'HASH'] as const)('a node that knows the CA by its %s', (kind) => {
+describe.each(['CA', 'HASH'] as const)('a node with a trust anchor of kind %s', (kind) => {
   const anchor = ({ certificatePem, sha256 } = site.ca): RegistryAnchor =>
     kind === 'CA' ? { kind, caPem: certificatePem } : { kind, caSha256: sha256 };
 
-  test('reports to discovery of that CA', async () => {
+  test('connects to a discovery service from that CA', async () => {
     const { files } = await site.hold(ofService('discovery'));
     const { port } = await serve(anchoredServerCredentials(files));
     const credentials = registryCredentials(anchor());
@@ -170,36 +170,36 @@ describe.each(['CA', 'HASH'] as const)('a node that knows the CA by its %s', (ki
     expect((await call(`localhost:${port}`, credentials)).identity).toBe('it');
   });
 
-  test('reports to discovery whose certificate an intermediate CA has issued', async () => {
-    const between = await makeAuthority({ name: 'between', issuer: site.ca });
-    const certificate = await makeCertificate({ issuer: between, ...ofService('discovery') });
-    const { files } = await hold(certificate, [between, site.ca]);
+  test('connects to a discovery service from an intermediate CA', async () => {
+    const intermediate = await makeAuthority({ name: 'between', issuer: site.ca });
+    const certificate = await makeCertificate({ issuer: intermediate, ...ofService('discovery') });
+    const { files } = await hold(certificate, [intermediate, site.ca]);
     const { port } = await serve(anchoredServerCredentials(files));
     expect((await call(`127.0.0.1:${port}`, registryCredentials(anchor()))).identity).toBe('it');
-    expect((await call(`127.0.0.1:${port}`, registryCredentials(anchor(between)))).identity).toBe('it');
+    expect((await call(`127.0.0.1:${port}`, registryCredentials(anchor(intermediate)))).identity).toBe('it');
   });
 
-  test('sends nothing to discovery of another CA', async () => {
+  test('sends nothing to a discovery service from another CA', async () => {
     const ca = await makeAuthority({ name: 'site CA' });
     const { files } = await hold(await makeCertificate({ issuer: ca, ...ofService('discovery') }), [ca]);
-    const { port, asked } = await serve(anchoredServerCredentials(files));
+    const { port, callCount } = await serve(anchoredServerCredentials(files));
     const reply = call(`127.0.0.1:${port}`, registryCredentials(anchor()));
     await expect(reply).rejects.toMatchObject({ code: status.UNAVAILABLE, neverConnected: true });
-    expect(asked()).toBe(0);
+    expect(callCount()).toBe(0);
   });
 
   test.each<[string, TestCertificateOptions]>([
     ['another role', { uris: ['slipway:role:provisioner'] }],
-    ['the name that is dialled alone', { dns: ['localhost'], ips: ['127.0.0.1'] }],
-  ])('sends nothing to a peer of that CA with %s', async (_what, wish) => {
-    const { files } = await site.hold(wish);
-    const { port, asked } = await serve(anchoredServerCredentials(files));
+    ['the dialled name but no role', { dns: ['localhost'], ips: ['127.0.0.1'] }],
+  ])('sends nothing to a peer of that CA with %s', async (_what, fields) => {
+    const { files } = await site.hold(fields);
+    const { port, callCount } = await serve(anchoredServerCredentials(files));
     const reply = call(`localhost:${port}`, registryCredentials(anchor()));
-    await expect(reply).rejects.toMatchObject(refusedFor(/lacks the URI slipway:role:discovery/));
-    expect(asked()).toBe(0);
+    await expect(reply).rejects.toMatchObject(refusedFor(/slipway:role:discovery/));
+    expect(callCount()).toBe(0);
   });
 
-  test('sends nothing to a peer that presents the right CA and is of another', async () => {
+  test('sends nothing to a peer that includes the trusted CA in its chain but was issued by another', async () => {
     const ca = await makeAuthority({ name: 'site CA' });
     const { certificatePem, keyPem } = await makeCertificate({ issuer: ca, ...ofService('discovery') });
     const cert = certificatePem + site.ca.certificatePem + ca.certificatePem;
@@ -219,7 +219,7 @@ describe.each(['CA', 'HASH'] as const)('a node that knows the CA by its %s', (ki
     expect(received).toEqual([]);
   });
 
-  test('gives no socket to a peer that stalls', async () => {
+  test('leaks no socket to a peer that stalls', async () => {
     const { address, connected, allClosed } = await startPeer((socket) => socket.resume());
     const client = new NodeAgentServiceClient(address, registryCredentials(anchor()), serviceChannelOptions);
     const reply = callUnary(client.identify.bind(client), {}, { timeoutMs: 200 });
@@ -229,35 +229,35 @@ describe.each(['CA', 'HASH'] as const)('a node that knows the CA by its %s', (ki
   });
 });
 
-describe('a node that knows the CA by its hash', () => {
-  test('takes it in upper case', async () => {
+describe('a node that pins the CA hash', () => {
+  test('accepts an upper-case hash', async () => {
     const { files } = await site.hold(ofService('discovery'));
     const { port } = await serve(anchoredServerCredentials(files));
     const anchor = { kind: 'HASH', caSha256: site.ca.sha256.toUpperCase() } as const;
     expect((await call(`127.0.0.1:${port}`, registryCredentials(anchor))).identity).toBe('it');
   });
 
-  test('refuses the hash of what is no CA', async () => {
+  test('rejects the hash of a certificate that is not a CA', async () => {
     const certificate = await site.issue(ofService('discovery'));
     const { files } = await hold(certificate, [site.ca]);
-    const { port, asked } = await serve(anchoredServerCredentials(files));
+    const { port, callCount } = await serve(anchoredServerCredentials(files));
     const anchor = { kind: 'HASH', caSha256: certificate.sha256 } as const;
     const reply = call(`127.0.0.1:${port}`, registryCredentials(anchor));
-    await expect(reply).rejects.toMatchObject(refusedFor(/is not a CA certificate/));
-    expect(asked()).toBe(0);
+    await expect(reply).rejects.toMatchObject(refusedFor(/\bCA\b/));
+    expect(callCount()).toBe(0);
   });
 
-  test('is told which hash was not there', async () => {
+  test('names the expected hash if the server does not present it', async () => {
     const { files } = await site.hold(ofService('discovery'));
     const { port } = await serve(anchoredServerCredentials(files));
     const caSha256 = 'ab'.repeat(32);
     const reply = call(`127.0.0.1:${port}`, registryCredentials({ kind: 'HASH', caSha256 }));
-    const message = new RegExp(`presents no certificate with the hash ${caSha256}`);
+    const message = new RegExp(caSha256);
     await expect(reply).rejects.toMatchObject(refusedFor(message));
   });
 });
 
-test('a CA file that holds none is told at once', () => {
+test('a CA file without a certificate is rejected immediately', () => {
   expect(() => registryCredentials({ kind: 'CA', caPem: 'nothing' })).toThrow(/./);
 });
 

@@ -1,5 +1,4 @@
-// Certificates and CAs are changed while services run: what is connected stays connected, and what connects from
-// then on uses what is there then.
+// Tests certificate and CA rotation in running services. Open streams survive, and new connections use the new files.
 
 import { connect as connectTcp } from 'node:net';
 import type { ClientReadableStream } from '@grpc/grpc-js';
@@ -30,11 +29,11 @@ import { type Held, hold, ofService } from './tls-support.js';
 
 const log = silentLogger();
 
-/** A service that streams numbers when it is told to, and a watcher of it. */
-interface Stage {
+/** A service that streams numbers on demand, and the TLS files of the service and its client. */
+interface Fixture {
   readonly service: Held;
   readonly client: Held;
-  /** Where consumers and nodes are served. */
+  /** The consumer listener. `nodes` is the node listener. */
   readonly address: string;
   readonly nodes: string;
   /** Sends the next number to every watcher. */
@@ -43,7 +42,7 @@ interface Stage {
 
 let oldCa: TestCertificate;
 let newCa: TestCertificate;
-let stage: Stage;
+let fixture: Fixture;
 
 const discovery = (issuer: TestCertificate) => makeCertificate({ issuer, ...ofService('discovery') });
 const provisioner = (issuer: TestCertificate) => makeCertificate({ issuer, ...ofService('provisioner') });
@@ -51,10 +50,10 @@ const provisioner = (issuer: TestCertificate) => makeCertificate({ issuer, ...of
 beforeEach(async () => {
   oldCa = await makeAuthority({ name: 'site CA' });
   newCa = await makeAuthority({ name: 'site CA' });
-  stage = await setStage();
+  fixture = await setUp();
 });
 
-async function setStage(): Promise<Stage> {
+async function setUp(): Promise<Fixture> {
   const service = await hold(await discovery(oldCa), [oldCa]);
   const client = await hold(await provisioner(oldCa), [oldCa]);
   const watchers = new Set<() => void>();
@@ -110,19 +109,22 @@ async function change({ folder, files }: Held, certificate: TestCertificate, tru
   expect(files.current.certificatePem).toBe(certificate.certificatePem);
 }
 
-function connect(address: string, channel = serviceCredentials(stage.client.files, 'discovery')) {
+function connect(address: string, channel = serviceCredentials(fixture.client.files, 'discovery')) {
   const client = new NodeDiscoveryServiceClient(address, channel, serviceChannelOptions);
   onTestFinished(() => client.close());
   return client;
 }
 
-/** A call over a connection of its own. */
-async function call(address = stage.address, channel = serviceCredentials(stage.client.files, 'discovery')) {
+/** Makes one call over a new connection. */
+async function call(
+  address = fixture.address,
+  channel = serviceCredentials(fixture.client.files, 'discovery'),
+) {
   const client = connect(address, channel);
   await callUnary(client.discover.bind(client), {}, { timeoutMs: 10_000 });
 }
 
-/** An open watch that has heard once. */
+/** An open watch that has received its first message. */
 class Watch {
   readonly #stream: ClientReadableStream<WatchNodesResponse>;
   readonly #ended: Promise<never>;
@@ -140,31 +142,31 @@ class Watch {
     return watch;
   }
 
-  /** The next number; rejects where the stream has ended. */
+  /** Resolves with the next number, or rejects if the stream has ended. */
   next(): Promise<number> {
-    const heard = new Promise<number>((resolve) =>
+    const received = new Promise<number>((resolve) =>
       this.#stream.once('data', (message: WatchNodesResponse) => resolve(numberOf(message))),
     );
-    return Promise.race([heard, this.#ended]);
+    return Promise.race([received, this.#ended]);
   }
 }
 
-test('a new certificate of the same CA is shown to who connects, and nobody is cut off', async () => {
-  const watch = await Watch.open(connect(stage.address));
-  const { certificatePem } = stage.service.files.current;
-  await change(stage.service, await discovery(oldCa), [oldCa]);
-  expect(stage.service.files.current.certificatePem).not.toBe(certificatePem);
+test('renewing the server certificate keeps open watches and accepts new connections', async () => {
+  const watch = await Watch.open(connect(fixture.address));
+  const { certificatePem } = fixture.service.files.current;
+  await change(fixture.service, await discovery(oldCa), [oldCa]);
+  expect(fixture.service.files.current.certificatePem).not.toBe(certificatePem);
   await call();
-  const heard = watch.next();
-  stage.emit();
-  expect(await heard).toBe(1);
+  const received = watch.next();
+  fixture.emit();
+  expect(await received).toBe(1);
 });
 
-test('a CA is changed in three moves, while a watch stays open', async () => {
-  const watch = await Watch.open(connect(stage.address));
+test('a CA is rotated in three stages while a watch stays open', async () => {
+  const watch = await Watch.open(connect(fixture.address));
   const asNode = (ca: TestCertificate) => registryCredentials({ kind: 'HASH', caSha256: ca.sha256 });
   const both = [oldCa, newCa];
-  // Both are trusted, then the new one issues, then the old one goes.
+  // Trust both CAs, issue from the new one, then remove the old one.
   const moves = [
     [await discovery(oldCa), both, await provisioner(oldCa), both],
     [await discovery(newCa), both, await provisioner(oldCa), both],
@@ -172,50 +174,50 @@ test('a CA is changed in three moves, while a watch stays open', async () => {
     [await discovery(newCa), [newCa], await provisioner(newCa), [newCa]],
   ] as const;
   for (const [index, [ofServer, serverTrusts, ofClient, clientTrusts]] of moves.entries()) {
-    await change(stage.service, ofServer, [...serverTrusts]);
+    await change(fixture.service, ofServer, [...serverTrusts]);
     await call();
-    await change(stage.client, ofClient, [...clientTrusts]);
+    await change(fixture.client, ofClient, [...clientTrusts]);
     await call();
-    await call(stage.nodes, asNode(index === 0 ? oldCa : newCa));
-    const heard = watch.next();
-    stage.emit();
-    expect(await heard).toBe(index + 1);
+    await call(fixture.nodes, asNode(index === 0 ? oldCa : newCa));
+    const received = watch.next();
+    fixture.emit();
+    expect(await received).toBe(index + 1);
   }
-  await expect(call(stage.nodes, asNode(oldCa))).rejects.toThrow(/presents no certificate with the hash/);
+  await expect(call(fixture.nodes, asNode(oldCa))).rejects.toThrow(oldCa.sha256);
 });
 
-test('credentials that were made before a change use what is there after it', async () => {
-  const channel = serviceCredentials(stage.client.files, 'discovery');
-  await call(stage.address, channel);
-  await change(stage.client, await provisioner(newCa), [oldCa, newCa]);
-  await expect(call(stage.address, channel)).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
-  await change(stage.service, await discovery(newCa), [newCa]);
-  await call(stage.address, channel);
+test('existing channel credentials use the reloaded files', async () => {
+  const channel = serviceCredentials(fixture.client.files, 'discovery');
+  await call(fixture.address, channel);
+  await change(fixture.client, await provisioner(newCa), [oldCa, newCa]);
+  await expect(call(fixture.address, channel)).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
+  await change(fixture.service, await discovery(newCa), [newCa]);
+  await call(fixture.address, channel);
 });
 
-test('who is of a CA that is gone makes no more calls on the connection that it has', async () => {
-  const old = connect(stage.address);
+test('a client from a removed CA cannot make new calls on its open connection', async () => {
+  const old = connect(fixture.address);
   const ofNew = await hold(await provisioner(newCa), [oldCa, newCa]);
-  await change(stage.service, await discovery(oldCa), [oldCa, newCa]);
-  const young = connect(stage.address, serviceCredentials(ofNew.files, 'discovery'));
+  await change(fixture.service, await discovery(oldCa), [oldCa, newCa]);
+  const young = connect(fixture.address, serviceCredentials(ofNew.files, 'discovery'));
   const watch = await Watch.open(old);
   const discover = (client: NodeDiscoveryServiceClient) =>
     callUnary(client.discover.bind(client), {}, { timeoutMs: 10_000 });
   await discover(old);
   await discover(young);
-  await change(stage.service, await discovery(newCa), [newCa]);
+  await change(fixture.service, await discovery(newCa), [newCa]);
   await expect(discover(old)).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
   await discover(young);
-  const heard = watch.next();
-  stage.emit();
-  expect(await heard).toBe(1);
+  const received = watch.next();
+  fixture.emit();
+  expect(await received).toBe(1);
 });
 
-test('who is of a CA that went during its handshake makes no calls either', async () => {
+test('a client whose CA is removed during the handshake cannot make calls', async () => {
   const shaking = deferred();
   const gone = deferred();
   const { address } = await startPeer((near) => {
-    const far = connectTcp(Number(stage.address.split(':')[1]), '127.0.0.1');
+    const far = connectTcp(Number(fixture.address.split(':')[1]), '127.0.0.1');
     onTestFinished(() => void far.destroy());
     far.on('error', () => {});
     far.pipe(near);
@@ -229,25 +231,25 @@ test('who is of a CA that went during its handshake makes no calls either', asyn
   });
   const called = expect(call(address)).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
   await shaking.promise;
-  await change(stage.service, await discovery(newCa), [newCa]);
+  await change(fixture.service, await discovery(newCa), [newCa]);
   gone.resolve();
   await called;
 });
 
-test('who is of a CA that is gone connects no more', async () => {
+test('a client from a removed CA is rejected on a new connection', async () => {
   await call();
-  const { certificatePem, keyPem, caPem } = stage.client.files.current;
+  const { certificatePem, keyPem, caPem } = fixture.client.files.current;
   expect(caPem).toBe(oldCa.certificatePem);
-  await change(stage.service, await discovery(newCa), [newCa]);
-  stage.client.folder.write('ca', oldCa.certificatePem + newCa.certificatePem);
-  await stage.client.files.refresh();
-  expect(stage.client.files.current).toMatchObject({ certificatePem, keyPem });
+  await change(fixture.service, await discovery(newCa), [newCa]);
+  fixture.client.folder.write('ca', oldCa.certificatePem + newCa.certificatePem);
+  await fixture.client.files.refresh();
+  expect(fixture.client.files.current).toMatchObject({ certificatePem, keyPem });
   await expect(call()).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
 });
 
-test('files that are half-written or do not fit together disturb nobody', async () => {
+test('half-written or mismatched files are ignored until they are valid', async () => {
   const fresh = await discovery(oldCa);
-  const { folder, files } = stage.service;
+  const { folder, files } = fixture.service;
   const before = files.current;
   folder.write('cert', fresh.certificatePem.slice(0, 200));
   await files.refresh();

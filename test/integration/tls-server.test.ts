@@ -1,4 +1,4 @@
-// What a server with TLS does with peers that stall, speak something else, or would rather not be verified again.
+// Tests a TLS server with stalled handshakes, other protocols, connection limits and session resumption.
 
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -24,7 +24,7 @@ import {
 import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
 import { makeCertificate, type TestCertificate } from '../support/certificates.js';
-import { deferred, open, startRig } from './grpc-support.js';
+import { deferred, open, startTestServer } from './grpc-support.js';
 import { ofService, TestSite } from './tls-support.js';
 
 let certificate: TestCertificate;
@@ -61,7 +61,7 @@ async function identify({ address }: Pick<RunningServer, 'address'>): Promise<st
   }
 }
 
-/** A peer that connects, sends some bytes, and then says nothing. */
+/** Connects, sends `bytes` and then stays silent. */
 async function stall({ port }: RunningServer, bytes = Buffer.of()): Promise<Socket> {
   const socket = connect(port, '127.0.0.1');
   socket.on('error', () => {});
@@ -76,7 +76,7 @@ function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => socket.once('close', () => resolve()));
 }
 
-/** The first bytes of a TLS handshake: a record of 512 bytes is announced, and no more of it comes. */
+/** The start of a TLS handshake: the header of a 512-byte record whose body never arrives. */
 const halfHello = Buffer.from('160301020001', 'hex');
 
 test('a peer that stalls its handshake is closed', async () => {
@@ -86,7 +86,7 @@ test('a peer that stalls its handshake is closed', async () => {
   await Promise.all(stalled.map(closed));
 });
 
-test('peers that stall their handshakes keep nobody waiting at the gate for long', async () => {
+test('stalled handshakes do not block the accept queue', async () => {
   const server = await serve({
     acceptQueue: { concurrency: { min: 2, max: 2 }, sourceOf: () => 'all', onShed: () => {} },
   });
@@ -94,7 +94,7 @@ test('peers that stall their handshakes keep nobody waiting at the gate for long
   expect(await identify(server)).toBe('n1');
 });
 
-test('peers without a certificate hold a few hundred connections, whatever they open, and callers with one keep theirs', async () => {
+test('anonymous connections are limited to 256, and authenticated connections are not evicted', async () => {
   const site = await TestSite.create();
   const { files } = await site.hold(ofService('discovery'));
   const server = await serve({
@@ -110,10 +110,10 @@ test('peers without a certificate hold a few hundred connections, whatever they 
   const call = () => callUnary(known.identify.bind(known), {}, { timeoutMs: 20_000 });
   await call();
   const channel = known.getChannel().getConnectivityState(false);
-  const strangers: Socket[] = [];
-  for (let count = 0; count < 300; count++) strangers.push(await stall(server, halfHello));
-  await expect.poll(() => strangers.filter((socket) => socket.closed).length).toBe(300 - 256);
-  expect(strangers.slice(0, 300 - 256).every((socket) => socket.closed)).toBe(true);
+  const anonymous: Socket[] = [];
+  for (let count = 0; count < 300; count++) anonymous.push(await stall(server, halfHello));
+  await expect.poll(() => anonymous.filter((socket) => socket.closed).length).toBe(300 - 256);
+  expect(anonymous.slice(0, 300 - 256).every((socket) => socket.closed)).toBe(true);
   expect(known.getChannel().getConnectivityState(false)).toBe(channel);
   expect((await call()).identity).toBe('n1');
   const newcomer = new NodeAgentServiceClient(
@@ -125,10 +125,10 @@ test('peers without a certificate hold a few hundred connections, whatever they 
   expect((await callUnary(newcomer.identify.bind(newcomer), {}, { timeoutMs: 20_000 })).identity).toBe('n1');
 });
 
-test('where nobody is to show a certificate, those who stay make room as well', async () => {
+test('a server without client authentication evicts its oldest connections at the limit', async () => {
   const { address, port } = await serve({ maxAnonymousConnections: 3 });
   const watching: TLSSocket[] = [];
-  // One after the other: who came first is what decides.
+  // Connect sequentially, because eviction follows the connection order.
   for (let count = 0; count < 5; count++) {
     const socket = connectTls({ port, rejectUnauthorized: false, ALPNProtocols: ['h2'] });
     onTestFinished(() => void socket.destroy());
@@ -140,7 +140,7 @@ test('where nobody is to show a certificate, those who stay make room as well', 
   expect(await identify({ address })).toBe('n1');
 });
 
-test('a stop closes what is in a handshake', async () => {
+test('stop() closes connections that are still in the handshake', async () => {
   const server = await serve();
   const stalled = await Promise.all([stall(server), stall(server, halfHello)]);
   const allClosed = Promise.all(stalled.map(closed));
@@ -148,11 +148,11 @@ test('a stop closes what is in a handshake', async () => {
   await allClosed;
 });
 
-test('a stop lets calls in hand finish, and does not wait for clients that stay connected', async () => {
+test('stop() lets in-flight calls finish and does not wait for idle clients', async () => {
   const entered = deferred();
   const answer = deferred();
   const { certificatePem, keyPem, sha256 } = certificate;
-  const { server } = await startRig({
+  const { server } = await startTestServer({
     agent: {
       identify: unary(silentLogger(), async () => {
         entered.resolve();
@@ -176,7 +176,7 @@ test('a stop lets calls in hand finish, and does not wait for clients that stay 
   await stopped;
 });
 
-test('peers that speak something else harm nobody, and are not worth a line in the log', async () => {
+test('peers that use another protocol are closed without a log line', async () => {
   const lines: string[] = [];
   const sink = new Writable({
     write: (line, _encoding, done) => {
@@ -207,7 +207,7 @@ test('peers that speak something else harm nobody, and are not worth a line in t
   expect(lines.filter((line) => !line.includes('listening'))).toEqual([]);
 });
 
-test('a client of TLS 1.2 is refused', async () => {
+test('a TLS 1.2 client is rejected', async () => {
   const server = await serve();
   const options = { port: server.port, rejectUnauthorized: false, ALPNProtocols: ['h2'] };
   const socket = connectTls({ ...options, maxVersion: 'TLSv1.2' });
@@ -220,7 +220,7 @@ test('a client of TLS 1.2 is refused', async () => {
   expect(modern.getProtocol()).toBe('TLSv1.3');
 });
 
-test('no session is resumed: every connection is verified anew', async () => {
+test('TLS sessions are not resumed, so every connection is verified', async () => {
   const site = await TestSite.create();
   const { files } = await site.hold(ofService('discovery'));
   const server = await serve({ credentials: mutualServerCredentials(files) });
@@ -241,7 +241,7 @@ test('no session is resumed: every connection is verified anew', async () => {
     onTestFinished(() => void socket.destroy());
     socket.on('session', (bytes) => sessions.push(bytes));
     await once(socket, 'secureConnect');
-    // What the server sends first of HTTP/2 comes after the tickets.
+    // The server's first HTTP/2 frame arrives after the session tickets.
     await once(socket, 'data');
     return socket;
   };
@@ -249,14 +249,14 @@ test('no session is resumed: every connection is verified anew', async () => {
   for (const session of [...sessions]) expect((await dial(session)).isSessionReused()).toBe(false);
 });
 
-test('nothing that is asked of a server with TLS goes unencrypted', async () => {
+test('a plaintext HTTP/2 client gets no HTTP/2 response', async () => {
   const server = await serve();
   const socket = await stall(server, Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'));
   await closed(socket);
   expect(socket.bytesRead).toBeLessThan(32);
 });
 
-test('credentials that cannot be used are told at the start, and not by the first connection', async () => {
+test('unusable credentials fail at start-up instead of at the first connection', async () => {
   const other = await makeCertificate();
   const credentials = fixedServerCredentials(certificate.certificatePem, other.keyPem);
   await expect(serve({ credentials })).rejects.toThrow(/key values mismatch/);

@@ -1,5 +1,4 @@
-// What the tests of TLS between services have in common: a site with a CA, services with certificates in files,
-// and servers and clients that use them.
+// Helpers for TLS tests: a site CA, and certificates in reloadable files.
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
@@ -15,14 +14,14 @@ import {
 } from '../support/certificates.js';
 import { TlsFolder } from '../support/tls-folder.js';
 
-/** What certificates of services have. */
+/** Returns the certificate fields of a service. */
 export const ofService = (service: string): TestCertificateOptions => ({
   name: service,
   usages: ['serverAuth', 'clientAuth'],
   uris: [`slipway:role:${service}`],
 });
 
-/** Files that are followed, in a folder that the test can change. */
+/** Open TLS files, in a folder that the test can modify. */
 export interface Held {
   readonly folder: TlsFolder;
   readonly files: TlsFiles;
@@ -42,7 +41,7 @@ export async function hold(
   return { folder, files };
 }
 
-/** A CA, and what it issues. */
+/** A CA that issues test certificates. */
 export class TestSite {
   readonly ca: TestCertificate;
 
@@ -54,17 +53,17 @@ export class TestSite {
     return new TestSite(await makeAuthority({ name: 'site CA' }));
   }
 
-  issue(wish: TestCertificateOptions): Promise<TestCertificate> {
-    return makeCertificate({ issuer: this.ca, ...wish });
+  issue(fields: TestCertificateOptions): Promise<TestCertificate> {
+    return makeCertificate({ issuer: this.ca, ...fields });
   }
 
-  /** Files of a service of this site. */
-  async hold(wish: TestCertificateOptions): Promise<Held> {
-    return hold(await this.issue(wish), [this.ca]);
+  /** Issues a certificate and opens it as TLS files. */
+  async hold(fields: TestCertificateOptions): Promise<Held> {
+    return hold(await this.issue(fields), [this.ca]);
   }
 
-  /** Credentials of a client with such a certificate, for discovery. */
-  async client(wish: TestCertificateOptions): Promise<ChannelCredentials> {
-    return serviceCredentials((await this.hold(wish)).files, 'discovery');
+  /** Returns credentials for calling discovery with such a certificate. */
+  async client(fields: TestCertificateOptions): Promise<ChannelCredentials> {
+    return serviceCredentials((await this.hold(fields)).files, 'discovery');
   }
 }

@@ -1,5 +1,5 @@
-// A fleet that is too large for discovery's processor to take at once: gate, load, pace, leases and the nodes' own patience
-// are as they are, the processor and the time are modelled, so that what they come to is the same on every machine.
+// Simulates a fleet that overloads discovery. The load shedding, leases and node retries are the real code. The CPU
+// and the clock are simulated, so the result is the same on every machine.
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
@@ -8,47 +8,49 @@ import { Reporter } from '../../shared/agent/reports/reporter.js';
 import { newBootId } from '../../shared/model/identity.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { CoarseClock } from '../support/fakes/coarse-clock.js';
-import { ModelledDiscovery } from './comeback/modelled-discovery.js';
+import { SimulatedDiscovery } from './simulated-discovery.js';
 
 const nodes = 4_000;
 
-/** The processor takes all of them in twelve. A fleet that comes back competes with itself, and takes longer. */
-const patienceSeconds = 90;
+/** The simulated CPU needs 12 s for one report per node. Retries compete for it, so recovery takes longer. */
+const maxRecoverySeconds = 90;
 
-test('nodes that come all at once, and again after discovery was away, are soon known, none is forgotten, and no storm follows', {
+test('a fleet registers in time after a mass start and after an outage, with no expired lease or retry storm', {
   timeout: 240_000,
 }, async () => {
   const clock = new CoarseClock();
-  const discovery = new ModelledDiscovery(clock);
+  const discovery = new SimulatedDiscovery(clock);
   startFleet(clock, discovery);
-  expect(await secondsUntilKnown()).toBeLessThan(patienceSeconds);
-  await expectCalm();
+  expect(await secondsUntilKnown()).toBeLessThan(maxRecoverySeconds);
+  await expectSteadyState();
   discovery.kill();
   await clock.advance(100_000);
   discovery.restart();
-  expect(await secondsUntilKnown()).toBeLessThan(patienceSeconds);
-  await expectCalm();
+  expect(await secondsUntilKnown()).toBeLessThan(maxRecoverySeconds);
+  await expectSteadyState();
   expect(discovery.expired).toBe(0);
 
   async function secondsUntilKnown(): Promise<number> {
     let seconds = 0;
-    for (; discovery.known < nodes && seconds < 2 * patienceSeconds; seconds++) await clock.advance(1_000);
+    for (; discovery.known < nodes && seconds < 2 * maxRecoverySeconds; seconds++) await clock.advance(1_000);
     return seconds;
   }
 
-  /** Nobody is sent away any more, and nobody has to try more than once. */
-  async function expectCalm(): Promise<void> {
+  /** Asserts that discovery sheds no connections and that fewer than 10 % of reports are retried. */
+  async function expectSteadyState(): Promise<void> {
     const from = discovery.seconds.length;
     await clock.advance(60_000);
     const since = discovery.seconds.slice(from);
     const sum = (counts: number[]) => counts.reduce((all, count) => all + count, 0);
     expect(discovery.known).toBe(nodes);
     expect(sum(since.map(({ closed }) => closed))).toBe(0);
-    expect(sum(since.map(({ begun }) => begun))).toBeLessThan(1.1 * sum(since.map(({ taken }) => taken)));
+    expect(sum(since.map(({ attempted }) => attempted))).toBeLessThan(
+      1.1 * sum(since.map(({ accepted }) => accepted)),
+    );
   }
 });
 
-function startFleet(clock: CoarseClock, discovery: ModelledDiscovery): void {
+function startFleet(clock: CoarseClock, discovery: SimulatedDiscovery): void {
   let seed = 1;
   const random = () => {
     seed = (seed * 48_271) % 2_147_483_647;
@@ -58,7 +60,7 @@ function startFleet(clock: CoarseClock, discovery: ModelledDiscovery): void {
     const identity = identityOf('node.swarm.local', index);
     if (identity === undefined) throw new Error(`node ${index} has no name`);
     new Reporter({
-      registry: discovery.as(index),
+      registry: discovery.registryFor(index),
       facts: { identity, bootId: newBootId(), version: '1.0.0', host: '', port: 7430 },
       provisioned: undefined,
       upgraded: false,

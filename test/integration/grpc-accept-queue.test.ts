@@ -1,4 +1,4 @@
-// The gate of a listener counts connections with TLS as it counts others: until they are closed.
+// Tests that a connection holds its accept queue slot until it closes, with and without TLS.
 
 import { type ChannelCredentials, credentials, type ServerCredentials } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
@@ -30,7 +30,7 @@ const cases: readonly [string, () => Promise<ServerCredentials | undefined>, () 
   ],
 ];
 
-test.each(cases)('%s one that is closed makes room for the next at once', async (_what, made, channel) => {
+test.each(cases)('closing a connection %s frees its slot', async (_what, made, channel) => {
   const serverCredentials = await made();
   const identify = unary(silentLogger(), () => IdentifyResponse.fromPartial({ identity: 'n1' }));
   const server = await startServer({
@@ -39,7 +39,7 @@ test.each(cases)('%s one that is closed makes room for the next at once', async 
     ...(serverCredentials && { credentials: serverCredentials }),
     log: silentLogger(),
     acceptQueue: { concurrency: { min: 1, max: 1 }, sourceOf: () => '', onShed: () => {} },
-    // It stands still: no connection is done because it is old.
+    // The clock never advances, so no slot is freed by a timeout.
     clock: new FakeClock(),
   });
   const clients: NodeAgentServiceClient[] = [];

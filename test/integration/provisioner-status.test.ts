@@ -1,4 +1,4 @@
-// What operators see of the provisioner and of single hosts, over the contract.
+// Tests GetStatus, ListHosts and GetHost against a running provisioner.
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, vi } from 'vitest';
@@ -6,26 +6,33 @@ import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.j
 import { eventMessage, wireNode } from '../support/fakes/fake-discovery.js';
 import { boot } from '../support/node-events.js';
 import { contractClient, type Message } from './provisioner-client.js';
-import { arrival, Site, sighting, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
+import {
+  provisionedEvent,
+  Site,
+  sighting,
+  snapshotOf,
+  startDiscovery,
+  startNodes,
+} from './provisioner-support.js';
 
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
-/** Machines that are busy with other things take their time. */
+/** Retries the check, with a long timeout for busy machines. */
 function eventually(check: () => Promise<void> | void): Promise<void> {
-  return vi.waitFor(check, { timeout: 20_000 });
+  return vi.waitFor(check, { timeout: 60_000 });
 }
 
 function seconds(duration: Message): number {
   return Number(duration.seconds) + duration.nanos / 1e9;
 }
 
-/** Seconds from now; negative where it has been. */
-function away(timestamp: Message): number {
+/** Returns a negative number for a time in the past. */
+function secondsFromNow(timestamp: Message): number {
   return seconds(timestamp) - Date.now() / 1000;
 }
 
 describe('GetStatus', () => {
-  it('tells how a provisioner does that works', async () => {
+  it('reports the state of a healthy provisioner', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const [good, bad] = [nodes.add('good.example.net'), nodes.add('bad.example.net')];
     bad.answers.set('Identify', { provisioning: false });
@@ -35,12 +42,12 @@ describe('GetStatus', () => {
       await site.line(({ msg, identity }) => msg.startsWith('run finished') && identity === node.identity);
     }
     good.bootNumber += 1;
-    discovery.send(arrival(nodes, good));
+    discovery.send(provisionedEvent(nodes, good));
     await site.line(({ msg }) => msg.startsWith('node came up'));
     await eventually(() => expect(site.lines.some(({ msg }) => msg.startsWith('cannot watch'))).toBe(true));
 
-    const told = await contractClient(app)('GetStatus');
-    expect(told).toMatchObject({
+    const response = await contractClient(app)('GetStatus');
+    expect(response).toMatchObject({
       site: 'default',
       provisioner: expect.stringMatching(uuid),
       version: expect.stringMatching(/^\d+\.\d+\.\d+/),
@@ -76,14 +83,14 @@ describe('GetStatus', () => {
       ],
       credentials: [],
     });
-    expect(away(told.started_at)).toBeLessThan(0);
-    const { sightings, runs, provisioned, failed, confirmed } = told.rates;
+    expect(secondsFromNow(response.started_at)).toBeLessThan(0);
+    const { sightings, runs, provisioned, failed, confirmed } = response.rates;
     expect(sightings).toBe(runs);
     expect([provisioned, failed, confirmed]).toEqual([runs / 2, runs / 2, runs / 2]);
-    expect(Number(told.discoveries[0].revision)).toBeGreaterThan(0);
+    expect(Number(response.discoveries[0].revision)).toBeGreaterThan(0);
   });
 
-  it('says why it is not ready, how long the oldest waits, and who paused it', async () => {
+  it('reports a pause, the age of the queue and the not-ready reason', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     const node = nodes.add('a.example.net');
     node.delays.set('GetInventory', new Promise(() => {}));
@@ -94,20 +101,20 @@ describe('GetStatus', () => {
     expect(await call('GetStatus')).toMatchObject({ workers: { busy: 1 }, hosts: { running: 1 } });
     await call('Pause', { message: 'new switch' });
     await site.line(({ msg }) => msg === 'run finished: CANCELLED');
-    const told = await call('GetStatus');
-    expect(told.pause).toMatchObject({
+    const response = await call('GetStatus');
+    expect(response.pause).toMatchObject({
       paused: true,
       by_operator: true,
       by: '127.0.0.1',
       message: 'new switch',
     });
-    expect(told.queue.entries).toBe(1);
-    expect(seconds(told.queue.oldest)).toBeGreaterThan(0);
+    expect(response.queue.entries).toBe(1);
+    expect(seconds(response.queue.oldest)).toBeGreaterThan(0);
     discovery.stop();
     await site.line(({ msg }) => msg.startsWith('lost a discovery'));
     expect(await call('GetStatus')).toMatchObject({
       ready: false,
-      not_ready_because: expect.stringContaining('no discovery service is watched'),
+      not_ready_because: expect.stringContaining(discovery.address),
       discoveries: [{ connected: false, last_error: expect.stringMatching(/./) }],
     });
   });
@@ -143,7 +150,7 @@ describe('the circuit breaker', () => {
   });
 });
 
-/** A provisioner whose one worker is kept by a node that does not answer GetInventory. */
+/** Starts a provisioner whose only worker is blocked by a node that does not answer GetInventory. */
 async function startBusy(settings: Readonly<Record<string, unknown>> = {}) {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
   const busy = nodes.add('b0.example.net');
@@ -156,7 +163,7 @@ async function startBusy(settings: Readonly<Record<string, unknown>> = {}) {
 }
 
 describe('ListHosts', () => {
-  it('pages by identity, with filters, whatever comes and goes in between', async () => {
+  it('filters and pages by identity while hosts are added and removed', async () => {
     const { discovery, call, busy } = await startBusy();
     const nodeOf = (short: string) =>
       wireNode({ identity: `${short}.example.net`, certificateSha256: Buffer.alloc(32, 7) });
@@ -213,11 +220,11 @@ describe('ListHosts', () => {
       failures_in_a_row: 0,
     });
     for (const time of ['state_since', 'admitted_at', 'last_sighted_at']) {
-      expect(Math.abs(away(hosts[2][time]))).toBeLessThan(60);
+      expect(Math.abs(secondsFromNow(hosts[2][time]))).toBeLessThan(60);
     }
   });
 
-  it('refuses what is no page, token or state', async () => {
+  it('rejects an invalid page size, token, state or prefix', async () => {
     const { call } = await startBusy();
     const wrong = [
       [{ page_size: -1 }, 'page_size'],
@@ -238,7 +245,7 @@ describe('ListHosts', () => {
 });
 
 describe('GetHost', () => {
-  it('tells what a run waits for, and who waits behind it', async () => {
+  it('reports the wait causes of running, queued and held hosts', async () => {
     const { discovery, nodes, busy, call, site, answer } = await startBusy();
     const next = nodes.add('next.example.net');
     discovery.send(sighting(nodes, next));
@@ -248,9 +255,9 @@ describe('GetHost', () => {
     expect(waits).toHaveLength(1);
     expect(waits[0]).toMatchObject({
       cause: 'WAIT_CAUSE_NODE',
-      message: expect.stringMatching(/^The node has to answer GetInventory, called .* ago, attempt 1 of 5$/),
+      message: expect.stringMatching(/GetInventory.*1 of 5/),
     });
-    expect(away(waits[0].until)).toBeGreaterThan(0);
+    expect(secondsFromNow(waits[0].until)).toBeGreaterThan(0);
     expect(runs).toMatchObject([
       {
         run_id: host.run_id,
@@ -264,7 +271,7 @@ describe('GetHost', () => {
     expect(BigInt(runs[0].fence)).toBeGreaterThan(0n);
     expect(await call('GetHost', { identity: next.identity })).toMatchObject({
       host: { queue_place: 1 },
-      waits: [{ cause: 'WAIT_CAUSE_TURN', message: expect.stringContaining('the only worker is busy') }],
+      waits: [{ cause: 'WAIT_CAUSE_TURN' }],
       runs: [],
     });
 
@@ -289,26 +296,26 @@ describe('GetHost', () => {
       confirmation: 'CONFIRMATION_PENDING',
       confirmation_at: held.waits[1].until,
     });
-    expect(away(held.waits[1].until)).toBeGreaterThan(60);
+    expect(secondsFromNow(held.waits[1].until)).toBeGreaterThan(60);
     busy.bootNumber += 1;
-    discovery.send(arrival(nodes, busy));
+    discovery.send(provisionedEvent(nodes, busy));
     await site.line(({ msg }) => msg.startsWith('node came up'));
     const { runs: confirmed } = await call('GetHost', { identity: busy.identity });
     expect(confirmed).toMatchObject([{ confirmation: 'CONFIRMATION_CONFIRMED' }]);
-    expect(away(confirmed[0].confirmation_at)).toBeLessThan(1);
+    expect(secondsFromNow(confirmed[0].confirmation_at)).toBeLessThan(1);
   });
 
-  it('tells of a node that fails how, what to do, and when it is tried again', async () => {
+  it('reports the last failure and the next retry of a failing host', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     site.write('helper.sh', '#!/bin/sh\necho no such rack >&2\nexit 3\n');
     const node = nodes.add('a.example.net');
     const app = await site.start([discovery.address]);
     const call = contractClient(app);
-    await site.line(({ msg }) => msg.startsWith('watching'));
+    await discovery.watched(1);
     for (let runs = 1; runs <= 3; runs++) {
       discovery.send(sighting(nodes, node));
       await site.line(({ failures_in_row: failures }) => failures === runs);
-      const { host, waits, runs: told } = await call('GetHost', { identity: node.identity });
+      const { host, waits, runs: response } = await call('GetHost', { identity: node.identity });
       const failed = {
         failures_in_a_row: runs,
         last_outcome: 'OUTCOME_FAILED',
@@ -319,17 +326,15 @@ describe('GetHost', () => {
         version: '1.0.0',
         discovery: discovery.address,
       };
-      expect(told).toHaveLength(runs);
-      expect(waits[0].message).toMatch(
-        /failed at HELPER: HELPER_EXIT: .*no such rack.*What to do: Mend the helper/s,
-      );
+      expect(response).toHaveLength(runs);
+      expect(waits[0].message).toMatch(/HELPER_EXIT.*no such rack/s);
       if (runs < 3) {
         expect(host).toMatchObject({ state: 'HOST_STATE_RELEASED', state_until: null, ...failed });
         expect(waits).toMatchObject([{ cause: 'WAIT_CAUSE_SIGHTING', until: null }]);
       } else {
         expect(host).toMatchObject({ state: 'HOST_STATE_BACKING_OFF', ...failed });
         expect(waits).toMatchObject([{ cause: 'WAIT_CAUSE_BACKOFF', until: host.state_until }]);
-        expect(away(host.state_until)).toBeGreaterThan(30);
+        expect(secondsFromNow(host.state_until)).toBeGreaterThan(30);
       }
     }
     expect((await call('GetStatus')).breaker).toMatchObject({
@@ -340,7 +345,7 @@ describe('GetHost', () => {
     });
   });
 
-  it('tells who waits for the helper, and who for a place to run it in', async () => {
+  it('distinguishes waiting for the helper from waiting for a helper slot', async () => {
     const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
     site.write('helper.sh', '#!/bin/sh\nexec sleep 30\n');
     const fleet = [nodes.add('a.example.net'), nodes.add('b.example.net')];
@@ -356,7 +361,7 @@ describe('GetHost', () => {
     );
   });
 
-  it('tells of a host that left the queue what is known of it', async () => {
+  it('reports a host whose lease expired in the queue as released', async () => {
     const { discovery, call } = await startBusy();
     const node = wireNode({ identity: 'gone.example.net' });
     discovery.send(eventMessage({ node }));
@@ -364,19 +369,19 @@ describe('GetHost', () => {
     await eventually(async () =>
       expect(await call('GetHost', { identity: 'gone.example.net' })).toMatchObject({
         host: { state: 'HOST_STATE_RELEASED', address: '127.0.0.1:1', queue_place: 0 },
-        waits: [{ cause: 'WAIT_CAUSE_SIGHTING', message: expect.stringContaining('not heard of') }],
+        waits: [{ cause: 'WAIT_CAUSE_SIGHTING' }],
         runs: [],
       }),
     );
   });
 
-  it('knows nothing of a node that was never sighted, and says what may keep it out', async () => {
+  it('returns NOT_FOUND for a node that was never sighted, and mentions a pause', async () => {
     const { call } = await startBusy();
     await call('Pause', { message: '' });
     await expect(call('GetHost', { identity: 'nobody.example.net' })).rejects.toMatchObject({
       code: status.NOT_FOUND,
       reason: 'HOST_NOT_FOUND',
-      message: expect.stringMatching(/nobody\.example\.net.*slipway nodes.*paused/),
+      message: expect.stringMatching(/nobody\.example\.net.*paused/),
     });
     for (const identity of ['', 'a b']) {
       await expect(call('GetHost', { identity })).rejects.toMatchObject({

@@ -1,20 +1,20 @@
-// Discovery's gate, load and pace as they are, on a processor that is modelled: each connection that is let in costs the same
-// time, whether its node still waits for the answer or not.
+// Runs discovery's real accept queue, capacity estimator and rate limiter on a simulated CPU. Each accepted
+// connection costs the same time, even if its node has already timed out.
 
 import { EventEmitter } from 'node:events';
 import { status } from '@grpc/grpc-js';
-import { type Expiring, Expiry, unscheduled } from '../../../services/discovery/registry/expiry.js';
-import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.js';
-import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.js';
-import type { Registry } from '../../../shared/agent/reports/report.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { AcceptQueue } from '../../../shared/grpc/server/accept-queue.js';
+import { type Expiring, Expiry, unscheduled } from '../../services/discovery/registry/expiry.js';
+import { CapacityEstimator } from '../../services/discovery/reports/capacity-estimator.js';
+import { ReportRateLimiter } from '../../services/discovery/reports/report-rate-limiter.js';
+import type { Registry } from '../../shared/agent/reports/report.js';
+import type { Clock } from '../../shared/async/clock.js';
+import { RpcError } from '../../shared/grpc/errors.js';
+import { AcceptQueue } from '../../shared/grpc/server/accept-queue.js';
 
-/** What a fresh TLS connection and its report cost: milliseconds. */
+/** CPU time for a new TLS connection and its report. */
 const costMs = 3;
 
-/** As nodes have it. */
+/** The report timeout that nodes use. */
 const timeoutMs = 5_000;
 
 class Connection extends EventEmitter {
@@ -31,24 +31,24 @@ interface Lease extends Expiring {
   readonly node: number;
 }
 
-/** What happened in one second. */
+/** Counts for one second. */
 export interface Second {
-  begun: number;
-  taken: number;
+  attempted: number;
+  accepted: number;
   closed: number;
 }
 
-export class ModelledDiscovery {
+export class SimulatedDiscovery {
   readonly seconds: Second[] = [];
   expired = 0;
   readonly #clock: Clock;
   #up = true;
-  #life = 0;
+  #generation = 0;
   #leases = new Map<number, Lease>();
   #expiry: Expiry<Lease>;
   #estimator: CapacityEstimator;
   #rateLimiter: ReportRateLimiter;
-  #gate: AcceptQueue<Connection>;
+  #acceptQueue: AcceptQueue<Connection>;
   #busyUntil = 0;
   #busyMs = 0;
   readonly #answers = new WeakMap<Connection, () => void>();
@@ -57,8 +57,8 @@ export class ModelledDiscovery {
     this.#clock = clock;
     this.#estimator = new CapacityEstimator(() => this.#takeBusyMs());
     this.#expiry = new Expiry(clock);
-    this.#rateLimiter = this.#newPace();
-    this.#gate = this.#newGate();
+    this.#rateLimiter = this.#createRateLimiter();
+    this.#acceptQueue = this.#createAcceptQueue();
     this.#tick();
   }
 
@@ -68,28 +68,28 @@ export class ModelledDiscovery {
 
   kill(): void {
     this.#up = false;
-    this.#life++;
+    this.#generation++;
     this.#leases.clear();
     this.#expiry = new Expiry(this.#clock);
-    this.#gate.close();
+    this.#acceptQueue.close();
   }
 
-  /** Nothing is known any more. */
+  /** Starts again with no leases. */
   restart(): void {
     this.#up = true;
     this.#estimator = new CapacityEstimator(() => this.#takeBusyMs());
     this.#expiry = new Expiry(this.#clock);
-    this.#rateLimiter = this.#newPace();
-    this.#gate = this.#newGate();
+    this.#rateLimiter = this.#createRateLimiter();
+    this.#acceptQueue = this.#createAcceptQueue();
     this.#busyUntil = 0;
   }
 
-  /** @returns where one node reports to */
-  as(node: number): Registry {
+  /** Returns the registry client for one node. */
+  registryFor(node: number): Registry {
     return {
       report: () =>
         new Promise((resolve, reject) => {
-          this.#second.begun++;
+          this.#second.attempted++;
           const fail = (code: status, retryAfterMs?: number) =>
             reject(new RpcError(code, 'no', { neverConnected: true, retryAfterMs }));
           if (!this.#up) {
@@ -111,7 +111,7 @@ export class ModelledDiscovery {
             else fail(status.RESOURCE_EXHAUSTED, answer.retryAfterMs);
             connection.destroy();
           });
-          this.#gate.enter(connection);
+          this.#acceptQueue.enter(connection);
         }),
     };
   }
@@ -124,7 +124,7 @@ export class ModelledDiscovery {
     const retryAfterMs = this.#rateLimiter.admit(endsSoon);
     if (retryAfterMs !== undefined) return { retryAfterMs };
     const { nextReportMs, leaseMs } = this.#rateLimiter.reply(this.#leases.size);
-    this.#second.taken++;
+    this.#second.accepted++;
     lease ??= { node, expiresAt: 0, bucket: unscheduled };
     this.#leases.set(node, lease);
     this.#expiry.schedule(lease, leaseMs);
@@ -134,9 +134,9 @@ export class ModelledDiscovery {
   #serve(connection: Connection): void {
     const now = this.#clock.monotonic();
     this.#busyUntil = Math.max(this.#busyUntil, now) + costMs;
-    const life = this.#life;
+    const generation = this.#generation;
     this.#clock.setTimer(this.#busyUntil - now, () => {
-      if (life !== this.#life) return;
+      if (generation !== this.#generation) return;
       this.#busyMs += costMs;
       if (connection.open) this.#answers.get(connection)?.();
     });
@@ -149,7 +149,7 @@ export class ModelledDiscovery {
   }
 
   #tick(): void {
-    this.seconds.push({ begun: 0, taken: 0, closed: 0 });
+    this.seconds.push({ attempted: 0, accepted: 0, closed: 0 });
     this.#estimator.tick();
     this.#expiry.tick(({ node }) => {
       this.#leases.delete(node);
@@ -159,10 +159,10 @@ export class ModelledDiscovery {
   }
 
   get #second(): Second {
-    return this.seconds.at(-1) ?? { begun: 0, taken: 0, closed: 0 };
+    return this.seconds.at(-1) ?? { attempted: 0, accepted: 0, closed: 0 };
   }
 
-  #newPace(): ReportRateLimiter {
+  #createRateLimiter(): ReportRateLimiter {
     return new ReportRateLimiter(
       this.#clock,
       { reportIntervalMs: 10_000, maxReportsPerSecond: 500 },
@@ -170,7 +170,7 @@ export class ModelledDiscovery {
     );
   }
 
-  #newGate(): AcceptQueue<Connection> {
+  #createAcceptQueue(): AcceptQueue<Connection> {
     return new AcceptQueue<Connection>(
       {
         clock: this.#clock,

@@ -1,4 +1,4 @@
-// The commands of slipway that ask a service once: what they ask, what they print, and their exit codes.
+// Tests the unary commands of the CLI against fake services: requests, output and exit codes.
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
@@ -33,7 +33,7 @@ import { type SlipwayOptions, type SlipwayResult, slipway } from '../support/fak
 import { fromNoon, noon } from '../support/views.js';
 import { ofService, TestSite } from './tls-support.js';
 
-async function ask(
+async function runWithFakes(
   given: FakeServices,
   words: string[],
   options: SlipwayOptions = {},
@@ -47,14 +47,14 @@ describe('slipway status', () => {
   const reply = GetStatusResponse.create({ site: 'lab', startedAt: fromNoon(-60), ready: true });
   const provisioner = { getStatus: answering(() => reply).handler };
 
-  test('for people', async () => {
-    const { code, out, err } = await ask({ provisioner }, ['status']);
+  test('prints a human-readable summary', async () => {
+    const { code, out, err } = await runWithFakes({ provisioner }, ['status']);
     expect({ code, err }).toEqual({ code: 0, err: '' });
     expect(out).toMatch(/^site lab: .*up for 1 min\nready +yes\n/);
   });
 
-  test('--json has the names of the contract, and every field', async () => {
-    const { out } = await ask({ provisioner }, ['status', '--json']);
+  test('--json prints every field under its proto JSON name', async () => {
+    const { out } = await runWithFakes({ provisioner }, ['status', '--json']);
     expect(JSON.parse(out)).toMatchObject({
       site: 'lab',
       startedAt: '2030-01-01T11:59:00Z',
@@ -72,10 +72,10 @@ describe('slipway hosts', () => {
       nextPageToken: request.pageToken === '' ? '2' : '',
     });
 
-  test('takes every page', async () => {
+  test('fetches every page', async () => {
     const listHosts = answering(page);
     const words = ['hosts', '--state', 'queued,backing-off', '--prefix', 'n'];
-    const { code, out } = await ask({ provisioner: { listHosts: listHosts.handler } }, words);
+    const { code, out } = await runWithFakes({ provisioner: { listHosts: listHosts.handler } }, words);
     expect({ code, out }).toEqual({
       code: 0,
       out: 'IDENTITY  STATE\nn1        queued #3\nn2        queued #3\n',
@@ -87,24 +87,27 @@ describe('slipway hosts', () => {
     ]);
   });
 
-  test('--json is one document', async () => {
-    const { out } = await ask({ provisioner: { listHosts: answering(page).handler } }, ['hosts', '--json']);
+  test('--json prints one document', async () => {
+    const { out } = await runWithFakes({ provisioner: { listHosts: answering(page).handler } }, [
+      'hosts',
+      '--json',
+    ]);
     expect(JSON.parse(out)).toMatchObject({
       hosts: [{ identity: 'n1', state: 'HOST_STATE_QUEUED' }, { identity: 'n2' }],
     });
   });
 
-  test('none is no error', async () => {
+  test('succeeds if there are no hosts', async () => {
     const listHosts = answering(() => ListHostsResponse.create()).handler;
-    expect(await ask({ provisioner: { listHosts } }, ['hosts'])).toEqual({
+    expect(await runWithFakes({ provisioner: { listHosts } }, ['hosts'])).toEqual({
       code: 0,
       out: '',
       err: 'no hosts\n',
     });
   });
 
-  test('a state that there is not', async () => {
-    const { code, err } = await ask({}, ['hosts', '--state', 'runing']);
+  test('rejects an unknown state with a suggestion', async () => {
+    const { code, err } = await runWithFakes({}, ['hosts', '--state', 'runing']);
     expect(code).toBe(2);
     expect(err).toContain(
       'expected one of QUEUED, RUNNING, HELD, BACKING_OFF, RELEASED; did you mean RUNNING?',
@@ -112,11 +115,11 @@ describe('slipway hosts', () => {
   });
 });
 
-test.each(['host', 'why'])('slipway %s asks for one', async (command) => {
+test.each(['host', 'why'])('slipway %s calls GetHost', async (command) => {
   const getHost = answering(() =>
     GetHostResponse.create({ host: { identity: 'n1', state: HostState.HELD } }),
   );
-  const { code, out } = await ask({ provisioner: { getHost: getHost.handler } }, [command, 'n1']);
+  const { code, out } = await runWithFakes({ provisioner: { getHost: getHost.handler } }, [command, 'n1']);
   expect(code).toBe(0);
   expect(out).toContain('n1');
   expect(getHost.requests).toEqual([{ identity: 'n1' }]);
@@ -125,43 +128,46 @@ test.each(['host', 'why'])('slipway %s asks for one', async (command) => {
 describe('slipway pause and resume', () => {
   const pause = { paused: true, byOperator: true, since: fromNoon(-1), by: 'eve', message: 'switch' };
 
-  test('say what stands', async () => {
+  test('print the resulting state', async () => {
     const asked = answering(() => PauseResponse.create({ pause }));
-    expect(await ask({ provisioner: { pause: asked.handler } }, ['pause', 'switch'])).toMatchObject({
+    expect(await runWithFakes({ provisioner: { pause: asked.handler } }, ['pause', 'switch'])).toMatchObject({
       code: 0,
       out: 'paused: yes, for 1 s, since 11:59:59; paused by eve: switch\n',
       err: '',
     });
     expect(asked.requests).toEqual([{ message: 'switch' }]);
     const resume = answering(() => ResumeResponse.create({})).handler;
-    expect(await ask({ provisioner: { resume } }, ['resume'])).toMatchObject({ code: 0, out: 'resumed\n' });
+    expect(await runWithFakes({ provisioner: { resume } }, ['resume'])).toMatchObject({
+      code: 0,
+      out: 'resumed\n',
+    });
   });
 
-  test('one that was paused already keeps its message, which is said', async () => {
+  test('pause warns that an existing pause keeps its message', async () => {
     const asked = answering(() => PauseResponse.create({ pause }));
-    const { code, err } = await ask({ provisioner: { pause: asked.handler } }, ['pause', 'disks']);
+    const { code, err } = await runWithFakes({ provisioner: { pause: asked.handler } }, ['pause', 'disks']);
     expect({ code, err }).toEqual({
       code: 0,
       err: 'it was paused already and its message stays: resume and pause again to change it\n',
     });
   });
 
-  test('one that does not lead stays paused', async () => {
+  test('resume reports that a non-leader stays paused', async () => {
     const resume = answering(() =>
       ResumeResponse.create({ pause: { paused: true, notLeader: true } }),
     ).handler;
-    const { out } = await ask({ provisioner: { resume } }, ['resume']);
+    const { out } = await runWithFakes({ provisioner: { resume } }, ['resume']);
     expect(out).toBe('resumed, and still paused: yes, another provisioner is the leader\n');
   });
 });
 
-describe('what is asked for one host', () => {
+describe('commands for one host', () => {
   test('slipway provision', async () => {
     const asked = answering(() =>
       ProvisionHostResponse.create({ host: { identity: 'n1', state: HostState.QUEUED, queuePlace: 1 } }),
     );
     const words = ['provision', 'n1', '--address', '10.0.0.7:1', '--force'];
-    expect(await ask({ provisioner: { provisionHost: asked.handler } }, words)).toMatchObject({
+    expect(await runWithFakes({ provisioner: { provisionHost: asked.handler } }, words)).toMatchObject({
       code: 0,
       out: 'n1 is queued (#1)\n',
     });
@@ -177,7 +183,7 @@ describe('what is asked for one host', () => {
       }),
     );
     expect(
-      await ask({ provisioner: { reprovisionHost: asked.handler } }, ['reprovision', 'n1']),
+      await runWithFakes({ provisioner: { reprovisionHost: asked.handler } }, ['reprovision', 'n1']),
     ).toMatchObject({
       code: 0,
       out: 'n1 restarts into provisioning mode in 2 s, asked as r-1: as you wish\n',
@@ -193,7 +199,9 @@ describe('what is asked for one host', () => {
         outcome: Outcome.CANCELLED,
       }),
     );
-    expect(await ask({ provisioner: { releaseHost: asked.handler } }, ['release', 'n1'])).toMatchObject({
+    expect(
+      await runWithFakes({ provisioner: { releaseHost: asked.handler } }, ['release', 'n1']),
+    ).toMatchObject({
       code: 0,
       out: 'n1 is released; it was running; its run r-1 ended as CANCELLED\n',
     });
@@ -208,11 +216,13 @@ describe('slipway helper test', () => {
   };
   const reply = { configuration: { 'plugin.x': '1' }, hasKey: true };
 
-  test('gives the input as it is', async () => {
+  test('sends the input unchanged', async () => {
     const asked = answering((_: TestHelperRequest) => TestHelperResponse.create({ ...fine, reply }));
     const input = '{"a": 9007199254740993}';
     const words = ['helper', 'test', '--input', '-'];
-    const { code, out } = await ask({ provisioner: { testHelper: asked.handler } }, words, { input });
+    const { code, out } = await runWithFakes({ provisioner: { testHelper: asked.handler } }, words, {
+      input,
+    });
     expect(asked.requests).toEqual([{ input: { $case: 'inputJson', value: input } }]);
     expect(code).toBe(0);
     expect(out).toBe(`a run would end as PROVISIONED
@@ -223,19 +233,19 @@ configuration  plugin.x = 1
 `);
   });
 
-  test('a run that would fail is exit code 1', async () => {
+  test('exits with 1 if the run would fail', async () => {
     const failed = { outcome: Outcome.FAILED, reason: 'HELPER_EXIT', exitCode: 3, stderr: 'no such site\n' };
     const testHelper = answering(() => TestHelperResponse.create(failed)).handler;
-    const { code, out } = await ask({ provisioner: { testHelper } }, ['helper', 'test', 'n1']);
+    const { code, out } = await runWithFakes({ provisioner: { testHelper } }, ['helper', 'test', 'n1']);
     expect(code).toBe(1);
     expect(out).toContain('a run would end as FAILED HELPER_EXIT (the helper ended with an error)\n');
     expect(out).toMatch(/exit code 3\nstderr +no such site\n/);
   });
 
   test.each([[['helper', 'test']], [['helper', 'test', 'n1', '--input', '-']]])(
-    '%j: either one or the other',
+    '%j is rejected: exactly one of an identity and --input is required',
     async (words) => {
-      expect(await ask({}, words)).toMatchObject({
+      expect(await runWithFakes({}, words)).toMatchObject({
         code: 2,
         err: expect.stringContaining('either the ID of a host'),
       });
@@ -244,7 +254,7 @@ configuration  plugin.x = 1
 });
 
 describe('discovery', () => {
-  test('slipway nodes takes every page', async () => {
+  test('slipway nodes fetches every page', async () => {
     const listNodes = answering<ListNodesRequest, ListNodesResponse>(({ pageToken }) =>
       Nodes.create({
         nodes: [
@@ -259,7 +269,7 @@ describe('discovery', () => {
       }),
     );
     const words = ['nodes', '--component', 'c', '--label', 'rack=7', '--label', 'room='];
-    const { code, out } = await ask({ discovery: { listNodes: listNodes.handler } }, words);
+    const { code, out } = await runWithFakes({ discovery: { listNodes: listNodes.handler } }, words);
     expect({ code, out }).toEqual({
       code: 0,
       out: 'IDENTITY  ADDRESS     HEARD  LABELS\nn1        10.0.0.7:1    4 s  rack=7\nn2        10.0.0.7:1    4 s  rack=7\n',
@@ -271,14 +281,14 @@ describe('discovery', () => {
     const discover = answering<DiscoverRequest, DiscoverResponse>(() =>
       Discovered.create({ sighted: 5, probed: 1 }),
     );
-    expect(await ask({ discovery: { discover: discover.handler } }, ['discover'])).toMatchObject({
+    expect(await runWithFakes({ discovery: { discover: discover.handler } }, ['discover'])).toMatchObject({
       code: 0,
       out: '5 nodes are sighted, 1 target is probed\n',
     });
   });
 });
 
-describe('a refusal', () => {
+describe('a failed call', () => {
   const refused = (code: status, reason = '') => ({
     provisioner: {
       getHost: answering(() => {
@@ -301,23 +311,28 @@ describe('a refusal', () => {
       1,
       'the provisioner at ADDRESS failed: n1 is not there (INTERNAL); its log has more',
     ],
-  ])('%i %s is exit code %i', async (grpcCode, reason, code, said) => {
-    const result = await ask(refused(grpcCode, reason), ['host', 'n1']);
+  ])('with status %i %s exits with %i', async (grpcCode, reason, code, message) => {
+    const result = await runWithFakes(refused(grpcCode, reason), ['host', 'n1']);
     expect({ ...result, err: result.err.replace(/127\.0\.0\.1:\d+/, 'ADDRESS') }).toEqual({
       code,
       out: '',
-      err: `slipway: ${said}\n`,
+      err: `slipway: ${message}\n`,
     });
   });
 
-  test('an answer that does not come is exit code 4', async () => {
+  test('exits with 4 after a timeout', async () => {
     const getHost = answering(() => new Promise<GetHostResponse>(() => {})).handler;
-    const { code, err } = await ask({ provisioner: { getHost } }, ['host', 'n1', '--timeout', '100ms']);
+    const { code, err } = await runWithFakes({ provisioner: { getHost } }, [
+      'host',
+      'n1',
+      '--timeout',
+      '100ms',
+    ]);
     expect(code).toBe(4);
     expect(err).toMatch(/no answer from the provisioner at \S+ within 100ms/);
   });
 
-  test('nobody there is exit code 4', async () => {
+  test('exits with 4 if the connection is refused', async () => {
     const { code, err } = await slipway(['status', '--insecure', '--provisioner', '127.0.0.1:1']);
     expect(code).toBe(4);
     expect(err).toBe(
@@ -325,8 +340,8 @@ describe('a refusal', () => {
     );
   });
 
-  test('what this version of the service does not have', async () => {
-    const { code, err } = await ask({}, ['status']);
+  test('exits with 1 if the service does not implement the RPC', async () => {
+    const { code, err } = await runWithFakes({}, ['status']);
     expect({ code, err }).toEqual({
       code: 1,
       err: expect.stringContaining('GetStatus is not implemented in this version'),
@@ -335,7 +350,7 @@ describe('a refusal', () => {
 });
 
 describe('with TLS', () => {
-  test('a certificate of the site is shown, and that of the service verified', async () => {
+  test('presents the client certificate and verifies the server', async () => {
     const site = await TestSite.create();
     const service = await site.hold(ofService('provisioner'));
     const operator = await site.hold({
@@ -348,14 +363,14 @@ describe('with TLS', () => {
     const { cert, key, ca } = operator.folder.paths;
     const env = { SLIPWAY_TLS_MODE: '', SLIPWAY_TLS_CERT: cert, SLIPWAY_TLS_KEY: key, SLIPWAY_TLS_CA: ca };
     const given = { provisioner: { getStatus }, credentials };
-    expect(await ask(given, ['status'], { env })).toMatchObject({ code: 0, err: '' });
+    expect(await runWithFakes(given, ['status'], { env })).toMatchObject({ code: 0, err: '' });
     const other = await (await TestSite.create()).hold(ofService('operator'));
-    const refused = await ask(given, ['status', '--tls-ca', other.folder.paths.ca], { env });
+    const refused = await runWithFakes(given, ['status', '--tls-ca', other.folder.paths.ca], { env });
     expect(refused.code).toBe(2);
     expect(refused.err).toContain('--tls-cert: ');
   });
 
-  test('files that are not there', async () => {
+  test('names each option whose file is missing', async () => {
     const words = ['status', '--tls-cert', '/no/c.pem', '--tls-key', '/no/k.pem', '--tls-ca', '/no/ca.pem'];
     const { code, err } = await slipway(words);
     expect(code).toBe(2);

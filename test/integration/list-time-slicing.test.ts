@@ -1,5 +1,4 @@
-// Many who list at once do not keep a service from everything else: in each turn of the event loop there is time for
-// some of them only.
+// Tests that ListHosts is time-sliced, so that concurrent calls cannot starve the event loop.
 
 import { credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
@@ -13,15 +12,15 @@ import { callUnary } from '../../shared/grpc/client/call.js';
 import { startServer } from '../../shared/grpc/server/server.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 
-it('lists of hosts that are asked for at once are given one after the other', async () => {
+it('concurrent ListHosts calls are spread over event-loop iterations', async () => {
   let now = 0;
   let turn = 0;
   const turns: number[] = [];
   const page = () => {
-    if (turns.at(-1) === turn) throw new Error('two in one turn');
+    if (turns.at(-1) === turn) throw new Error('two pages in one event-loop iteration');
     turns.push(turn);
     setImmediate(() => (turn += 1));
-    // Time enough for one.
+    // One page uses up the time slice.
     now += 10;
     return { hosts: [], more: false };
   };

@@ -1,5 +1,4 @@
-// Reprovision on real agents over TLS: by a certificate that is learnt there, with several secrets, and where the reply
-// is lost.
+// Tests reprovisioning of real agents over TLS: learned certificates, several secrets and lost replies.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import type { FirstContact, NodeAgent } from '../../services/provisioner/model/node-agent.js';
@@ -16,7 +15,15 @@ import type { Identity } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { Secret } from '../../shared/trust/secret.js';
-import { certificateAt, cleanUp, createBench, losing, site, startNodes, waitFor } from './run-support.js';
+import {
+  certificateAt,
+  cleanUp,
+  createRunHarness,
+  droppingCall,
+  site,
+  startNodes,
+  waitFor,
+} from './run-support.js';
 
 afterEach(cleanUp);
 
@@ -31,19 +38,19 @@ const dialing: DialerOptions = {
   observer: { observe: () => {} },
 };
 
-/** One node, over TLS, that has been configured and has restarted. */
+/** Starts a TLS node, provisions it and waits for its restart. */
 async function configuredNode() {
   const { app, nodes } = await startNodes(1, await site.token(clock.now() / 1000));
   const [sighted] = nodes;
   if (sighted === undefined) throw new Error('no node');
-  const { runAll } = createBench({ tokens: ['s3cret'] });
+  const { runAll } = createRunHarness({ tokens: ['s3cret'] });
   expect((await runAll(nodes)).map(({ outcome }) => outcome.kind)).toEqual(['PROVISIONED']);
   await waitFor(() => app.swarm.node(0)?.phase === 'CONFIGURED');
   const isBack = () => app.swarm.node(0)?.phase === 'PROVISIONING';
   return { sighted, isBack };
 }
 
-function put(
+function reprovisionAt(
   identity: Identity,
   place: NodeLocation,
   firstContact: FirstContact = createFirstContact(dialing),
@@ -67,10 +74,10 @@ function put(
   );
 }
 
-function losingReprovision(when: 'BEFORE' | 'AFTER'): FirstContact {
+function droppingReprovision(when: 'BEFORE' | 'AFTER'): FirstContact {
   return (address) => {
     const contact = createFirstContact(dialing)(address);
-    const agent: NodeAgent = losing(
+    const agent: NodeAgent = droppingCall(
       () => contact.agent,
       'reprovision',
       when,
@@ -79,31 +86,36 @@ function losingReprovision(when: 'BEFORE' | 'AFTER'): FirstContact {
   };
 }
 
-describe('a configured node, over TLS,', () => {
-  it('goes back into provisioning mode where only its address is known', async () => {
+describe('reprovisioning a configured node over TLS', () => {
+  it('works if only its address is known', async () => {
     const { sighted, isBack } = await configuredNode();
     const { address, identity } = sighted;
-    const done = await put(identity, { kind: 'GIVEN', address });
+    const done = await reprovisionAt(identity, { kind: 'GIVEN', address });
     expect(done.restartingInMs).toBeGreaterThan(0);
     await waitFor(isBack);
-    await expect(put(identity, { kind: 'GIVEN', address })).rejects.toMatchObject({ reason: 'PROVISIONING' });
+    await expect(reprovisionAt(identity, { kind: 'GIVEN', address })).rejects.toMatchObject({
+      reason: 'PROVISIONING',
+    });
   });
 
-  it('is not taken for the boot that is known where it shows another certificate', async () => {
+  it('fails if its certificate differs from that of the known boot', async () => {
     const { sighted, isBack } = await configuredNode();
-    await expect(put(sighted.identity, { kind: 'KNOWN', node: sighted })).rejects.toMatchObject({
+    await expect(reprovisionAt(sighted.identity, { kind: 'KNOWN', node: sighted })).rejects.toMatchObject({
       kind: 'UNREACHABLE',
-      message: expect.stringContaining('presented a different certificate'),
+      message: expect.stringContaining('certificate'),
     });
     const known = { ...sighted, certificateSha256: await certificateAt(sighted.address) };
-    await put(sighted.identity, { kind: 'KNOWN', node: known });
+    await reprovisionAt(sighted.identity, { kind: 'KNOWN', node: known });
     await waitFor(isBack);
   });
 
-  it.each(['BEFORE', 'AFTER'] as const)('does though the reply is lost %s it was asked', async (when) => {
-    const { sighted, isBack } = await configuredNode();
-    const { address, identity } = sighted;
-    await put(identity, { kind: 'GIVEN', address }, losingReprovision(when));
-    await waitFor(isBack);
-  });
+  it.each(['BEFORE', 'AFTER'] as const)(
+    'works if the connection drops %s the node receives the call',
+    async (when) => {
+      const { sighted, isBack } = await configuredNode();
+      const { address, identity } = sighted;
+      await reprovisionAt(identity, { kind: 'GIVEN', address }, droppingReprovision(when));
+      await waitFor(isBack);
+    },
+  );
 });
