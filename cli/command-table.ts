@@ -5,7 +5,7 @@ import { serviceCommand } from './services/commands.js';
 import type { Terminal } from './terminal.js';
 
 /** Adds options and an action to a command. `args` is the whole command line. */
-type DefineCommand = (command: Command, terminal: Terminal, words: readonly string[]) => void;
+type DefineCommand = (command: Command, terminal: Terminal, args: readonly string[]) => void;
 
 export interface CommandEntry {
   /** Name and arguments in Commander syntax. */
@@ -21,114 +21,118 @@ export interface CommandGroup {
 
 export const commandTable: readonly CommandGroup[] = [
   {
-    heading: 'See what happens:',
+    heading: 'Status commands:',
     commands: [
       entry(
         'status',
-        'how the provisioner does',
+        'Show provisioner status',
         async () => (await import('./status/command.js')).defineStatus,
       ),
       entry(
         'hosts',
-        'the hosts that the provisioner knows',
+        "List the provisioner's hosts",
         async () => (await import('./hosts/list.js')).defineHosts,
       ),
-      entry('host <ID>', 'all about one host', async () => (await import('./hosts/show.js')).defineHost),
+      entry(
+        'host <ID>',
+        "Show a host's record and recent runs",
+        async () => (await import('./hosts/show.js')).defineHost,
+      ),
       entry(
         'why <ID>',
-        'what a host waits for, until when, and what to do',
+        "Explain a host's state and what to do about it",
         async () => (await import('./hosts/show.js')).defineWhy,
       ),
       entry(
         'events',
-        'what happened, and what happens',
+        'List or follow provisioning events',
         async () => (await import('./events/command.js')).defineEvents,
       ),
       entry(
         'nodes',
-        'the nodes in provisioning mode that discovery knows',
+        'List discovered nodes in provisioning mode',
         async () => (await import('./nodes/commands.js')).defineNodes,
       ),
     ],
   },
   {
-    heading: 'Steer:',
+    heading: 'Control commands:',
     commands: [
       entry(
         'pause [MESSAGE]',
-        'starts no more runs',
+        'Pause provisioning',
         async () => (await import('./control/pause.js')).definePause,
       ),
       entry(
         'resume [MESSAGE]',
-        'ends a pause',
+        'Resume provisioning',
         async () => (await import('./control/pause.js')).defineResume,
       ),
       entry(
         'provision <ID>',
-        'provisions a host now',
+        'Provision a host now',
         async () => (await import('./control/hosts.js')).defineProvision,
       ),
       entry(
         'reprovision <ID>',
-        'puts a configured node back into provisioning mode',
+        'Return a configured node to provisioning mode',
         async () => (await import('./control/hosts.js')).defineReprovision,
       ),
       entry(
         'release <ID>',
-        'forgets a host, so that its next sighting admits it',
+        'Remove a host record until its next sighting',
         async () => (await import('./control/hosts.js')).defineRelease,
       ),
       entry(
         'discover',
-        'has discovery look for nodes now',
+        'Run a discovery cycle now',
         async () => (await import('./nodes/commands.js')).defineDiscover,
       ),
     ],
   },
   {
-    heading: 'Prepare:',
+    heading: 'Setup commands:',
     commands: [
       entry(
         'demo',
-        'provisions simulated nodes on this machine',
+        'Provision simulated nodes on this machine',
         async () => (await import('./demo/command.js')).defineDemo,
       ),
       entry(
         'init <DIR>',
-        'creates the credentials and configuration of a new site',
+        'Create credentials and configuration for a new site',
         async () => (await import('./init/command.js')).defineInit,
       ),
-      entry('helper', 'tries the helper', async () => (await import('./helper/commands.js')).defineHelper),
+      entry('helper', 'Test the helper', async () => (await import('./helper/commands.js')).defineHelper),
       entry(
         'config',
-        'checks configuration files',
+        'Validate configuration files',
         async () => (await import('./config/commands.js')).defineConfig,
       ),
       entry(
         'certs',
-        'certificates for services, operators and viewers',
+        'Create development certificates',
         async () => (await import('./certs/commands.js')).defineCerts,
       ),
       entry(
         'keys',
-        'ed25519 keys, which sign tokens',
+        'Create ed25519 keys for signing tokens',
         async () => (await import('./keys/commands.js')).defineKeys,
       ),
       entry(
         'token',
-        'tokens that nodes boot with, and tokens that they are given',
+        'Create, view and verify tokens',
         async () => (await import('./token/commands.js')).defineToken,
       ),
     ],
   },
   {
-    heading: 'Run services:',
+    heading: 'Service commands:',
     commands: [
-      entry('discovery', 'runs discovery', async () => serviceCommand('discovery')),
-      entry('provisioner', 'runs the provisioner', async () => serviceCommand('provisioner')),
-      entry('agent', 'runs the agent that provisions this machine', async () => serviceCommand('agent')),
-      entry('mock-node', 'plays one node, or thousands', async () => serviceCommand('mock-node')),
+      entry('discovery', 'Run the discovery service', async () => serviceCommand('discovery')),
+      entry('provisioner', 'Run the provisioner', async () => serviceCommand('provisioner')),
+      entry('agent', 'Run the agent that provisions this machine', async () => serviceCommand('agent')),
+      entry('mock-node', 'Simulate one or more nodes', async () => serviceCommand('mock-node')),
     ],
   },
 ];

@@ -5,10 +5,10 @@ import { buffer } from 'node:stream/consumers';
 import { exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
 import { serviceNames } from './terminal.js';
 
-const words = process.argv.slice(2);
+const args = process.argv.slice(2);
 
 // A service must handle stop signals from the start, while its modules are still loading.
-if (serviceNames.some((name) => name === words[0])) exitOnSignals(process);
+if (serviceNames.some((name) => name === args[0])) exitOnSignals(process);
 
 // npm runs scripts in the project folder, but relative paths refer to the caller's directory.
 const { INIT_CWD: calledFrom, npm_lifecycle_event: script } = process.env;
@@ -18,7 +18,7 @@ if (script === 'slipway' && calledFrom !== undefined) process.chdir(calledFrom);
 process.stdout.on('error', () => process.exit());
 
 const { runSlipway } = await import('./slipway.js');
-process.exitCode = await runSlipway(words, {
+process.exitCode = await runSlipway(args, {
   out: (text) => void process.stdout.write(text),
   drained: () => {
     if (!process.stdout.writableNeedDrain) return undefined;

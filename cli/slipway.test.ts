@@ -35,14 +35,14 @@ describe('the slipway command', () => {
   });
 
   test.each([
-    { words: [], said: 'Usage' },
-    { words: ['certs'], said: 'Usage' },
-    { words: ['crets'], said: 'certs' },
-    { words: ['keys', 'nwe'], said: 'new' },
-    { words: ['keys', 'new', 'a', 'b'], said: 'too many arguments' },
-  ])('exits with code 2 and a hint for $words', async ({ words, said }) => {
+    { words: [], expected: 'Usage' },
+    { words: ['certs'], expected: 'Usage' },
+    { words: ['crets'], expected: 'certs' },
+    { words: ['keys', 'nwe'], expected: 'new' },
+    { words: ['keys', 'new', 'a', 'b'], expected: 'too many arguments' },
+  ])('exits with code 2 and a hint for $words', async ({ words, expected }) => {
     const { code, out, err } = await slipway(words);
     expect({ code, out }).toEqual({ code: 2, out: '' });
-    expect(err).toContain(said);
+    expect(err).toContain(expected);
   });
 });

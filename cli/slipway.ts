@@ -13,16 +13,16 @@ import type { Terminal } from './terminal.js';
  *
  * @param args the arguments after the program name
  */
-export async function runSlipway(words: readonly string[], terminal: Terminal): Promise<number> {
+export async function runSlipway(args: readonly string[], terminal: Terminal): Promise<number> {
   try {
-    const slipway = await slipwayCommand(words, terminal);
-    await slipway.parseAsync([...words], { from: 'user' });
+    const slipway = await slipwayCommand(args, terminal);
+    await slipway.parseAsync([...args], { from: 'user' });
     return exitCodes.done;
   } catch (error) {
     // Commander has already printed the error or the requested help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage;
     if (error instanceof SilentExitError) return error.exitCode;
-    const message = sentence(error);
+    const message = expectedErrorMessage(error);
     if (message === undefined) throw error;
     // The message may contain untrusted text from a service, a node or a file.
     terminal.err(`slipway: ${message.split('\n').map(printable).join('\n')}\n`);
@@ -31,36 +31,36 @@ export async function runSlipway(words: readonly string[], terminal: Terminal): 
 }
 
 /** Builds the program. All commands are listed, but only the invoked one gets its options and action. */
-export async function slipwayCommand(words: readonly string[], terminal: Terminal): Promise<Command> {
+export async function slipwayCommand(args: readonly string[], terminal: Terminal): Promise<Command> {
   const slipway = new Command('slipway')
-    .description('Provisions nodes: runs the services, shows what they do, and steers them.')
+    .description('Run, inspect and control the Slipway node provisioning services.')
     .version(productVersion(), '--version', 'print the version')
-    .helpOption('-h, --help', 'print this')
+    .helpOption('-h, --help', 'show this help')
     .helpCommand(false)
     .enablePositionalOptions()
-    .showHelpAfterError('(--help tells more)')
+    .showHelpAfterError('(use --help for usage)')
     .addHelpText('after', exitCodeHelp)
     .exitOverride()
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.err });
-  const called = words.find((word) => !word.startsWith('-'));
+  const invoked = args.find((arg) => !arg.startsWith('-'));
   for (const { heading, commands } of commandTable) {
     slipway.commandsGroup(heading);
     for (const { signature, summary, load } of commands) {
       const command = slipway.command(signature).description(summary).helpCommand(false);
-      if (command.name() === called) (await load())(command, terminal, words);
+      if (command.name() === invoked) (await load())(command, terminal, args);
     }
   }
   return slipway;
 }
 
 const exitCodeHelp = `
-slipway COMMAND --help tells more.
+Run "slipway COMMAND --help" for details of a command.
 
-Exit codes: 0 done, 1 it could not be done, 2 the command line or a configuration is wrong, 3 nothing was found,
-4 the service, or the node that it asks, cannot be reached, 5 not allowed.`;
+Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration,
+3 not found, 4 service or node unreachable, 5 permission denied.`;
 
 /** Returns the message of an expected error, or undefined for a bug. */
-function sentence(error: unknown): string | undefined {
+function expectedErrorMessage(error: unknown): string | undefined {
   if (error instanceof CommandError || error instanceof TrustError) return error.message;
   // System errors, such as "ENOENT: no such file or directory, open '/x'".
   if (error instanceof Error && 'syscall' in error) return error.message;

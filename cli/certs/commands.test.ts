@@ -7,7 +7,7 @@ import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 
 const names = ['discovery', 'provisioner', 'operator', 'viewer'] as const;
 
-async function made(...options: string[]): Promise<string> {
+async function createCertificates(...options: string[]): Promise<string> {
   const folder = join(testFolder(), 'certs');
   expect(await slipway(['certs', 'dev', folder, ...options])).toMatchObject({ code: 0, err: '' });
   return folder;
@@ -26,7 +26,7 @@ function contents(folder: string): Record<string, string> {
 
 describe('slipway certs dev', () => {
   test('creates a CA and certificates that OpenSSL verifies, with owner-only keys', async () => {
-    const folder = await made();
+    const folder = await createCertificates();
     expect(readdirSync(folder).sort()).toEqual(
       ['ca', ...names].flatMap((name) => [`${name}.pem`, `${name}-key.pem`]).sort(),
     );
@@ -46,7 +46,7 @@ describe('slipway certs dev', () => {
   });
 
   test('puts the right role, hosts and key usages in each certificate', async () => {
-    const folder = await made(
+    const folder = await createCertificates(
       '--host',
       'GW.example.net',
       '--host',
@@ -91,7 +91,7 @@ describe('slipway certs dev', () => {
   });
 
   test('keeps existing certificates and creates only the missing ones', async () => {
-    const folder = await made();
+    const folder = await createCertificates();
     const before = contents(folder);
     rmSync(join(folder, 'viewer.pem'));
     rmSync(join(folder, 'viewer-key.pem'));
@@ -106,7 +106,7 @@ describe('slipway certs dev', () => {
   });
 
   test('renews all certificates with --force and keeps the CA', async () => {
-    const folder = await made();
+    const folder = await createCertificates();
     const before = contents(folder);
     const { out } = await slipway(['certs', 'dev', folder, '--force']);
     expect(out).toMatch(/renewed +provisioner\.pem/);
@@ -119,7 +119,7 @@ describe('slipway certs dev', () => {
 });
 
 describe('slipway certs dev fails without changing files', () => {
-  async function refused(folder: string, ...options: string[]): Promise<string> {
+  async function expectFailure(folder: string, ...options: string[]): Promise<string> {
     const before = contents(folder);
     const { code, out, err } = await slipway(['certs', 'dev', folder, ...options]);
     expect({ code, out }).toEqual({ code: 1, out: '' });
@@ -128,17 +128,17 @@ describe('slipway certs dev fails without changing files', () => {
   }
 
   test('if an existing certificate does not cover a host', async () => {
-    const err = await refused(await made(), '--host', 'gw.example.net');
-    expect(err).toMatch(/discovery\.pem does not name gw\.example\.net: --force/);
-    expect(err).toMatch(/provisioner\.pem does not name/);
+    const err = await expectFailure(await createCertificates(), '--host', 'gw.example.net');
+    expect(err).toMatch(/discovery\.pem does not cover gw\.example\.net: use --force/);
+    expect(err).toMatch(/provisioner\.pem does not cover/);
     expect(err).not.toContain('viewer');
   });
 
   test('if a certificate is from another CA, unless --force is set', async () => {
-    const folder = await made();
+    const folder = await createCertificates();
     rmSync(join(folder, 'ca.pem'));
     rmSync(join(folder, 'ca-key.pem'));
-    expect(await refused(folder)).toMatch(/discovery\.pem is not of the CA/);
+    expect(await expectFailure(folder)).toMatch(/discovery\.pem was not issued by the CA/);
     expect(await slipway(['certs', 'dev', folder, '--force'])).toMatchObject({ code: 0 });
     expect(certificate(folder, 'discovery').checkIssued(certificate(folder, 'ca'))).toBe(true);
   });
@@ -146,29 +146,31 @@ describe('slipway certs dev fails without changing files', () => {
   test('if a certificate has expired', async () => {
     const folder = join(testFolder(), 'certs');
     await slipway(['certs', 'dev', folder, '--days', '1'], { now: new Date('2026-01-01T00:00:00Z') });
-    expect(await refused(folder)).toMatch(/viewer\.pem expired on .*--force/);
+    expect(await expectFailure(folder)).toMatch(/viewer\.pem expired on .*--force/);
   });
 
   test('if a key is missing or does not match its certificate', async () => {
-    const folder = await made();
+    const folder = await createCertificates();
     rmSync(join(folder, 'operator-key.pem'));
     writeFileSync(join(folder, 'viewer.pem'), readFileSync(join(folder, 'discovery.pem')));
-    const err = await refused(folder);
-    expect(err).toMatch(/operator\.pem is there without .*operator-key\.pem/);
-    expect(err).toMatch(/viewer\.pem and .*viewer-key\.pem are not a certificate and its key/);
+    const err = await expectFailure(folder);
+    expect(err).toMatch(/operator\.pem exists without .*operator-key\.pem/);
+    expect(err).toMatch(/viewer\.pem and .*viewer-key\.pem are not a matching certificate and key/);
   });
 
   test('if the CA key is missing and a certificate must be issued', async () => {
-    const folder = await made();
+    const folder = await createCertificates();
     rmSync(join(folder, 'ca-key.pem'));
     expect(await slipway(['certs', 'dev', folder])).toMatchObject({ code: 0 });
-    expect(await refused(folder, '--force')).toMatch(/ca-key\.pem is not there/);
+    expect(await expectFailure(folder, '--force')).toMatch(/ca-key\.pem is missing/);
   });
 
   test('if the CA certificate is invalid', async () => {
-    const folder = await made();
+    const folder = await createCertificates();
     writeFileSync(join(folder, 'ca.pem'), 'junk');
-    expect(await refused(folder, '--force')).toMatch(/ca\.pem and .*ca-key\.pem are not a CA certificate/);
+    expect(await expectFailure(folder, '--force')).toMatch(
+      /ca\.pem and .*ca-key\.pem are not a matching CA certificate/,
+    );
   });
 
   test('with exit code 2 if an option is invalid', async () => {

@@ -8,23 +8,23 @@ import { report } from './report.js';
 
 const defaultDays = 365;
 /** Ten years: longer than any certificate needs, and well within the X.509 date range. */
-const mostDays = 3650;
+const maxDays = 3650;
 
 export function defineCerts(certs: Command, terminal: Terminal): void {
   certs
     .command('dev')
     .description(
-      'Makes a development CA and certificates for discovery, the provisioner, an operator and a viewer in DIR.',
+      'Create a development CA and certificates for discovery, the provisioner, an operator and a viewer',
     )
-    .argument('<DIR>', 'where they go; made where it is missing')
-    .option('--days <N>', 'how long the certificates are valid', parseDays, defaultDays)
+    .argument('<DIR>', 'output directory, created if missing')
+    .option('--days <N>', 'validity of the certificates in days', parseDays, defaultDays)
     .option(
       '--host <NAME>',
-      'another name or IP address at which the services are reached; may be given several times',
-      (name: string, before: readonly string[] = []) => [...before, checkedHost(name)],
+      'additional host name or IP address of the services (repeatable)',
+      (name: string, before: readonly string[] = []) => [...before, validateHost(name)],
     )
-    .option('--force', 'makes the certificates anew, of the CA that is there')
-    .addHelpText('after', rules)
+    .option('--force', 'renew the certificates, keeping the existing CA')
+    .addHelpText('after', notes)
     .action(async (directory: string, options: DevOptions) => {
       const made = await makeDevelopmentCertificates({
         directory,
@@ -43,23 +43,25 @@ interface DevOptions {
   readonly force?: true;
 }
 
-const rules = `
-What is there already is kept, and only what is missing is made. Certificates that are kept must be of the CA in
-DIR and name every --host, or nothing is changed. --force renews all certificates and their keys; services take
-them without a restart. The CA is never replaced, because the tokens of nodes name it: for a new one, remove
-ca.pem and ca-key.pem and use --force.
+const notes = `
+Existing files are kept, and only missing ones are created. If an existing certificate was not issued by the CA
+in DIR or does not cover every --host, the command fails without changes.
 
-Who has ca-key.pem can make a certificate for any role. These are for trying and for tests; a site has a CA of its
-own.
+--force renews all certificates and keys, which services reload without a restart. It never replaces the CA,
+because provisioning tokens pin it. To create a new CA, remove ca.pem and ca-key.pem and use --force.
+
+Anyone with ca-key.pem can issue a certificate for any role. Use these certificates for development and tests,
+and your own CA in production.
 `;
 
 function parseDays(text: string): number {
   const days = /^\d{1,4}$/.test(text) ? Number(text) : 0;
-  if (days < 1 || days > mostDays) throw new InvalidArgumentError(`Expected whole days, 1 to ${mostDays}.`);
+  if (days < 1 || days > maxDays)
+    throw new InvalidArgumentError(`Expected a whole number of days from 1 to ${maxDays}.`);
   return days;
 }
 
-function checkedHost(name: string): string {
+function validateHost(name: string): string {
   if (parseHost(name) === undefined) throw new InvalidArgumentError('Expected a host name or an IP address.');
   return name;
 }

@@ -63,40 +63,42 @@ export async function makeDevelopmentCertificates(
 ): Promise<DevelopmentCertificates> {
   const { directory, force } = options;
   const authority = await inspectAuthority(directory, options.now);
-  const found = await Promise.all(
+  const inspected = await Promise.all(
     members.map(async (member) => ({
       member,
-      kept: await inspectCertificate(directory, member.name, {
+      existing: await inspectCertificate(directory, member.name, {
         authority: authority.certificatePem,
         hosts: member.isService ? options.hosts : [],
         now: options.now,
       }),
     })),
   );
-  const missing = found.filter(({ kept }) => force || kept.kind === 'MISSING');
+  const missing = inspected.filter(({ existing }) => force || existing.kind === 'MISSING');
   const problems = [
     // The CA key is only required if a certificate must be issued.
     ...(authority.problem !== undefined && missing.length > 0 ? [authority.problem] : []),
-    ...found.flatMap(({ kept }) => (kept.kind === 'UNUSABLE' && !force ? [kept.problem] : [])),
+    ...inspected.flatMap(({ existing }) =>
+      existing.kind === 'UNUSABLE' && !force ? [existing.problem] : [],
+    ),
   ];
   if (problems.length > 0) throw new CommandError(problems.join('\nslipway: '));
 
   await mkdir(directory, { recursive: true });
   const issuer = authority.certificatePem === undefined ? await newAuthority(options) : authority.issuer;
-  const made: DevelopmentFile[] = [];
-  for (const { member, kept } of found) {
-    if (kept.kind === 'THERE' && !force) {
-      made.push({ name: member.name, state: 'kept', certificatePem: kept.certificatePem });
+  const results: DevelopmentFile[] = [];
+  for (const { member, existing } of inspected) {
+    if (existing.kind === 'VALID' && !force) {
+      results.push({ name: member.name, state: 'kept', certificatePem: existing.certificatePem });
     } else if (issuer !== undefined) {
-      const issued = await issueCertificate(certificateOf(member, issuer, options), issuer);
+      const issued = await issueCertificate(certificateRequest(member, issuer, options), issuer);
       await writePair(directory, member.name, issued, true);
-      const state = kept.kind === 'MISSING' ? 'new' : 'renewed';
-      made.push({ name: member.name, state, certificatePem: issued.certificatePem });
+      const state = existing.kind === 'MISSING' ? 'new' : 'renewed';
+      results.push({ name: member.name, state, certificatePem: issued.certificatePem });
     }
   }
   const certificatePem = authority.certificatePem ?? issuer?.certificatePem ?? '';
   const state = authority.certificatePem === undefined ? 'new' : 'kept';
-  return { directory, authority: { name: 'ca', state, certificatePem }, members: made };
+  return { directory, authority: { name: 'ca', state, certificatePem }, members: results };
 }
 
 async function newAuthority({ directory, now }: DevelopmentOptions): Promise<IssuedCertificate> {
@@ -110,7 +112,7 @@ async function newAuthority({ directory, now }: DevelopmentOptions): Promise<Iss
   return issued;
 }
 
-function certificateOf(
+function certificateRequest(
   { name, isService }: Member,
   issuer: IssuedCertificate,
   { hosts, days, now }: DevelopmentOptions,

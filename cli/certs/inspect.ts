@@ -17,7 +17,7 @@ export interface ExistingAuthority {
 
 export type ExistingCertificate =
   | { readonly kind: 'MISSING' }
-  | { readonly kind: 'THERE'; readonly certificatePem: string }
+  | { readonly kind: 'VALID'; readonly certificatePem: string }
   | { readonly kind: 'UNUSABLE'; readonly problem: string };
 
 export interface ExpectedCertificate {
@@ -37,18 +37,20 @@ export async function inspectAuthority(directory: string, now: Date): Promise<Ex
   const unusable = (problem: string) => ({ certificatePem, issuer: undefined, problem });
   if (keyPem === undefined) {
     return unusable(
-      `${paths.key} is not there, so that nothing can be made of ${paths.certificate}: put it back, or remove the ` +
-        'other one too for a new CA',
+      `${paths.key} is missing, so the CA cannot issue certificates: restore the key, or remove ` +
+        `${paths.certificate} to create a new CA`,
     );
   }
   if (certificatePem === undefined) {
-    return unusable(`${paths.key} is there without ${paths.certificate}: put it back, or remove both`);
+    return unusable(
+      `${paths.key} exists without ${paths.certificate}: restore the certificate, or remove the key`,
+    );
   }
   const certificate = parseCertificate(certificatePem);
-  if (certificate === undefined || !fits(certificate, keyPem)) {
-    return unusable(`${paths.certificate} and ${paths.key} are not a CA certificate and its key`);
+  if (certificate === undefined || !matchesKey(certificate, keyPem)) {
+    return unusable(`${paths.certificate} and ${paths.key} are not a matching CA certificate and key`);
   }
-  if (!certificate.ca) return unusable(`${paths.certificate} is not the certificate of a CA`);
+  if (!certificate.ca) return unusable(`${paths.certificate} is not a CA certificate`);
   if (new Date(certificate.validTo) <= now) {
     return unusable(`${paths.certificate} expired on ${certificate.validTo}: remove it and ${paths.key}`);
   }
@@ -66,26 +68,26 @@ export async function inspectCertificate(
   if (certificatePem === undefined && keyPem === undefined) return { kind: 'MISSING' };
   const unusable = (problem: string): ExistingCertificate => ({
     kind: 'UNUSABLE',
-    problem: `${problem}: --force makes it anew`,
+    problem: `${problem}: use --force to renew it`,
   });
   if (certificatePem === undefined || keyPem === undefined) {
-    const [there, missing] =
+    const [present, missing] =
       keyPem === undefined ? [paths.certificate, paths.key] : [paths.key, paths.certificate];
-    return unusable(`${there} is there without ${missing}`);
+    return unusable(`${present} exists without ${missing}`);
   }
   const certificate = parseCertificate(certificatePem);
-  if (certificate === undefined || !fits(certificate, keyPem)) {
-    return unusable(`${paths.certificate} and ${paths.key} are not a certificate and its key`);
+  if (certificate === undefined || !matchesKey(certificate, keyPem)) {
+    return unusable(`${paths.certificate} and ${paths.key} are not a matching certificate and key`);
   }
   if (!isIssuedBy(certificate, expected.authority)) {
-    return unusable(`${paths.certificate} is not of the CA in ${directory}`);
+    return unusable(`${paths.certificate} was not issued by the CA in ${directory}`);
   }
   if (new Date(certificate.validTo) <= expected.now) {
     return unusable(`${paths.certificate} expired on ${certificate.validTo}`);
   }
-  const unnamed = expected.hosts.filter((host) => !names(certificate, host));
-  if (unnamed.length > 0) return unusable(`${paths.certificate} does not name ${unnamed.join(', ')}`);
-  return { kind: 'THERE', certificatePem };
+  const uncovered = expected.hosts.filter((host) => !coversHost(certificate, host));
+  if (uncovered.length > 0) return unusable(`${paths.certificate} does not cover ${uncovered.join(', ')}`);
+  return { kind: 'VALID', certificatePem };
 }
 
 /** Returns the paths of a certificate and its key. */
@@ -95,10 +97,10 @@ export function pathsOf(directory: string, name: string): { certificate: string;
 
 async function readPair(directory: string, name: string): Promise<[string | undefined, string | undefined]> {
   const { certificate, key } = pathsOf(directory, name);
-  return [await readIfThere(certificate), await readIfThere(key)];
+  return [await readIfExists(certificate), await readIfExists(key)];
 }
 
-async function readIfThere(path: string): Promise<string | undefined> {
+async function readIfExists(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');
   } catch (error) {
@@ -115,7 +117,7 @@ function parseCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-function fits(certificate: X509Certificate, keyPem: string): boolean {
+function matchesKey(certificate: X509Certificate, keyPem: string): boolean {
   try {
     return certificate.checkPrivateKey(createPrivateKey(keyPem));
   } catch {
@@ -130,7 +132,7 @@ function isIssuedBy(certificate: X509Certificate, authorityPem: string | undefin
   );
 }
 
-function names(certificate: X509Certificate, host: string): boolean {
+function coversHost(certificate: X509Certificate, host: string): boolean {
   const parsed = parseHost(host);
   if (parsed === undefined) return false;
   return parsed.kind === 'IP'

@@ -14,7 +14,7 @@ const insecure = 'tls: {mode: insecure}\n';
 describe('slipway config check', () => {
   test('accepts a valid configuration and prints its warnings', async () => {
     const { code, out, err } = await slipway(['config', 'check', 'discovery', file(insecure)]);
-    expect({ code, out }).toEqual({ code: 0, out: 'ok: discovery can start with it\n' });
+    expect({ code, out }).toEqual({ code: 0, out: 'ok: the discovery configuration is valid\n' });
     expect(err).toMatch(/^warning: tls\.mode is insecure: /m);
     expect(err).toMatch(/^warning: jwt_verify_cert is not set/m);
   });
@@ -23,7 +23,7 @@ describe('slipway config check', () => {
     const text = `${insecure}discovery: [d:1]\nhelper: no-such-helper.py --all\n`;
     const { code, err } = await slipway(['config', 'check', 'provisioner', file(text)]);
     expect(code).toBe(0);
-    expect(err).toMatch(/^warning: helper .*no-such-helper\.py.*; nodes fail until it can be started$/m);
+    expect(err).toMatch(/^warning: helper .*no-such-helper\.py.*; runs will fail until it can be started$/m);
   });
 
   test('prints every problem with its path', async () => {

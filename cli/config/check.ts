@@ -28,7 +28,7 @@ export async function checkService(
   source: ConfigSource,
   warn: (warning: string) => void,
 ): Promise<void> {
-  const surroundings = { clock: systemClock, log: warningsTo(service, warn) };
+  const dependencies = { clock: systemClock, log: warningsTo(service, warn) };
   switch (service) {
     case 'discovery': {
       const { loadDiscoveryConfig } = await import('../../services/discovery/config.js');
@@ -36,7 +36,7 @@ export async function checkService(
       for (const warning of warnings) warn(warning);
       const { openFiles } = await import('../../services/discovery/files.js');
       const readText = (path: string) => readFile(path, 'utf8');
-      (await openFiles(config, { ...surroundings, readText })).close();
+      (await openFiles(config, { ...dependencies, readText })).close();
       return;
     }
     case 'agent':
@@ -46,10 +46,10 @@ export async function checkService(
       const { config, warnings } = loadProvisionerConfig(source);
       for (const warning of warnings) warn(warning);
       const { openTrust } = await import('../../services/provisioner/trust.js');
-      (await openTrust(config, surroundings)).close();
+      (await openTrust(config, dependencies)).close();
       const { findStartProblem } = await import('../../services/provisioner/helper/command.js');
       const problem = await findStartProblem(config.helper[0], source.env.PATH);
-      if (problem !== undefined) warn(`${problem}; nodes fail until it can be started`);
+      if (problem !== undefined) warn(`${problem}; runs will fail until it can be started`);
     }
   }
 }

@@ -13,14 +13,14 @@ import { formatCheckResult } from './lines.js';
 export function defineConfig(config: Command, terminal: Terminal): void {
   config
     .command('check')
-    .description('Loads the configuration of a service as the service does, with the files that it names.')
+    .description("Validate a service's configuration and the files that it names")
     .addArgument(new Argument('<SERVICE>', 'discovery, provisioner or agent').choices([...checkedServices]))
-    .argument('[FILE]', 'the configuration; else SLIPWAY_CONFIG, else /etc/slipway/SERVICE.yaml')
-    .option('--json', 'prints JSON, for programs')
+    .argument('[FILE]', 'configuration file (default: SLIPWAY_CONFIG, or /etc/slipway/SERVICE.yaml)')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nSettings from the environment count, as they do for the service. Nothing is started and no port is opened.\n' +
-        'Exit codes: 0 it can be used, 2 it cannot.',
+      '\nEnvironment variables apply as they do for the service. The service is not started.\n' +
+        'Exit codes: 0 valid, 2 invalid.',
     )
     .action((service: CheckedService, file: string | undefined, options: { readonly json?: true }) =>
       check(service, file, options.json === true, terminal),
@@ -33,7 +33,7 @@ async function check(
   json: boolean,
   terminal: Terminal,
 ): Promise<void> {
-  const checked = await attempt(service, file, terminal);
+  const checked = await runCheck(service, file, terminal);
   if (json) {
     const { problems, warnings } = checked;
     terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings }));
@@ -45,7 +45,7 @@ async function check(
   if (checked.problems.length > 0) throw new SilentExitError(exitCodes.usage);
 }
 
-async function attempt(
+async function runCheck(
   service: CheckedService,
   file: string | undefined,
   terminal: Terminal,

@@ -23,7 +23,7 @@ export function formatCheckResult(
     return { results: [], errors: [...warned, ...message.split('\n').map(printable)] };
   }
   return {
-    results: [colourise({ text: `ok: ${service} can start with it`, style: 'good' }, view)],
+    results: [colourise({ text: `ok: the ${service} configuration is valid`, style: 'good' }, view)],
     errors: warned,
   };
 }

@@ -4,22 +4,27 @@ import { RpcError } from '../../shared/grpc/errors.js';
 import { toCommandError } from './failure.js';
 import type { Target } from './options.js';
 
-function said(target: Partial<Target>, error = new RpcError(status.UNAVAILABLE, 'nobody there')): string {
-  const usual = { peer: 'provisioner', address: '127.0.0.1:7420', tls: undefined, timeoutMs: 5 } as const;
-  return toCommandError(error, { ...usual, ...target }).message;
+function messageFor(
+  target: Partial<Target>,
+  error = new RpcError(status.UNAVAILABLE, 'connection refused'),
+): string {
+  const defaults = { peer: 'provisioner', address: '127.0.0.1:7420', tls: undefined, timeoutMs: 5 } as const;
+  return toCommandError(error, { ...defaults, ...target }).message;
 }
 
 test('suggests the address option if the default address is unreachable', () => {
-  expect(said({})).toBe(
-    'cannot reach the provisioner at 127.0.0.1:7420: nobody there; if it is elsewhere, say where with --provisioner or ' +
+  expect(messageFor({})).toBe(
+    'cannot reach the provisioner at 127.0.0.1:7420: connection refused; to use another address, set --provisioner or ' +
       'SLIPWAY_PROVISIONER',
   );
-  expect(said({ peer: 'discovery', address: '127.0.0.1:7412' })).toMatch(/--discovery or SLIPWAY_DISCOVERY$/);
-  expect(said({ address: '10.0.0.7:7420' })).toMatch(/nobody there$/);
+  expect(messageFor({ peer: 'discovery', address: '127.0.0.1:7412' })).toMatch(
+    /--discovery or SLIPWAY_DISCOVERY$/,
+  );
+  expect(messageFor({ address: '10.0.0.7:7420' })).toMatch(/connection refused$/);
 });
 
 test('escapes terminal control sequences in a service error', () => {
-  expect(said({}, new RpcError(status.FAILED_PRECONDITION, 'n1 says \u001b[2J\u009b1m'))).toBe(
+  expect(messageFor({}, new RpcError(status.FAILED_PRECONDITION, 'n1 says \u001b[2J\u009b1m'))).toBe(
     'n1 says \\u{1b}[2J\\u{9b}1m',
   );
 });

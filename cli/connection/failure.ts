@@ -9,35 +9,35 @@ import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
 import { addressVariable, defaultAddress, type Peer, type Target } from './options.js';
 
 export function toCommandError(error: RpcError, target: Target): CommandError {
-  return new CommandError(sentence(error, target), { exitCode: exitCodeOf(error.code), cause: error });
+  return new CommandError(describeError(error, target), { exitCode: exitCodeOf(error.code), cause: error });
 }
 
-function sentence(error: RpcError, { peer, address, timeoutMs }: Target): string {
-  const said = printable(describeCallFailure(error.message));
+function describeError(error: RpcError, { peer, address, timeoutMs }: Target): string {
+  const detail = printable(describeCallFailure(error.message));
   const service = `${peer === 'provisioner' ? 'the provisioner' : 'discovery'} at ${address}`;
   switch (error.code) {
     case status.UNAVAILABLE:
       // If a reason is set, the service itself answered and reports that something else is unreachable.
-      return error.reason === '' ? `cannot reach ${service}: ${said}${whereElse(peer, address)}` : said;
+      return error.reason === '' ? `cannot reach ${service}: ${detail}${addressHint(peer, address)}` : detail;
     case status.DEADLINE_EXCEEDED:
-      return `no answer from ${service} within ${formatDuration(timeoutMs)} (--timeout)`;
+      return `no response from ${service} within ${formatDuration(timeoutMs)} (--timeout)`;
     case status.UNAUTHENTICATED:
     case status.PERMISSION_DENIED:
-      return `${service} does not allow that: ${said}`;
+      return `${service} denied the request: ${detail}`;
     case status.UNIMPLEMENTED:
-      return `${service}: ${said}`;
+      return `${service}: ${detail}`;
     case status.INTERNAL:
     case status.UNKNOWN:
-      return `${service} failed: ${said} (${statusName(error.code)}); its log has more`;
+      return `${service} failed: ${detail} (${statusName(error.code)}); see its log for details`;
     default:
-      return said;
+      return detail;
   }
 }
 
 /** Suggests the address option if the default address was used. */
-function whereElse(peer: Peer, address: string): string {
+function addressHint(peer: Peer, address: string): string {
   if (address !== defaultAddress[peer]) return '';
-  return `; if it is elsewhere, say where with --${peer} or ${addressVariable[peer]}`;
+  return `; to use another address, set --${peer} or ${addressVariable[peer]}`;
 }
 
 function exitCodeOf(code: status): ExitCode {

@@ -37,9 +37,9 @@ async function openFiles(paths: TlsPaths, terminal: Terminal): Promise<TlsFiles>
 
 /** Prints warnings and errors about the TLS files, and drops info messages such as reloads. */
 function warningsTo(terminal: Terminal): TlsFilesOptions['log'] {
-  const warn = (...words: readonly unknown[]) => {
-    const said = words.filter((word) => typeof word === 'string').join(' ');
-    terminal.err(`slipway: ${printable(said)}\n`);
+  const warn = (...args: readonly unknown[]) => {
+    const message = args.filter((arg) => typeof arg === 'string').join(' ');
+    terminal.err(`slipway: ${printable(message)}\n`);
   };
   return { warn, error: warn, info: () => {} };
 }

@@ -26,9 +26,9 @@ describe('the service address', () => {
   test.each([
     [{ provisioner: 'p' }, {}, '--provisioner: '],
     [{ provisioner: 'p:0' }, {}, '--provisioner: p:0: port 0 cannot be dialled'],
-    [{}, { SLIPWAY_PROVISIONER: 'a:1,b:1' }, 'SLIPWAY_PROVISIONER names several services'],
-  ])('rejects %j with environment %j', (options, env, said) => {
-    expect(() => target({ ...tls, ...options }, env)).toThrow(said);
+    [{}, { SLIPWAY_PROVISIONER: 'a:1,b:1' }, 'SLIPWAY_PROVISIONER lists several addresses'],
+  ])('rejects %j with environment %j', (options, env, expected) => {
+    expect(() => target({ ...tls, ...options }, env)).toThrow(expected);
   });
 });
 
@@ -45,13 +45,10 @@ describe('the TLS settings', () => {
   });
 
   test.each([
-    [{}, 'who asks must show a certificate'],
-    [{ tlsCert: 'c.pem', tlsCa: 'ca.pem' }, '--tls-key must be given too (or SLIPWAY_TLS_KEY)'],
-    [
-      { tlsCert: 'c.pem' },
-      '--tls-key and --tls-ca must be given too (or SLIPWAY_TLS_KEY and SLIPWAY_TLS_CA)',
-    ],
-  ])('rejects %j', (options, said) => {
-    expect(() => target(options)).toThrow(said);
+    [{}, 'a client certificate is required'],
+    [{ tlsCert: 'c.pem', tlsCa: 'ca.pem' }, '--tls-key must also be set (or SLIPWAY_TLS_KEY)'],
+    [{ tlsCert: 'c.pem' }, '--tls-key and --tls-ca must also be set (or SLIPWAY_TLS_KEY and SLIPWAY_TLS_CA)'],
+  ])('rejects %j', (options, expected) => {
+    expect(() => target(options)).toThrow(expected);
   });
 });

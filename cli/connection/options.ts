@@ -46,13 +46,16 @@ export const addressVariable: Readonly<Record<Peer, string>> = {
 export function addConnectionOptions(command: Command, peer: Peer, timeout = '10s'): Command {
   return command
     .optionsGroup('Connection:')
-    .option(`--${peer} <HOST:PORT>`, `where it is (${addressVariable[peer]}, or ${defaultAddress[peer]})`)
-    .option('--tls-cert <FILE>', 'your certificate, PEM (SLIPWAY_TLS_CERT)')
-    .option('--tls-key <FILE>', 'its key, PEM (SLIPWAY_TLS_KEY)')
-    .option('--tls-ca <FILE>', 'the CA of the site, PEM (SLIPWAY_TLS_CA)')
-    .option('--insecure', 'speaks without TLS (SLIPWAY_TLS_MODE=insecure)')
+    .option(
+      `--${peer} <HOST:PORT>`,
+      `address of the service (default: ${addressVariable[peer]}, or ${defaultAddress[peer]})`,
+    )
+    .option('--tls-cert <FILE>', 'client certificate, PEM (SLIPWAY_TLS_CERT)')
+    .option('--tls-key <FILE>', 'client key, PEM (SLIPWAY_TLS_KEY)')
+    .option('--tls-ca <FILE>', 'CA certificate of the site, PEM (SLIPWAY_TLS_CA)')
+    .option('--insecure', 'connect without TLS (SLIPWAY_TLS_MODE=insecure)')
     .addOption(
-      new Option('--timeout <DURATION>', 'how long to wait for an answer')
+      new Option('--timeout <DURATION>', 'timeout for each request')
         .argParser(parseTimeout)
         .default(durationMs(timeout), timeout),
     )
@@ -67,7 +70,7 @@ function parseTimeout(text: string): number {
     if (!(error instanceof DurationError)) throw error;
     throw new InvalidArgumentError(`${error.message}.`);
   }
-  throw new InvalidArgumentError('Expected a duration that is longer than nothing.');
+  throw new InvalidArgumentError('Expected a duration greater than zero.');
 }
 
 /** @throws UsageError naming the option or variable that is invalid or missing */
@@ -84,11 +87,11 @@ export function resolveTarget(
   };
 }
 
-function addressOf(peer: Peer, option: string | undefined, set: string | undefined): string {
-  const address = option ?? (set?.trim() || defaultAddress[peer]);
+function addressOf(peer: Peer, option: string | undefined, fromEnv: string | undefined): string {
+  const address = option ?? (fromEnv?.trim() || defaultAddress[peer]);
   const source = option === undefined ? addressVariable[peer] : `--${peer}`;
   if (address.includes(',')) {
-    throw new UsageError(`${source} names several services: choose one with --${peer} HOST:PORT`);
+    throw new UsageError(`${source} lists several addresses: choose one with --${peer} HOST:PORT`);
   }
   try {
     if (parseHostPort(address).port > 0) return address;
@@ -101,8 +104,8 @@ function addressOf(peer: Peer, option: string | undefined, set: string | undefin
 
 function tlsOf(options: ConnectionOptions, env: Terminal['env']): Target['tls'] {
   if (options.insecure === true) return undefined;
-  const given = [options.tlsCert, options.tlsKey, options.tlsCa].some((path) => path !== undefined);
-  if (!given && env.SLIPWAY_TLS_MODE === 'insecure') return undefined;
+  const hasFlags = [options.tlsCert, options.tlsKey, options.tlsCa].some((path) => path !== undefined);
+  if (!hasFlags && env.SLIPWAY_TLS_MODE === 'insecure') return undefined;
   const paths = {
     cert: options.tlsCert ?? env.SLIPWAY_TLS_CERT ?? '',
     key: options.tlsKey ?? env.SLIPWAY_TLS_KEY ?? '',
@@ -112,9 +115,9 @@ function tlsOf(options: ConnectionOptions, env: Terminal['env']): Target['tls'] 
   if (missing.length === 0) return paths;
   throw new UsageError(
     missing.length === 3
-      ? 'who asks must show a certificate: give --tls-cert, --tls-key and --tls-ca (or SLIPWAY_TLS_CERT, SLIPWAY_TLS_KEY ' +
-          'and SLIPWAY_TLS_CA); where the services run without TLS, --insecure'
-      : `${missing.join(' and ')} must be given too (or ${missing.map(variableOf).join(' and ')})`,
+      ? 'a client certificate is required: pass --tls-cert, --tls-key and --tls-ca (or SLIPWAY_TLS_CERT, SLIPWAY_TLS_KEY ' +
+          'and SLIPWAY_TLS_CA), or --insecure if the services run without TLS'
+      : `${missing.join(' and ')} must also be set (or ${missing.map(variableOf).join(' and ')})`,
   );
 }
 

@@ -21,20 +21,17 @@ interface Options extends ConnectionOptions {
 /** Longer than the default, because these calls may contact the node or wait for a run to end. */
 const timeout = '1m';
 
-const addressHelp = 'where it serves the node contract; needed where the provisioner does not know it';
+const addressHelp = "address of the node's agent; required if the provisioner does not know it";
 
 export function defineProvision(command: Command, terminal: Terminal): void {
   command
     .option('--address <HOST:PORT>', addressHelp)
-    .option(
-      '--force',
-      'also where another provisioner, whose clock is far ahead, has worked on the node (FENCE_AHEAD)',
-    )
-    .option('--json', 'prints JSON, for programs')
+    .option('--force', 'override a fence set by a provisioner whose clock was far ahead (FENCE_AHEAD)')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nEnds a hold or backing off. Exits when the host is queued, or a run works on it: slipway events --follow --host ID\n' +
-        'tells what becomes of it.',
+      '\nEnds any hold or backoff, and exits once the host is queued or running.\n' +
+        'To see the result, run: slipway events --follow --host ID',
     );
   addConnectionOptions(command, 'provisioner', timeout).action(async (identity: string, options: Options) => {
     const { address = '', force = false } = options;
@@ -55,7 +52,7 @@ export function defineProvision(command: Command, terminal: Terminal): void {
 }
 
 export function defineReprovision(command: Command, terminal: Terminal): void {
-  command.option('--address <HOST:PORT>', addressHelp).option('--json', 'prints JSON, for programs');
+  command.option('--address <HOST:PORT>', addressHelp).option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner', timeout).action(async (identity: string, options: Options) => {
     const response = await withProvisioner(options, terminal, ({ client, call }) =>
       call(client.reprovisionHost, { identity, address: options.address ?? '' }),
@@ -75,10 +72,10 @@ export function defineReprovision(command: Command, terminal: Terminal): void {
 
 export function defineRelease(command: Command, terminal: Terminal): void {
   command
-    .option('--json', 'prints JSON, for programs')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nA run that works on it is cancelled; one that has begun to configure its node finishes first.',
+      "\nCancels the host's active run. A run that has started configuring the node finishes first.",
     );
   addConnectionOptions(command, 'provisioner', timeout).action(async (identity: string, options: Options) => {
     const response = await withProvisioner(options, terminal, ({ client, call }) =>

@@ -15,19 +15,19 @@ import { formatWireDuration } from '../text/time.js';
 /** Shows whether the host is queued or already running. */
 export function provisionLine(identity: string, { host }: ProvisionHostResponse): string {
   const name = printable(identity);
-  if (host === undefined) return `${name} is to be provisioned`;
-  const where = positionOrStep(host);
+  if (host === undefined) return `${name} will be provisioned`;
+  const position = positionOrStep(host);
   if (host.state !== HostState.RUNNING)
-    return `${name} is ${stateName(host.state)}${where === '' ? '' : ` (${where})`}`;
-  return `a run works on ${name}${where === '' ? '' : `, at ${where}`}: ${printable(host.runId)}`;
+    return `${name} is ${stateName(host.state)}${position === '' ? '' : ` (${position})`}`;
+  return `${name} is running${position === '' ? '' : ` at step ${position}`} (run ${printable(host.runId)})`;
 }
 
 /** Shows when the node will restart, and the run ID of the request. */
 export function reprovisionLine(identity: string, response: ReprovisionHostResponse): string {
   const { message, restartingIn, runId } = response;
   const when = restartingIn === undefined ? 'soon' : `in ${formatWireDuration(restartingIn)}`;
-  const said = message === '' ? '' : `: ${printable(message)}`;
-  return `${printable(identity)} restarts into provisioning mode ${when}, asked as ${printable(runId)}${said}`;
+  const detail = message === '' ? '' : `: ${printable(message)}`;
+  return `${printable(identity)} restarts into provisioning mode ${when} (run ${printable(runId)})${detail}`;
 }
 
 /** Shows the host's previous state, and the outcome of its run if one was active. */

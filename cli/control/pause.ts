@@ -20,11 +20,11 @@ interface Options extends ConnectionOptions {
 
 export function definePause(command: Command, terminal: Terminal): void {
   command
-    .option('--json', 'prints JSON, for programs')
+    .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nRuns that have begun to configure their node finish; others go back to the head of the queue. MESSAGE is shown to\n' +
-        'whoever asks why. A pause survives a restart of the provisioner.',
+      '\nRuns that have started configuring their node finish. Other runs return to the front of the queue.\n' +
+        'MESSAGE appears in slipway status and slipway why. The pause persists across provisioner restarts.',
     );
   addConnectionOptions(command, 'provisioner').action(
     async (message: string | undefined, options: Options) => {
@@ -36,14 +36,16 @@ export function definePause(command: Command, terminal: Terminal): void {
       } else {
         terminal.out(`paused: ${pauseText(response.pause, terminal)}\n`);
         if (message !== undefined && message !== response.pause?.message)
-          terminal.err('it was paused already and its message stays: resume and pause again to change it\n');
+          terminal.err(
+            'already paused, so the message was not changed; resume and pause again to change it\n',
+          );
       }
     },
   );
 }
 
 export function defineResume(command: Command, terminal: Terminal): void {
-  command.option('--json', 'prints JSON, for programs');
+  command.option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner').action(
     async (message: string | undefined, options: Options) => {
       const response = await withProvisioner(options, terminal, ({ client, call }) =>
@@ -52,7 +54,7 @@ export function defineResume(command: Command, terminal: Terminal): void {
       if (options.json === true) {
         await printJson('slipway.provisioner.v1.ResumeResponse', ResumeResponse, response, terminal);
       } else if (response.pause?.paused === true) {
-        terminal.out(`resumed, and still paused: ${pauseText(response.pause, terminal)}\n`);
+        terminal.out(`resumed, but still paused: ${pauseText(response.pause, terminal)}\n`);
       } else {
         terminal.out('resumed\n');
       }

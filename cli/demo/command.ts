@@ -6,13 +6,13 @@ import type { Terminal } from '../terminal.js';
 import { runDemo } from './run.js';
 
 /** Passes all arguments to the demo, which parses them and prints its own help. */
-export function defineDemo(demo: Command, _terminal: Terminal, words: readonly string[]): void {
+export function defineDemo(demo: Command, _terminal: Terminal, args: readonly string[]): void {
   demo
     .helpOption(false)
     .allowUnknownOption()
     .allowExcessArguments()
     .action(async () => {
-      const exitCode = await runDemo(words.slice(words.indexOf('demo') + 1));
+      const exitCode = await runDemo(args.slice(args.indexOf('demo') + 1));
       if (exitCode !== exitCodes.done) throw new SilentExitError(exitCode);
     });
 }

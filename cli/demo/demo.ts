@@ -11,8 +11,8 @@ import { initialProgress, ProgressTracker, readProgress } from './progress.js';
 import type { DemoResult } from './summary.js';
 
 /** The demo gives up if progress does not change for this long. */
-const stuckAfterMs = 60_000;
-const lookEveryMs = 200;
+const stallTimeoutMs = 60_000;
+const pollIntervalMs = 200;
 
 /** Returns a configured stack in `directory` that has not been started yet. */
 export function prepareDemo({ nodes, helper, insecure }: DemoOptions, directory: string): Promise<Stack> {
@@ -45,22 +45,22 @@ export async function followDemo(
   const start = performance.now();
   let lastChange = start;
   let progress = initialProgress;
-  let cut: DemoResult['cut'];
-  while (cut === undefined && !tracker.isFinished(progress)) {
-    await wait(lookEveryMs);
+  let endedEarly: DemoResult['endedEarly'];
+  while (endedEarly === undefined && !tracker.isFinished(progress)) {
+    await wait(pollIntervalMs);
     const { exitedService } = stack;
     const samples = await stack.metrics('provisioner');
-    const looked = samples === undefined ? progress : readProgress(samples);
-    if (JSON.stringify(looked) !== JSON.stringify(progress)) lastChange = performance.now();
-    progress = looked;
+    const latest = samples === undefined ? progress : readProgress(samples);
+    if (JSON.stringify(latest) !== JSON.stringify(progress)) lastChange = performance.now();
+    progress = latest;
     display.show(progress, performance.now() - start);
     // The swarm exits normally once all its nodes have been shut down.
     if (exitedService?.service === 'mock-node' && exitedService.exit?.code === 0) break;
     if (exitedService !== undefined) throw new ServiceEndedError(exitedService);
-    if (signal.aborted) cut = 'INTERRUPTED';
-    else if (performance.now() - lastChange > stuckAfterMs) cut = 'STUCK';
+    if (signal.aborted) endedEarly = 'INTERRUPTED';
+    else if (performance.now() - lastChange > stallTimeoutMs) endedEarly = 'STUCK';
   }
   const elapsedMs = performance.now() - start;
   display.show(progress, elapsedMs, true);
-  return { nodes, progress, seconds: elapsedMs / 1000, cut };
+  return { nodes, progress, seconds: elapsedMs / 1000, endedEarly };
 }

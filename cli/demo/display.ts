@@ -9,7 +9,7 @@ export interface Screen {
   write(text: string): unknown;
 }
 
-const plainEveryMs = 1_000;
+const plainIntervalMs = 1_000;
 
 /** Formats one progress line. `seconds` is the time since the start. */
 export function progressLine(progress: Progress, nodes: number, seconds: number): string {
@@ -54,7 +54,7 @@ export class ProgressDisplay {
       return;
     }
     const state = JSON.stringify({ ...progress, reasons: [...progress.reasons] });
-    if (state === this.#shown || (!last && elapsedMs - this.#shownAtMs < plainEveryMs)) return;
+    if (state === this.#shown || (!last && elapsedMs - this.#shownAtMs < plainIntervalMs)) return;
     this.#screen.write(`${line}\n`);
     this.#shown = state;
     this.#shownAtMs = elapsedMs;

@@ -21,15 +21,15 @@ export class UsageError extends Error {
 export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep] [--insecure]
        npm run demo -- [the same flags]
 
-Starts discovery, the provisioner and a swarm of nodes on loopback, and follows the nodes until each came up
-with its configuration. Exits with 0 when all did, with 1 when any did not. Connections are encrypted, and each node
-shows a token and gets one of its own; certificates and keys are made for this demo alone.
+Starts discovery, the provisioner and simulated nodes on loopback, and shows progress until every node is
+confirmed. Uses TLS and tokens, with certificates and keys generated for this demo. Exits with 0 if every
+node was confirmed, and with 1 otherwise.
 
-  --nodes N           how many nodes, 1 to 20000 (25)
-  --helper COMMAND    your own helper, for instance "python3 /path/to/helper.py" (the example's)
-  --keep              keeps everything running at the end, until Ctrl-C
-  --insecure          without encryption, tokens and keys
-  --help              prints this
+  --nodes N           number of nodes, 1 to 20000 (default: 25)
+  --helper COMMAND    helper to run, such as "python3 /path/to/helper.py" (default: the minimal example)
+  --keep              keep the services running at the end, until Ctrl-C
+  --insecure          disable TLS, tokens and keys
+  --help              show this help
 `;
 
 /**

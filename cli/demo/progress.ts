@@ -55,7 +55,7 @@ export class ProgressTracker {
   readonly #nodes: number;
   #confirmed = 0;
   /** The number of failed or deferred runs at the time of the last confirmation. */
-  #inVainBefore = 0;
+  #unsuccessfulBefore = 0;
 
   constructor(nodes: number) {
     this.#nodes = nodes;
@@ -68,11 +68,11 @@ export class ProgressTracker {
    */
   isFinished(progress: Progress): boolean {
     const { restarting, confirmed, missed, shutDown, failedRuns, deferredRuns } = progress;
-    const inVain = failedRuns + deferredRuns;
-    if (confirmed > this.#confirmed) this.#inVainBefore = inVain;
+    const unsuccessful = failedRuns + deferredRuns;
+    if (confirmed > this.#confirmed) this.#unsuccessfulBefore = unsuccessful;
     this.#confirmed = confirmed;
     if (confirmed >= this.#nodes) return true;
-    const left = Math.max(0, this.#nodes - confirmed - missed - shutDown);
-    return restarting === 0 && inVain - this.#inVainBefore >= 2 * left;
+    const remaining = Math.max(0, this.#nodes - confirmed - missed - shutDown);
+    return restarting === 0 && unsuccessful - this.#unsuccessfulBefore >= 2 * remaining;
   }
 }

@@ -21,11 +21,14 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
   const stop = stopOnSignals(stack);
   let result: DemoResult | undefined;
   try {
-    say(`starting discovery, the provisioner and ${options.nodes} nodes; logs and state are in ${directory}`);
+    printLine(
+      `starting discovery, the provisioner and ${options.nodes} nodes; logs and state are in ${directory}`,
+    );
     await stack.startAll(stop);
     result = await followDemo(stack, options.nodes, process.stdout, stop);
-    for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8'))) say(line);
-    if (options.keep && !stop.aborted) await keepUp(stack, stop);
+    for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8')))
+      printLine(line);
+    if (options.keep && !stop.aborted) await keepRunning(stack, stop);
   } catch (error) {
     if (!stop.aborted) process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   } finally {
@@ -35,7 +38,7 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
     rmSync(directory, { recursive: true, force: true });
     return 0;
   }
-  say(`the service logs and node files were kept in ${directory}`);
+  printLine(`the service logs and node files were kept in ${directory}`);
   return 1;
 }
 
@@ -66,19 +69,19 @@ function stopOnSignals(stack: Stack): AbortSignal {
   return stop.signal;
 }
 
-async function keepUp({ ports, trust }: Stack, stop: AbortSignal): Promise<void> {
-  say('kept up until Ctrl-C:');
-  say(
+async function keepRunning({ ports, trust }: Stack, stop: AbortSignal): Promise<void> {
+  printLine('services are running until Ctrl-C:');
+  printLine(
     `  discovery     127.0.0.1:${ports.consumers}, metrics http://127.0.0.1:${ports.discoveryMonitor}/metrics`,
   );
-  say(
+  printLine(
     `  provisioner   127.0.0.1:${ports.provisioner}, metrics http://127.0.0.1:${ports.provisionerMonitor}/metrics`,
   );
   if (trust !== undefined)
-    say(`  certificates  ${trust.certificates} (operator.pem and operator-key.pem are yours)`);
+    printLine(`  certificates  ${trust.certificates} (connect with operator.pem and operator-key.pem)`);
   await new Promise<void>((resolve) => stop.addEventListener('abort', () => resolve(), { once: true }));
 }
 
-function say(line: string): void {
+function printLine(line: string): void {
   process.stdout.write(`${line}\n`);
 }

@@ -4,7 +4,7 @@ import { summaryLines } from './summary.js';
 
 test('prints one line if every node was confirmed', () => {
   const progress = { ...initialProgress, confirmed: 25 };
-  expect(summaryLines({ nodes: 25, progress, seconds: 2.04, cut: undefined }, '')).toEqual([
+  expect(summaryLines({ nodes: 25, progress, seconds: 2.04, endedEarly: undefined }, '')).toEqual([
     '25 of 25 nodes confirmed in 2.0 s',
   ]);
 });
@@ -32,24 +32,24 @@ test('lists failure reasons, most common first, each with its latest example', (
   ]);
   const progress = { ...initialProgress, confirmed: 1, failedRuns: 3, reasons };
   const lines = summaryLines(
-    { nodes: 4, progress, seconds: 9, cut: undefined },
+    { nodes: 4, progress, seconds: 9, endedEarly: undefined },
     [...log, '{"outcome":"FAILED","cut o'].join('\n'),
   );
   expect(lines).toEqual([
     '1 of 4 nodes confirmed in 9.0 s',
     '3 runs failed:',
-    '  2 × HELPER_EXIT, the last: b: the helper exited with code 3 | more',
-    '  1 × UNREACHABLE, the last: c: nobody \\u{1b}[2J',
+    '  2 × HELPER_EXIT, latest: b: the helper exited with code 3 | more',
+    '  1 × UNREACHABLE, latest: c: nobody \\u{1b}[2J',
   ]);
 });
 
 test('reports a stall, missed confirmations, shutdowns and deferrals', () => {
   const progress = { ...initialProgress, missed: 1, shutDown: 2, deferredRuns: 3 };
-  expect(summaryLines({ nodes: 5, progress, seconds: 1, cut: 'STUCK' }, '')).toEqual([
+  expect(summaryLines({ nodes: 5, progress, seconds: 1, endedEarly: 'STUCK' }, '')).toEqual([
     '0 of 5 nodes confirmed in 1.0 s',
-    'given up: nothing has changed for a minute',
-    '1 were configured and not seen to come up with it',
-    '2 were shut down, as the helper asked',
-    '3 runs were put off, as the helper or the node asked',
+    'stopped: no progress for a minute',
+    '1 were provisioned but did not confirm in time',
+    '2 were shut down by the helper',
+    '3 runs were deferred by the helper or the node',
   ]);
 });

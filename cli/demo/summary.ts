@@ -9,29 +9,29 @@ export interface DemoResult {
   readonly progress: Progress;
   readonly seconds: number;
   /** Why the demo ended early, if it did. */
-  readonly cut: 'INTERRUPTED' | 'STUCK' | undefined;
+  readonly endedEarly: 'INTERRUPTED' | 'STUCK' | undefined;
 }
 
-const mostReasons = 5;
+const maxReasons = 5;
 
 /** @param log the provisioner's log, as JSON lines */
-export function summaryLines({ nodes, progress, seconds, cut }: DemoResult, log: string): string[] {
+export function summaryLines({ nodes, progress, seconds, endedEarly }: DemoResult, log: string): string[] {
   const { confirmed, failedRuns, missed, shutDown, deferredRuns, reasons } = progress;
   const lines = [`${confirmed} of ${nodes} nodes confirmed in ${seconds.toFixed(1)} s`];
-  if (cut === 'INTERRUPTED') lines.push('interrupted');
-  if (cut === 'STUCK') lines.push('given up: nothing has changed for a minute');
-  if (missed > 0) lines.push(`${missed} were configured and not seen to come up with it`);
-  if (shutDown > 0) lines.push(`${shutDown} were shut down, as the helper asked`);
-  if (deferredRuns > 0) lines.push(`${deferredRuns} runs were put off, as the helper or the node asked`);
+  if (endedEarly === 'INTERRUPTED') lines.push('interrupted');
+  if (endedEarly === 'STUCK') lines.push('stopped: no progress for a minute');
+  if (missed > 0) lines.push(`${missed} were provisioned but did not confirm in time`);
+  if (shutDown > 0) lines.push(`${shutDown} were shut down by the helper`);
+  if (deferredRuns > 0) lines.push(`${deferredRuns} runs were deferred by the helper or the node`);
   if (failedRuns === 0) return lines;
   lines.push(`${failedRuns} runs failed:`);
   const examples = failureExamples(log);
   const byCount = [...reasons].sort(([, a], [, b]) => b - a);
-  for (const [reason, count] of byCount.slice(0, mostReasons)) {
+  for (const [reason, count] of byCount.slice(0, maxReasons)) {
     const example = examples.get(reason);
-    lines.push(`  ${count} × ${reason}${example === undefined ? '' : `, the last: ${example}`}`);
+    lines.push(`  ${count} × ${reason}${example === undefined ? '' : `, latest: ${example}`}`);
   }
-  if (byCount.length > mostReasons) lines.push(`  and ${byCount.length - mostReasons} more reasons`);
+  if (byCount.length > maxReasons) lines.push(`  and ${byCount.length - maxReasons} more reasons`);
   return lines;
 }
 

@@ -6,6 +6,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { nameOf } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
 import type { Style, StyledText } from '../text/style.js';
+import { describeReason } from './reasons.js';
 
 /** Returns, for example, `FAILED UNREACHABLE`. Empty if the run has not ended. */
 export function outcomeName({
@@ -25,7 +26,7 @@ export function styledRunStatus(run: {
   readonly earlier: boolean;
 }): StyledText {
   if (run.outcome !== Outcome.UNSPECIFIED) return styledOutcome(run);
-  return run.earlier ? { text: 'broken off', style: 'bad' } : { text: 'goes on', style: 'busy' };
+  return run.earlier ? { text: 'interrupted', style: 'bad' } : { text: 'running', style: 'busy' };
 }
 
 /** Returns {@link outcomeName} with the outcome's style. */
@@ -48,26 +49,26 @@ function styleOf(outcome: Outcome): Style | undefined {
   }
 }
 
-const sentences: Readonly<Record<Outcome, string>> = {
-  [Outcome.UNSPECIFIED]: 'goes on',
+const descriptions: Readonly<Record<Outcome, string>> = {
+  [Outcome.UNSPECIFIED]: 'running',
   [Outcome.PROVISIONED]: 'configured and restarted',
-  [Outcome.UPGRADED]: 'took another release',
-  [Outcome.SHUT_DOWN]: 'stopped, as the helper wished',
-  [Outcome.DEFERRED]: 'to be asked again later',
-  [Outcome.UPGRADE_FAILED]: 'could not be upgraded',
+  [Outcome.UPGRADED]: 'upgraded',
+  [Outcome.SHUT_DOWN]: 'shut down by the helper',
+  [Outcome.DEFERRED]: 'deferred',
+  [Outcome.UPGRADE_FAILED]: 'upgrade failed',
   [Outcome.FAILED]: 'failed',
-  [Outcome.SKIPPED_STALE]: 'passed over: not sighted of late',
-  [Outcome.SUPERSEDED]: 'another boot, or another provisioner, took its place',
-  [Outcome.CANCELLED]: 'stopped before the node was configured',
+  [Outcome.SKIPPED_STALE]: 'skipped because the last sighting was stale',
+  [Outcome.SUPERSEDED]: 'superseded by another boot or provisioner',
+  [Outcome.CANCELLED]: 'cancelled before the node was configured',
   [Outcome.UNRECOGNIZED]: '',
 };
 
 /** The message of a cancelled run is one of these codes. */
 const cancelCauses: Readonly<Record<CancelCause, string>> = {
-  PAUSED: 'an operator paused',
+  PAUSED: 'an operator paused provisioning',
   STOPPING: 'the provisioner stopped',
   RELEASED: 'an operator released the host',
-  BREAKER: 'the helper fails for every node',
+  BREAKER: "the helper's circuit breaker opened",
 };
 
 /** Returns a run's message on one line, with cancellation codes spelled out. */
@@ -82,7 +83,19 @@ export function describeRunMessage({
   return isCause ? cancelCauses[message as CancelCause] : summariseLines(message);
 }
 
-/** Returns a short description, or an empty string for an unknown outcome. */
-export function describeOutcome(outcome: Outcome): string {
-  return sentences[outcome] ?? '';
+/** Returns the meaning of a run's failure reason or outcome, followed by its message. */
+export function describeRunResult(run: {
+  readonly outcome: Outcome;
+  readonly reason: string;
+  readonly message: string;
+}): string {
+  const meaning = describeReason(run.reason) || (descriptions[run.outcome] ?? '');
+  const message = describeRunMessage(run);
+  // A message with the same subject, such as "the helper exited with code 1", would repeat the meaning.
+  if (firstTwoWords(message) === firstTwoWords(meaning)) return message;
+  return [meaning, message].filter((part) => part !== '').join(': ');
+}
+
+function firstTwoWords(text: string): string {
+  return text.split(' ', 2).join(' ').replace(/'s$/, '');
 }

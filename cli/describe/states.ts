@@ -15,20 +15,6 @@ const styles: Partial<Record<HostState, Style>> = {
 };
 
 /** @param detail appended to the name, such as the queue position or step */
-export function styledState(state: HostState, more = ''): StyledText {
-  return { text: `${stateName(state)}${more === '' ? '' : ` ${more}`}`, style: styles[state] };
-}
-
-const sentences: Readonly<Record<HostState, string>> = {
-  [HostState.UNSPECIFIED]: 'is in a state that is not known',
-  [HostState.QUEUED]: 'waits for its turn',
-  [HostState.RUNNING]: 'is being worked on',
-  [HostState.HELD]: 'is held',
-  [HostState.BACKING_OFF]: 'waits until it may be tried again',
-  [HostState.RELEASED]: 'is not known at present',
-  [HostState.UNRECOGNIZED]: 'is in a state that this version does not know',
-};
-
-export function stateInWords(state: HostState): string {
-  return sentences[state] ?? sentences[HostState.UNRECOGNIZED];
+export function styledState(state: HostState, detail = ''): StyledText {
+  return { text: `${stateName(state)}${detail === '' ? '' : ` ${detail}`}`, style: styles[state] };
 }

@@ -2,24 +2,24 @@
 
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 
-const words: Readonly<Record<WaitCause, string>> = {
-  [WaitCause.UNSPECIFIED]: 'something that is not known',
-  [WaitCause.TURN]: 'its turn',
-  [WaitCause.PAUSED]: 'the end of the pause',
+const descriptions: Readonly<Record<WaitCause, string>> = {
+  [WaitCause.UNSPECIFIED]: 'an unspecified cause',
+  [WaitCause.TURN]: 'a free worker',
+  [WaitCause.PAUSED]: 'provisioning to be resumed',
   [WaitCause.NOT_LEADER]: 'this provisioner to become the leader',
-  [WaitCause.BREAKER]: 'the helper to work again',
-  [WaitCause.HOLD]: 'the end of its hold',
-  [WaitCause.BACKOFF]: 'the end of its backing off',
-  [WaitCause.DEFERRED]: 'the end of the time that was asked for',
-  [WaitCause.SIGHTING]: 'its next sighting',
+  [WaitCause.BREAKER]: 'the helper to recover',
+  [WaitCause.HOLD]: 'the hold to end',
+  [WaitCause.BACKOFF]: 'the backoff to end',
+  [WaitCause.DEFERRED]: 'the deferral to end',
+  [WaitCause.SIGHTING]: 'the next sighting',
   [WaitCause.NODE]: 'the node',
-  [WaitCause.HELPER_SLOT]: 'a free place to run the helper in',
+  [WaitCause.HELPER_SLOT]: 'a free helper slot',
   [WaitCause.HELPER]: 'the helper',
-  [WaitCause.CREDENTIALS]: 'signing credentials that are usable',
-  [WaitCause.CONFIRMATION]: 'the node to come up and say so',
-  [WaitCause.UNRECOGNIZED]: 'something that this version does not know',
+  [WaitCause.CREDENTIALS]: 'usable signing credentials',
+  [WaitCause.CONFIRMATION]: 'the node to confirm',
+  [WaitCause.UNRECOGNIZED]: 'a cause unknown to this version',
 };
 
 export function describeWaitCause(cause: WaitCause): string {
-  return words[cause] ?? words[WaitCause.UNRECOGNIZED];
+  return descriptions[cause] ?? descriptions[WaitCause.UNRECOGNIZED];
 }

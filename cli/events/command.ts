@@ -27,24 +27,33 @@ interface Options extends ConnectionOptions {
 
 export function defineEvents(command: Command, terminal: Terminal): void {
   command
-    .option('-f, --follow', 'goes on with what happens, until it is stopped; comes back by itself')
+    .option('-f, --follow', 'print new events until interrupted, reconnecting automatically')
     .addOption(
-      new Option('--after <LOG_ID:SEQ>', 'those after this place, as the end of a watch prints it')
+      new Option('--after <LOG_ID:SEQ>', 'start after this log position')
         .argParser(parsePosition)
         .conflicts('earliest'),
     )
-    .option('--earliest', 'from the oldest that the log still has')
-    .option('--last <N>', 'where neither is given: the newest N, of what is there', parseCount, usualCount)
-    .option('--type <TYPE,…>', 'of these types: run-finished, node-confirmed …', enumListParser(EventType))
-    .option('--host <ID>', 'of this host')
-    .option('--prefix <TEXT>', 'of hosts whose identity begins so')
-    .option('--run <RUN_ID>', 'of this run')
+    .option('--earliest', 'start at the oldest retained event')
+    .option(
+      '--last <N>',
+      'list the newest N events; ignored with --follow, --after or --earliest',
+      parseCount,
+      defaultCount,
+    )
+    .option(
+      '--type <TYPE,…>',
+      'filter by type, such as run-finished or node-confirmed',
+      enumListParser(EventType),
+    )
+    .option('--host <ID>', 'filter by host identity')
+    .option('--prefix <TEXT>', 'filter by identity prefix')
+    .option('--run <RUN_ID>', 'filter by run ID')
     .option(
       '--outcome <OUTCOME,…>',
-      'ends of runs with these outcomes: failed, deferred …',
+      'only finished runs with these outcomes, such as failed or deferred',
       enumListParser(Outcome),
     )
-    .option('--json', 'prints JSON, for programs; with --follow a line for each event')
+    .option('--json', 'print JSON (one line per event with --follow)')
     .addHelpText('after', help);
   addConnectionOptions(command, 'provisioner').action(async (options: Options) => {
     await withEvents(options, terminal, (connection) => {
@@ -61,14 +70,14 @@ export function defineEvents(command: Command, terminal: Terminal): void {
   });
 }
 
-const usualCount = 50;
+const defaultCount = 50;
 
 const help = `
-What is missing is told, as a gap. At its end --follow prints the place that it came to, for --after.`;
+Missing events are reported as a gap. On exit, --follow prints a position to pass to --after.`;
 
 function parseCount(text: string): number {
   const number = /^\d{1,7}$/.test(text) ? Number(text) : 0;
-  if (number < 1) throw new InvalidArgumentError('Expected a whole number from 1 on.');
+  if (number < 1) throw new InvalidArgumentError('Expected a positive whole number.');
   return number;
 }
 

@@ -27,20 +27,21 @@ export function describeEvent({ details }: Event, view: View): string {
       return queued(details.value);
     case 'hostDropped': {
       const { count: dropped, examples } = details.value;
-      return `${count(dropped, 'host')} did not fit into the queue${colon(examples.join(', '))}`;
+      return `${count(dropped, 'host')} dropped because the queue was full${colon(examples.join(', '))}`;
     }
     case 'hostReleased': {
       const { cause, message } = details.value;
-      return `${releaseWords[cause] ?? nameOf(ReleaseCause, cause)}${colon(message)}`;
+      // The provisioner's message already describes the cause.
+      return joinLines(message) || (releaseCauses[cause] ?? nameOf(ReleaseCause, cause));
     }
     case 'runStarted': {
       const { address, failuresInARow } = details.value;
-      const row = failuresInARow === 0 ? '' : `, after ${count(failuresInARow, 'failure')} in a row`;
-      return `at ${printable(address)}${row}`;
+      const streak = failuresInARow === 0 ? '' : `, after ${count(failuresInARow, 'failure')} in a row`;
+      return `at ${printable(address)}${streak}`;
     }
     case 'stepCompleted': {
       const { step, tries, duration } = details.value;
-      return `${nameOf(Step, step)} in ${formatWireDuration(duration)}${tries > 1 ? `, ${tries} tries` : ''}`;
+      return `${nameOf(Step, step)} in ${formatWireDuration(duration)}${tries > 1 ? `, ${tries} attempts` : ''}`;
     }
     case 'stepFailed':
       return stepFailed(details.value);
@@ -49,24 +50,24 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'nodeConfirmed': {
       const { after, onItsOwnWord } = details.value;
       const when = after === undefined ? '' : ` ${formatWireDuration(after)} after its run`;
-      return `it came up configured${when}${onItsOwnWord ? ', on its own word' : ''}`;
+      return `confirmed${when}${onItsOwnWord ? ', self-reported' : ''}`;
     }
     case 'confirmationMissed':
-      return `it did not say within ${formatWireDuration(details.value.timeout)} that it came up`;
+      return `no confirmation within ${formatWireDuration(details.value.timeout)}`;
     case 'activationFailed': {
       const { message, failuresInARow, nextAttemptAt } = details.value;
-      const row = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
+      const streak = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
       const next = nextAttemptAt === undefined ? '' : `; next attempt at ${formatClock(nextAttemptAt, view)}`;
-      return `rolled back${row}${colon(message)}${next}`;
+      return `rolled back${streak}${colon(message)}${next}`;
     }
     case 'provisionLoop': {
       const { times, within, until } = details.value;
-      const rest = until === undefined ? '' : `; left alone until ${formatClock(until, view)}`;
-      return `it came back unprovisioned ${count(times, 'time')} within ${formatWireDuration(within)}${rest}`;
+      const rest = until === undefined ? '' : `; backing off until ${formatClock(until, view)}`;
+      return `returned to provisioning mode ${count(times, 'time')} within ${formatWireDuration(within)}${rest}`;
     }
     case 'nodeConflict': {
       const { address, newcomerAddress } = details.value;
-      return `two machines speak in its name: ${printable(address)}, which stays, and ${printable(newcomerAddress)}`;
+      return `identity conflict: kept ${printable(address)}, rejected ${printable(newcomerAddress)}`;
     }
     case 'paused':
     case 'resumed': {
@@ -76,60 +77,60 @@ export function describeEvent({ details }: Event, view: View): string {
         .join(': ');
     }
     case 'leaderWon':
-      return 'this provisioner works now';
+      return 'this provisioner is now the leader';
     case 'leaderLost':
-      return `this provisioner works no more${colon(details.value.message)}`;
+      return `this provisioner is no longer the leader${colon(details.value.message)}`;
     case 'breakerOpened': {
       const { failures, reason, message } = details.value;
-      return `no runs start: the helper failed ${count(failures, 'time')} in a row: ${printable(reason)}${colon(message)}`;
+      return `runs are suspended because the helper failed ${count(failures, 'time')} in a row: ${printable(reason)}${colon(message)}`;
     }
     case 'breakerClosed':
-      return `the helper works again, after ${formatWireDuration(details.value.after)}`;
+      return `the helper recovered after ${formatWireDuration(details.value.after)}`;
   }
 }
 
 function queued({ cause, address }: HostQueued): string {
-  const why = queueWords[cause] ?? nameOf(QueueCause, cause);
+  const why = queueCauses[cause] ?? nameOf(QueueCause, cause);
   return address === '' ? why : `${why}, at ${printable(address)}`;
 }
 
 function stepFailed({ step, attempt, code, reason, message, willRetry, duration }: StepFailed): string {
   const why = [code, reason].filter((part) => part !== '').map(printable);
   const took = duration === undefined ? '' : ` after ${formatWireDuration(duration)}`;
-  const said = `${nameOf(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
-  return willRetry ? `${said}; tried again` : said;
+  const summary = `${nameOf(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
+  return willRetry ? `${summary}; will retry` : summary;
 }
 
 function finished(run: RunFinished, view: View): string {
   const { duration, message, nextState, nextStateUntil, failuresInARow, unsettled } = run;
   const until = nextStateUntil === undefined ? '' : ` until ${formatClock(nextStateUntil, view)}`;
   const next = nextState === HostState.UNSPECIFIED ? '' : `; then ${stateName(nextState)}${until}`;
-  const row = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
-  const doubt = unsettled ? ', unsettled' : '';
-  return `${outcomeName(run)} in ${formatWireDuration(duration)}${doubt}${row}${colon(message)}${next}`;
+  const streak = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
+  const unsettledNote = unsettled ? ', unsettled' : '';
+  return `${outcomeName(run)} in ${formatWireDuration(duration)}${unsettledNote}${streak}${colon(message)}${next}`;
 }
 
-const queueWords: Readonly<Record<QueueCause, string>> = {
+const queueCauses: Readonly<Record<QueueCause, string>> = {
   [QueueCause.UNSPECIFIED]: 'queued',
   [QueueCause.ADMITTED]: 'sighted',
-  [QueueCause.NEW_BOOT]: 'booted anew',
-  [QueueCause.RETRIED]: 'its time to back off is over',
-  [QueueCause.CANCELLED]: 'its run was cancelled',
-  [QueueCause.OPERATOR]: 'an operator asked for it',
-  [QueueCause.SUPERSEDED]: 'its run was superseded',
+  [QueueCause.NEW_BOOT]: 'new boot',
+  [QueueCause.RETRIED]: 'backoff ended',
+  [QueueCause.CANCELLED]: 'previous run was cancelled',
+  [QueueCause.OPERATOR]: 'requested by an operator',
+  [QueueCause.SUPERSEDED]: 'previous run was superseded',
   [QueueCause.UNRECOGNIZED]: 'queued',
 };
 
-const releaseWords: Readonly<Record<ReleaseCause, string>> = {
+const releaseCauses: Readonly<Record<ReleaseCause, string>> = {
   [ReleaseCause.UNSPECIFIED]: 'released',
-  [ReleaseCause.HOLD_OVER]: 'its hold is over',
-  [ReleaseCause.RUN_FINISHED]: 'its run is over',
-  [ReleaseCause.GONE]: 'it stopped, or is not heard of any more',
-  [ReleaseCause.CONFIGURED]: 'it came up configured',
-  [ReleaseCause.NOT_SIGHTED]: 'it was not sighted of late',
+  [ReleaseCause.HOLD_OVER]: 'hold ended',
+  [ReleaseCause.RUN_FINISHED]: 'run finished',
+  [ReleaseCause.GONE]: 'the node shut down or its lease expired',
+  [ReleaseCause.CONFIGURED]: 'the node started with a configuration',
+  [ReleaseCause.NOT_SIGHTED]: 'the last sighting was stale',
   [ReleaseCause.QUEUE_FULL]: 'the queue is full',
-  [ReleaseCause.OPERATOR]: 'an operator asked for it',
-  [ReleaseCause.LEADERSHIP_LOST]: 'this provisioner works no more',
+  [ReleaseCause.OPERATOR]: 'requested by an operator',
+  [ReleaseCause.LEADERSHIP_LOST]: 'this provisioner is no longer the leader',
   [ReleaseCause.UNRECOGNIZED]: 'released',
 };
 

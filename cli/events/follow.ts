@@ -38,10 +38,10 @@ export async function follow(
         terminal.out(events.map((event) => `${lines.event(logId, event, now)}\n`).join(''));
       },
       gap: (gap) => terminal.out(`${lines.gap(gap, view())}\n`),
-      lost: (why) => terminal.err(`${why}; trying again\n`),
-      back: () => terminal.err('the provisioner is back; going on\n'),
+      disconnected: (why) => terminal.err(`${why}; reconnecting\n`),
+      reconnected: () => terminal.err('reconnected to the provisioner\n'),
       reached: () => false,
     },
   });
-  if (position !== undefined) terminal.err(`to go on from here: --after ${formatPosition(position)}\n`);
+  if (position !== undefined) terminal.err(`to resume from here: --after ${formatPosition(position)}\n`);
 }

@@ -22,17 +22,17 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
   [
     'HOST_QUEUED',
     { $case: 'hostQueued', value: { cause: QueueCause.NEW_BOOT, address: '10.0.0.7:1' } },
-    'booted anew, at 10.0.0.7:1',
+    'new boot, at 10.0.0.7:1',
   ],
   [
     'HOST_DROPPED',
     { $case: 'hostDropped', value: { count: 12n, examples: ['a', 'b'] } },
-    '12 hosts did not fit into the queue: a, b',
+    '12 hosts dropped because the queue was full: a, b',
   ],
   [
     'HOST_RELEASED',
-    { $case: 'hostReleased', value: { cause: ReleaseCause.GONE, message: 'EXPIRED' } },
-    'it stopped, or is not heard of any more: EXPIRED',
+    { $case: 'hostReleased', value: { cause: ReleaseCause.GONE, message: 'the lease expired' } },
+    'the lease expired',
   ],
   [
     'RUN_STARTED',
@@ -42,7 +42,7 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
   [
     'STEP_COMPLETED',
     { $case: 'stepCompleted', value: { step: Step.HELPER, tries: 2, duration: seconds(1.5) } },
-    'HELPER in 1.5 s, 2 tries',
+    'HELPER in 1.5 s, 2 attempts',
   ],
   [
     'STEP_FAILED',
@@ -58,7 +58,7 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
         duration: seconds(2),
       },
     },
-    'CONFIGURE, attempt 1 after 2 s: UNAVAILABLE STOPPING: refused; tried again',
+    'CONFIGURE, attempt 1 after 2 s: UNAVAILABLE STOPPING: refused; will retry',
   ],
   [
     'RUN_FINISHED',
@@ -79,40 +79,40 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
   [
     'NODE_CONFIRMED',
     { $case: 'nodeConfirmed', value: { onItsOwnWord: true, after: seconds(3) } },
-    'it came up configured 3 s after its run, on its own word',
+    'confirmed 3 s after its run, self-reported',
   ],
   [
     'CONFIRMATION_MISSED',
     { $case: 'confirmationMissed', value: { timeout: seconds(120) } },
-    'it did not say within 2 min that it came up',
+    'no confirmation within 2 min',
   ],
   [
     'PROVISION_LOOP',
     { $case: 'provisionLoop', value: { times: 3, within: seconds(3600), until: fromNoon(60) } },
-    'it came back unprovisioned 3 times within 1 h; left alone until 12:01:00',
+    'returned to provisioning mode 3 times within 1 h; backing off until 12:01:00',
   ],
   [
     'NODE_CONFLICT',
     { $case: 'nodeConflict', value: { address: 'a:1', newcomerAddress: 'b:1' } },
-    'two machines speak in its name: a:1, which stays, and b:1',
+    'identity conflict: kept a:1, rejected b:1',
   ],
   ['PAUSED', { $case: 'paused', value: { by: 'eve', message: 'switch' } }, 'by eve: switch'],
   ['RESUMED', { $case: 'resumed', value: { by: '', message: '' } }, ''],
-  ['LEADER_WON', { $case: 'leaderWon', value: {} }, 'this provisioner works now'],
+  ['LEADER_WON', { $case: 'leaderWon', value: {} }, 'this provisioner is now the leader'],
   [
     'LEADER_LOST',
     { $case: 'leaderLost', value: { message: 'expired' } },
-    'this provisioner works no more: expired',
+    'this provisioner is no longer the leader: expired',
   ],
   [
     'BREAKER_OPENED',
     { $case: 'breakerOpened', value: { failures: 20, reason: 'HELPER_EXIT', message: 'exit code 3' } },
-    'no runs start: the helper failed 20 times in a row: HELPER_EXIT: exit code 3',
+    'runs are suspended because the helper failed 20 times in a row: HELPER_EXIT: exit code 3',
   ],
   [
     'BREAKER_CLOSED',
     { $case: 'breakerClosed', value: { after: seconds(90) } },
-    'the helper works again, after 1 min 30 s',
+    'the helper recovered after 1 min 30 s',
   ],
   [
     'ACTIVATION_FAILED',
@@ -125,10 +125,10 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
 ];
 
 describe('an event line', () => {
-  test.each(events)('%s', (name, details, said) => {
+  test.each(events)('%s', (name, details, expected) => {
     const event = Event.create({ type: EventType[name], identity: 'n1', time: fromNoon(0.25), details });
     const before = `12:00:00.250  ${name.padEnd(19)}  n1                        `;
-    expect(eventLine(event, plainView)).toBe(`${before}${said}`.trimEnd());
+    expect(eventLine(event, plainView)).toBe(`${before}${expected}`.trimEnd());
   });
 
   test('is tested for every event type', () => {
@@ -163,7 +163,7 @@ describe('a gap line', () => {
   test.each([
     [
       { first: 12n, last: 40n, reason: GapReason.RETENTION },
-      'events 12 to 40 are missing: they were too old',
+      'events 12 to 40 are missing: removed by the retention limits',
     ],
     [
       { first: 7n, last: 7n, reason: GapReason.WRITE_FAILED },
@@ -171,10 +171,10 @@ describe('a gap line', () => {
     ],
     [
       { logId: 'old', first: 9n, last: 0n, reason: GapReason.LOG_REPLACED },
-      'the events of log old from 9 on are missing: the provisioner has another log now',
+      'the events of log old from 9 on are missing: the event log was replaced',
     ],
-  ])('shows the range and the reason (%#)', (gap, said) => {
-    expect(gapLine(Gap.create(gap), plainView)).toContain(said);
+  ])('shows the range and the reason (%#)', (gap, expected) => {
+    expect(gapLine(Gap.create(gap), plainView)).toContain(expected);
   });
 });
 

@@ -25,8 +25,8 @@ export function eventLine(event: Event, view: View): string {
   const identity = printable(event.identity).padEnd(identityWidth);
   const before = `${time}  ${type}  ${identity}  `;
   const details = describeEvent(event, view);
-  const room = view.columns === undefined ? details.length : Math.max(view.columns - before.length, 20);
-  return `${time}  ${colourise({ text: type, style: styleOf(event) }, view)}  ${identity}  ${truncate(details, room)}`.trimEnd();
+  const width = view.columns === undefined ? details.length : Math.max(view.columns - before.length, 20);
+  return `${time}  ${colourise({ text: type, style: styleOf(event) }, view)}  ${identity}  ${truncate(details, width)}`.trimEnd();
 }
 
 export function gapLine({ first, last, reason, logId }: Gap, view: View): string {
@@ -36,16 +36,16 @@ export function gapLine({ first, last, reason, logId }: Gap, view: View): string
       : first === last
         ? `event ${first} is missing`
         : `events ${first} to ${last} are missing`;
-  const why = gapWords[reason] ?? nameOf(GapReason, reason);
+  const why = gapReasons[reason] ?? nameOf(GapReason, reason);
   return colourise({ text: `-- ${which}: ${why} --`, style: 'bad' }, view);
 }
 
-const gapWords: Readonly<Record<GapReason, string>> = {
-  [GapReason.UNSPECIFIED]: 'nobody said why',
-  [GapReason.RETENTION]: 'they were too old, or too many, and are removed',
+const gapReasons: Readonly<Record<GapReason, string>> = {
+  [GapReason.UNSPECIFIED]: 'no reason was given',
+  [GapReason.RETENTION]: 'removed by the retention limits',
   [GapReason.WRITE_FAILED]: 'the provisioner could not write them',
-  [GapReason.LOG_REPLACED]: 'the provisioner has another log now',
-  [GapReason.UNRECOGNIZED]: 'for a reason that this version does not know',
+  [GapReason.LOG_REPLACED]: 'the event log was replaced',
+  [GapReason.UNRECOGNIZED]: 'the reason is unknown to this version',
 };
 
 function styleOf({ type, details }: Event): Style | undefined {

@@ -16,7 +16,7 @@ import { type Start, watchEvents } from './watch.js';
 
 type Events = Connection<ProvisioningEventServiceClient>;
 
-interface Reading {
+interface ReadOptions {
   readonly filter: EventFilter;
   readonly json: boolean;
 }
@@ -24,25 +24,25 @@ interface Reading {
 /**
  * Up to this many events are buffered and reversed. For more, the start position is found first and then streamed.
  */
-const mostHeld = 10_000;
+const maxBufferedEvents = 10_000;
 
 /** Prints the newest `count` matching events. */
 export async function printNewest(
   connection: Events,
-  { count, filter, json }: Reading & { readonly count: number },
+  { count, filter, json }: ReadOptions & { readonly count: number },
   terminal: Terminal,
 ): Promise<void> {
   const found = ListEventsResponse.create();
   for await (const page of newestFirst(connection, filter, count)) {
     found.logId = page.logId;
-    if (count > mostHeld) found.events = page.events.slice(-1);
+    if (count > maxBufferedEvents) found.events = page.events.slice(-1);
     else {
       found.events.push(...page.events);
       found.gaps.push(...page.gaps);
     }
   }
   const [oldest] = found.events.reverse();
-  if (count > mostHeld && oldest !== undefined) {
+  if (count > maxBufferedEvents && oldest !== undefined) {
     const start = { $case: 'after', value: { logId: found.logId, sequence: oldest.sequence - 1n } } as const;
     return printAll(connection, { start, filter, json }, terminal);
   }
@@ -71,7 +71,7 @@ async function* newestFirst(
 /** Prints the matching events from `start` up to the event that was newest when the call began. */
 export async function printAll(
   connection: Events,
-  { start, filter, json }: Reading & { readonly start: Start },
+  { start, filter, json }: ReadOptions & { readonly start: Start },
   terminal: Terminal,
 ): Promise<void> {
   const newest = await newestOf(connection, filter);
@@ -87,8 +87,8 @@ export async function printAll(
     watcher: {
       events: (_, events) => printer.events(events.filter(({ sequence }) => sequence <= end)),
       gap: printer.gap,
-      lost: (why) => terminal.err(`${why}; trying again\n`),
-      back: () => terminal.err('the provisioner is back; going on\n'),
+      disconnected: (why) => terminal.err(`${why}; reconnecting\n`),
+      reconnected: () => terminal.err('reconnected to the provisioner\n'),
       reached: ({ logId, sequence }) => logId === newest.logId && sequence >= end,
     },
   });
@@ -97,22 +97,22 @@ export async function printAll(
 
 /** Returns the position of the newest matching event, with sequence 0 if none matches. */
 async function newestOf(connection: Events, filter: EventFilter): Promise<LogPosition> {
-  const place = { logId: '', sequence: 0n };
+  const position = { logId: '', sequence: 0n };
   for await (const { logId, events } of newestFirst(connection, filter, 1)) {
-    place.logId = logId;
-    place.sequence = events[0]?.sequence ?? 0n;
+    position.logId = logId;
+    position.sequence = events[0]?.sequence ?? 0n;
   }
-  return place;
+  return position;
 }
 
 /** Merges events and gaps by sequence. Gaps in a previous log come first. */
 function inOrder({ events, gaps, logId }: ListEventsResponse): (Event | Gap)[] {
-  const place = (item: Event | Gap): bigint => {
+  const position = (item: Event | Gap): bigint => {
     if ('id' in item) return item.sequence;
     return item.logId === logId ? item.first : -1n;
   };
   return [...gaps, ...events].toSorted((one, other) => {
-    const [first, second] = [place(one), place(other)];
+    const [first, second] = [position(one), position(other)];
     return first < second ? -1 : first > second ? 1 : 0;
   });
 }

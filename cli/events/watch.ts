@@ -22,8 +22,8 @@ export interface Watcher {
   events(logId: string, events: readonly Event[]): void;
   gap(gap: Gap): void;
   /** The connection was lost and will be retried. */
-  lost(why: string): void;
-  back(): void;
+  disconnected(why: string): void;
+  reconnected(): void;
   /** Called whenever the position advances. Returns true to end the watch. */
   reached(position: LogPosition): boolean;
 }
@@ -51,16 +51,17 @@ export async function watchEvents(
   const { watcher, stop } = options;
   const progress: Progress = { position: undefined, done: false };
   for (let failures = 0; ; ) {
-    const stands = () => {
-      if (failures > 0) watcher.back();
+    const onMessage = () => {
+      if (failures > 0) watcher.reconnected();
       failures = 0;
     };
-    const error = await watchOnce(connection, options, progress, stands);
+    const error = await watchOnce(connection, options, progress, onMessage);
     if (progress.done || stop.aborted) return progress.position;
-    if (progress.position === undefined || !mayPass(error)) throw toCommandError(error, connection.target);
-    if (failures === 0) watcher.lost(toCommandError(error, connection.target).message);
+    if (progress.position === undefined || !isRetryable(error))
+      throw toCommandError(error, connection.target);
+    if (failures === 0) watcher.disconnected(toCommandError(error, connection.target).message);
     failures++;
-    await pause(backoffMs(failures, backoff, Math.random), stop);
+    await sleep(backoffMs(failures, backoff, Math.random), stop);
     if (stop.aborted) return progress.position;
   }
 }
@@ -75,7 +76,7 @@ function watchOnce(
   { client, target }: Connection<ProvisioningEventServiceClient>,
   { start, filter, watcher, drained, stop }: WatchOptions,
   progress: Progress,
-  stands: () => void,
+  onMessage: () => void,
 ): Promise<RpcError> {
   const from: Start = progress.position === undefined ? start : { $case: 'after', value: progress.position };
   return new Promise((resolve) => {
@@ -96,8 +97,8 @@ function watchOnce(
     stream.on('data', (response: WatchEventsResponse) => {
       if (progress.done || stop.aborted) return;
       clearTimeout(timer);
-      stands();
-      take(response, watcher, progress);
+      onMessage();
+      handleMessage(response, watcher, progress);
       if (progress.done) {
         end(new RpcError(status.CANCELLED, 'done'));
         return;
@@ -113,33 +114,33 @@ function watchOnce(
   });
 }
 
-function take({ message }: WatchEventsResponse, watcher: Watcher, progress: Progress): void {
+function handleMessage({ message }: WatchEventsResponse, watcher: Watcher, progress: Progress): void {
   switch (message?.$case) {
     case 'events': {
       const { logId, events } = message.value;
       watcher.events(logId, events);
       const last = events.at(-1);
-      if (last !== undefined) arrive({ logId, sequence: last.sequence }, watcher, progress);
+      if (last !== undefined) advance({ logId, sequence: last.sequence }, watcher, progress);
       break;
     }
     case 'gap': {
       const { logId, last } = message.value;
       watcher.gap(message.value);
       // The end of a replaced log is unknown (0). The next message carries a position in the new log.
-      if (last > 0n) arrive({ logId, sequence: last }, watcher, progress);
+      if (last > 0n) advance({ logId, sequence: last }, watcher, progress);
       break;
     }
     case 'bookmark':
-      if (message.value.position !== undefined) arrive(message.value.position, watcher, progress);
+      if (message.value.position !== undefined) advance(message.value.position, watcher, progress);
   }
 }
 
-function arrive(position: LogPosition, watcher: Watcher, progress: Progress): void {
+function advance(position: LogPosition, watcher: Watcher, progress: Progress): void {
   progress.position = position;
   if (watcher.reached(position)) progress.done = true;
 }
 
-function mayPass({ code }: RpcError): boolean {
+function isRetryable({ code }: RpcError): boolean {
   switch (code) {
     case status.UNAVAILABLE:
     case status.DEADLINE_EXCEEDED:
@@ -155,7 +156,7 @@ function mayPass({ code }: RpcError): boolean {
 }
 
 /** Sleeps until the time is up or `stop` is aborted. Unlike the services' clock, this keeps the process alive. */
-function pause(ms: number, stop: AbortSignal): Promise<void> {
+function sleep(ms: number, stop: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = () => {
       clearTimeout(timer);

@@ -5,7 +5,7 @@ import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 
 /** In characters. Far more than any key, token or certificate needs. */
-const usualMost = 1024 * 1024;
+const defaultMaxLength = 1024 * 1024;
 
 /**
  * Returns the text without surrounding white space.
@@ -15,22 +15,22 @@ const usualMost = 1024 * 1024;
  */
 export async function readText(
   path: string,
-  what: string,
+  description: string,
   terminal: Terminal,
-  most = usualMost,
+  maxLength = defaultMaxLength,
 ): Promise<string> {
-  const text = path === '-' ? await terminal.readInput() : await readNamed(path, what);
-  const where = path === '-' ? 'standard input' : path;
-  if (text.length > most) throw new UsageError(`${where} is too large to be ${what}`);
-  if (text.trim() === '') throw new UsageError(`${where} is empty; it should hold ${what}`);
+  const text = path === '-' ? await terminal.readInput() : await readNamed(path, description);
+  const source = path === '-' ? 'standard input' : path;
+  if (text.length > maxLength) throw new UsageError(`${source} is too large to be ${description}`);
+  if (text.trim() === '') throw new UsageError(`${source} is empty; expected ${description}`);
   return text.trim();
 }
 
-async function readNamed(path: string, what: string): Promise<string> {
+async function readNamed(path: string, description: string): Promise<string> {
   try {
     return await readFile(path, 'utf8');
   } catch (error) {
-    throw new UsageError(`cannot read ${what}: ${error instanceof Error ? error.message : error}`, {
+    throw new UsageError(`cannot read ${description}: ${error instanceof Error ? error.message : error}`, {
       cause: error,
     });
   }

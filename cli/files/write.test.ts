@@ -36,7 +36,7 @@ test('leaves no files behind if the write fails', async () => {
   expect(readdirSync(directory)).toEqual([]);
 });
 
-test.each(['a file', 'a link that leads nowhere'])('does not overwrite %s', async (what) => {
+test.each(['a file', 'a dangling symlink'])('does not overwrite %s', async (what) => {
   const directory = folder();
   const path = join(directory, 'site.seed');
   if (what === 'a file') writeFileSync(path, 'old');

@@ -45,7 +45,7 @@ async function claim(path: string): Promise<void> {
     await (await open(path, 'wx', 0o600)).close();
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error;
-    throw new CommandError(`${path} is there already and is left as it is; --force replaces it`);
+    throw new CommandError(`${path} already exists; use --force to replace it`);
   }
 }
 
@@ -59,7 +59,7 @@ export function assertDistinctPaths(paths: readonly (string | undefined)[]): voi
   for (const path of paths) {
     if (path === undefined || path === '-') continue;
     const full = resolve(path);
-    if (seen.has(full)) throw new UsageError(`${path} is named twice: each file must be another one`);
+    if (seen.has(full)) throw new UsageError(`${path} is named twice: use a different path for each file`);
     seen.add(full);
   }
 }
@@ -70,11 +70,11 @@ export function assertDistinctPaths(paths: readonly (string | undefined)[]): voi
  * @throws CommandError naming the files that exist
  */
 export async function assertNoneExist(paths: readonly string[]): Promise<void> {
-  const there: string[] = [];
-  for (const path of paths) if (await exists(path)) there.push(path);
-  if (there.length === 0) return;
+  const existing: string[] = [];
+  for (const path of paths) if (await exists(path)) existing.push(path);
+  if (existing.length === 0) return;
   throw new CommandError(
-    `${there.join(' and ')} ${there.length === 1 ? 'is' : 'are'} there already; nothing was changed (--force replaces files)`,
+    `${existing.join(' and ')} already ${existing.length === 1 ? 'exists' : 'exist'}; nothing was changed (use --force to overwrite)`,
   );
 }
 

@@ -21,16 +21,16 @@ interface Options extends ConnectionOptions {
 }
 
 /** In characters. Matches the provisioner's limit, which allows for large inventories. */
-const longestInput = 4_000_000;
+const maxInputLength = 4_000_000;
 
 export function defineHelper(helper: Command, terminal: Terminal): void {
   const test = helper
     .command('test')
-    .description('Runs the helper of the provisioner, calls no node and changes nothing.')
-    .argument('[ID]', 'a host: the helper is given what its last run fetched')
-    .option('--input <FILE>', 'what the helper is given instead, a JSON object; "-" for standard input')
-    .option('--json', 'prints JSON, for programs')
-    .addHelpText('after', '\nExit codes: 0 a run would go well, or wait; 1 it would fail.');
+    .description("Dry-run the provisioner's helper without contacting or changing any node")
+    .argument('[ID]', "use the helper input from this host's last run")
+    .option('--input <FILE>', 'read the helper input from a JSON file ("-" for standard input)')
+    .option('--json', 'print JSON')
+    .addHelpText('after', '\nExit codes: 0 a run would succeed or be deferred, 1 it would fail.');
   addConnectionOptions(test, 'provisioner', '1m').action((identity: string | undefined, options: Options) =>
     testHelper(identity, options, terminal),
   );
@@ -57,9 +57,9 @@ async function requestOf(
   terminal: Terminal,
 ): Promise<TestHelperRequest> {
   if ((identity === undefined) === (input === undefined)) {
-    throw new UsageError('give either the ID of a host, or --input FILE');
+    throw new UsageError('pass either a host ID or --input FILE');
   }
   if (input === undefined) return { input: { $case: 'identity', value: identity ?? '' } };
-  const value = await readText(input, 'the input of the helper', terminal, longestInput);
+  const value = await readText(input, 'the helper input', terminal, maxInputLength);
   return { input: { $case: 'inputJson', value } };
 }

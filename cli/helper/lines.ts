@@ -26,12 +26,12 @@ export function helperLines(response: TestHelperResponse, view: View): string[] 
     ),
     ...formatFields(
       [
-        ['because', summariseLines(response.message)],
-        ['helper', `took ${formatWireDuration(response.duration)}${exitWords(response.exitCode)}`],
+        ['cause', summariseLines(response.message)],
+        ['helper', `took ${formatWireDuration(response.duration)}${exitCodeSuffix(response.exitCode)}`],
         ['release', printable(response.currentVersion)],
-        ...(response.reply === undefined ? [] : replyFacts(response.reply)),
+        ...(response.reply === undefined ? [] : replyFields(response.reply)),
         ['token', response.serverClaimsJson === '' ? '' : printable(response.serverClaimsJson)],
-        ['odd', response.warnings.map((text) => ({ text: printable(text), style: 'busy' }) as const)],
+        ['warnings', response.warnings.map((text) => ({ text: printable(text), style: 'busy' }) as const)],
         ['stderr', linesOf(response.stderr)],
       ],
       view,
@@ -39,30 +39,27 @@ export function helperLines(response: TestHelperResponse, view: View): string[] 
   ];
 }
 
-function exitWords(code: number): string {
+function exitCodeSuffix(code: number): string {
   return code < 0 ? '' : `, exit code ${code}`;
 }
 
-function replyFacts(reply: HelperReply): Field[] {
-  const wishes = [
-    ...(reply.defer ? ['to be asked later'] : []),
-    ...(reply.shutdown ? ['the node stopped'] : []),
-  ];
+function replyFields(reply: HelperReply): Field[] {
+  const requests = [...(reply.defer ? ['defer'] : []), ...(reply.shutdown ? ['shutdown'] : [])];
   const key = reply.hasKey ? ['a private key'] : [];
   const certificate = reply.certificate === '' ? [] : ['a certificate'];
   const ca = reply.ca === '' ? [] : ['certificate authorities'];
   return [
-    ['wants', wishes.join(', ')],
-    ['says', printable(reply.msg)],
-    ['ask again in', formatWireDuration(reply.retryAfter)],
+    ['requests', requests.join(', ')],
+    ['message', printable(reply.msg)],
+    ['retry after', formatWireDuration(reply.retryAfter)],
     ['upgrade', printable(reply.upgrade)],
-    ['gives', [...key, ...certificate, ...ca].join(', ')],
+    ['provides', [...key, ...certificate, ...ca].join(', ')],
     ['ssl folder', printable(reply.sslDir)],
     [
       'configuration',
       Object.entries(reply.configuration).map(([name, value]) => `${printable(name)} = ${printable(value)}`),
     ],
-    ['policies', policyWords(reply)],
+    ['policies', describePolicies(reply)],
     ['files', reply.files?.items.map(describeFile) ?? []],
   ];
 }
@@ -74,7 +71,7 @@ function describeFile({ path, size, mode, owner, group }: HelperFile): string {
   return printable(`${path} (${[count(size, 'byte'), ...attributes].join(', ')})`);
 }
 
-function policyWords({ actionPolicies, opaPolicies }: HelperReply): string {
+function describePolicies({ actionPolicies, opaPolicies }: HelperReply): string {
   const all = [...Object.keys(actionPolicies), ...Object.keys(opaPolicies)];
   return all.length === 0 ? '' : `${count(all.length, 'file')}: ${all.map(printable).join(', ')}`;
 }

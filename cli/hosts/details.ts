@@ -33,7 +33,7 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
         ['state', stateLine(shown, view)],
         ['until', formatTime(shown.stateUntil, view)],
         [
-          'waits for',
+          'waiting for',
           waits.map(({ cause, until }) =>
             [describeWaitCause(cause), formatTime(until, view)].filter(Boolean).join(', '),
           ),
@@ -62,7 +62,7 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
 }
 
 function restartLine(startedAt: Date | undefined, view: View): string {
-  return `the provisioner, ${formatTime(startedAt, view)}; what started before is told by the event log`;
+  return `the provisioner, ${formatTime(startedAt, view)}; earlier runs were read from the event log`;
 }
 
 function stateLine(host: Host, view: View): StyledText {
@@ -75,13 +75,13 @@ function stateLine(host: Host, view: View): StyledText {
 }
 
 const columns: readonly Column[] = [
-  { title: 'STARTED', whole: true },
-  { title: 'TOOK', right: true },
-  { title: 'OUTCOME', whole: true },
+  { title: 'STARTED', noTruncate: true },
+  { title: 'TOOK', alignRight: true },
+  { title: 'OUTCOME', noTruncate: true },
   { title: 'LAST STEP' },
   { title: 'CONFIRMED' },
-  { title: 'RUN', spare: true },
-  { title: 'MESSAGE', spare: true },
+  { title: 'RUN', optional: true },
+  { title: 'MESSAGE', optional: true },
 ];
 
 function runTable(runs: readonly Run[], view: View): string[] {
@@ -90,14 +90,14 @@ function runTable(runs: readonly Run[], view: View): string[] {
     formatWireDuration(run.duration),
     styledRunStatus(run),
     nameOf(Step, run.lastStep),
-    confirmationWord(run),
+    confirmationLabel(run),
     printable(run.runId),
     { text: describeRunMessage(run), style: 'quiet' },
   ]);
   return table(columns, rows, view);
 }
 
-function confirmationWord({ confirmation, unsettled }: Run): string {
+function confirmationLabel({ confirmation, unsettled }: Run): string {
   const word = nameOf(Confirmation, confirmation).toLowerCase().replaceAll('_', ' ');
   return unsettled && word !== '' ? `${word}, unsettled` : word;
 }

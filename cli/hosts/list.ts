@@ -23,11 +23,11 @@ export function defineHosts(command: Command, terminal: Terminal): void {
   command
     .option(
       '--state <STATE,…>',
-      'those in these states: queued, running, held, backing-off',
+      'filter by state: queued, running, held, backing-off',
       enumListParser(HostState),
     )
-    .option('--prefix <TEXT>', 'those whose identity begins so')
-    .option('--json', 'prints JSON, for programs');
+    .option('--prefix <TEXT>', 'filter by identity prefix')
+    .option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner').action((options: Options) => listHosts(options, terminal));
 }
 

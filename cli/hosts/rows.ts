@@ -12,14 +12,14 @@ import { formatDistance } from '../text/time.js';
 import type { View } from '../text/view.js';
 
 const columns: readonly Column[] = [
-  { title: 'IDENTITY', whole: true },
-  { title: 'STATE', whole: true },
-  { title: 'SINCE', right: true },
-  { title: 'LEFT', right: true },
-  { title: 'FAILED', right: true },
+  { title: 'IDENTITY', noTruncate: true },
+  { title: 'STATE', noTruncate: true },
+  { title: 'SINCE', alignRight: true },
+  { title: 'LEFT', alignRight: true },
+  { title: 'FAILED', alignRight: true },
   { title: 'LAST RUN' },
-  { title: 'ADDRESS', spare: true },
-  { title: 'MESSAGE', spare: true },
+  { title: 'ADDRESS', optional: true },
+  { title: 'MESSAGE', optional: true },
 ];
 
 /** @param rows results of {@link hostRow} */

@@ -8,121 +8,124 @@ import {
   type Run,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { describeOutcome, describeRunMessage, styledRunStatus } from '../describe/outcomes.js';
-import { describeReason } from '../describe/reasons.js';
-import { count } from '../text/count.js';
+import { describeRunResult, styledRunStatus } from '../describe/outcomes.js';
 import { nameOf } from '../text/enum-name.js';
 import { colourise } from '../text/style.js';
 import { formatClock, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
 import { indented } from '../text/wrap.js';
 
-const mostRuns = 5;
+const maxRuns = 5;
 
 /** The suffix of a message that the provisioner truncated. */
 const ellipsis = '...';
 
-/** @param maxLines the oldest runs are dropped until the list fits, but the newest run is always shown */
-export function runHistoryLines(response: GetHostResponse, room: number, view: View): string[] {
-  if (response.runs.length === 0) return ['No run of it is known.'];
-  let most = mostRuns;
-  let lines = newestRuns(response, most, view);
-  while (lines.length > room && most > 1) {
-    most -= 1;
-    lines = newestRuns(response, most, view);
+/**
+ * Returns the lines that list the runs.
+ *
+ * @param headlineRun the run whose result the headline already describes
+ * @param maxLines the oldest runs are dropped until the list fits, but the newest run is always shown
+ */
+export function runHistoryLines(
+  response: GetHostResponse,
+  headlineRun: Run | undefined,
+  maxLines: number,
+  view: View,
+): string[] {
+  let limit = maxRuns;
+  let lines = newestRuns(response, headlineRun, limit, view);
+  while (lines.length > maxLines && limit > 1) {
+    limit -= 1;
+    lines = newestRuns(response, headlineRun, limit, view);
   }
   return lines;
 }
 
 function newestRuns(
   { host, runs, provisionerStartedAt }: GetHostResponse,
-  most: number,
+  headlineRun: Run | undefined,
+  limit: number,
   view: View,
 ): string[] {
-  const shown = runs.slice(0, most);
-  const [own, earlier] = [shown.filter((run) => !run.earlier), shown.filter((run) => run.earlier)];
+  const section = (title: string, list: readonly Run[]) => {
+    const lines = list.flatMap((run, index) => runLines(run, list[index - 1], run === headlineRun, view));
+    return lines.length === 0 ? [] : [title, ...lines];
+  };
+  const shown = runs.slice(0, limit);
+  const [current, earlier] = [shown.filter((run) => !run.earlier), shown.filter((run) => run.earlier)];
   const started = provisionerStartedAt === undefined ? '' : ` ${formatTime(provisionerStartedAt, view)}`;
-  const more = runs.length - shown.length;
+  const omitted = runs.length - shown.length;
   return [
-    ...section('Its runs, newest first:', own, view),
-    ...section(`Its runs before the provisioner was started${started}:`, earlier, view),
-    ...(more > 0
-      ? [`  … and ${count(more, 'more', 'more')}: slipway host ${printable(host?.identity ?? '')}`]
-      : []),
+    ...section('Runs, newest first:', current),
+    ...section(`Runs before the provisioner restarted${started}:`, earlier),
+    ...(omitted > 0 ? [`  … and ${omitted} more: slipway host ${printable(host?.identity ?? '')}`] : []),
   ];
 }
 
-function section(title: string, runs: readonly Run[], view: View): string[] {
-  if (runs.length === 0) return [];
-  return [title, ...runs.flatMap((run, index) => runLines(run, runs[index - 1], view))];
-}
-
 /** @param newer the run listed above this one, whose text is not repeated */
-function runLines(run: Run, newer: Run | undefined, view: View): string[] {
-  const started = run.startedAt === undefined ? 'some time' : formatClock(run.startedAt, view);
-  const words = endInWords(run);
-  const isSame = newer?.lastStep === run.lastStep && isSaid(words, endInWords(newer));
+function runLines(run: Run, newer: Run | undefined, isInHeadline: boolean, view: View): string[] {
+  const started = run.startedAt === undefined ? 'unknown' : formatClock(run.startedAt, view);
+  const result = describeResult(run);
+  const isRepeat = newer?.lastStep === run.lastStep && isSameText(result, describeResult(newer));
+  // The headline of a failed run does not mention that its node may still confirm.
+  const isConfirmationInHeadline = isInHeadline && run.outcome === Outcome.PROVISIONED && !run.unsettled;
+  const details = [
+    isRepeat || isInHeadline ? '' : result,
+    isConfirmationInHeadline || areBothPending(run, newer) ? '' : describeConfirmation(run, view),
+  ];
+  const status = colourise(styledRunStatus(run), view);
   return [
-    `  ${started}  ${colourise(styledRunStatus(run), view)}${timeOf(run)}${isSame ? ', as above' : placeOf(run)}`,
-    ...[isSame ? '' : words, isAwaitedOf(run, newer) ? '' : confirmationWords(run, view)]
-      .filter((text) => text !== '')
-      .flatMap((text) => indented(text, 4, view.columns)),
+    `  ${started}  ${status}${durationSuffix(run)}${isRepeat ? ', as above' : stepSuffix(run)}`,
+    ...details.filter((text) => text !== '').flatMap((text) => indented(text, 4, view.columns)),
   ];
 }
 
 /** Allows for the provisioner truncating the messages of older runs. */
-function isSaid(words: string, before: string): boolean {
-  const isCut = words.endsWith(ellipsis) && before.startsWith(words.slice(0, -ellipsis.length));
-  return words !== '' && (words === before || isCut);
+function isSameText(older: string, newer: string): boolean {
+  const isPrefix = older.endsWith(ellipsis) && newer.startsWith(older.slice(0, -ellipsis.length));
+  return older !== '' && (older === newer || isPrefix);
 }
 
-function endInWords(run: Run): string {
-  const meaning = describeReason(run.reason) || meaningOfEnd(run);
-  const said = describeRunMessage(run);
-  return said === meaning ? meaning : [meaning, said].filter((part) => part !== '').join(': ');
+function describeResult(run: Run): string {
+  if (run.outcome !== Outcome.UNSPECIFIED) return describeRunResult(run);
+  return run.earlier ? 'the provisioner exited during the run' : '';
 }
 
-/** True if both runs await confirmation, which is then shown only for the newer one. */
-function isAwaitedOf(run: Run, newer: Run | undefined): boolean {
+/** A pending confirmation is shown only for the newer of two such runs. */
+function areBothPending(run: Run, newer: Run | undefined): boolean {
   return run.confirmation === Confirmation.PENDING && newer?.confirmation === Confirmation.PENDING;
 }
 
-function timeOf(run: Run): string {
-  return run.duration === undefined
-    ? ''
-    : ` ${goesOn(run) ? 'for' : 'after'} ${formatWireDuration(run.duration)}`;
+function durationSuffix(run: Run): string {
+  if (run.duration === undefined) return '';
+  return ` ${isRunning(run) ? 'for' : 'after'} ${formatWireDuration(run.duration)}`;
 }
 
-function placeOf(run: Run): string {
+function stepSuffix(run: Run): string {
   const step = nameOf(Step, run.lastStep);
-  return step === '' ? '' : `, ${goesOn(run) ? 'at' : 'last step'} ${step}`;
+  return step === '' ? '' : `, ${isRunning(run) ? 'at' : 'last step'} ${step}`;
 }
 
-function goesOn({ outcome, earlier }: Run): boolean {
+function isRunning({ outcome, earlier }: Run): boolean {
   return outcome === Outcome.UNSPECIFIED && !earlier;
 }
 
-function meaningOfEnd({ outcome, earlier }: Run): string {
-  if (outcome !== Outcome.UNSPECIFIED) return describeOutcome(outcome);
-  return earlier ? 'the provisioner ended while it went on' : '';
-}
-
-function confirmationWords(run: Run, view: View): string {
+function describeConfirmation(run: Run, view: View): string {
   const { confirmation, confirmationAt, unsettled, earlier, outcome } = run;
   const when = confirmationAt === undefined ? '' : ` ${formatTime(confirmationAt, view)}`;
   switch (confirmation) {
     case Confirmation.CONFIRMED:
-      return `it came up with that configuration${when}`;
+      return `confirmed${when}`;
     case Confirmation.MISSED:
-      return `it did not say in time that it came up; given up${when}`;
+      return `confirmation timed out${when}`;
     case Confirmation.ACTIVATION_FAILED:
       return `activation failed and was rolled back${when}`;
     case Confirmation.PENDING: {
-      const doubt = unsettled ? 'its word on the restart is missing; ' : '';
-      const end = confirmationAt === undefined ? '' : ` (until ${formatClock(confirmationAt, view)})`;
-      return `${doubt}it has still to say that it came up${end}`;
+      const lostReply = unsettled ? 'the reply to Restart was lost; ' : '';
+      const deadline = confirmationAt === undefined ? '' : ` until ${formatClock(confirmationAt, view)}`;
+      return `${lostReply}confirmation pending${deadline}`;
     }
     default:
-      return earlier && outcome === Outcome.PROVISIONED ? 'nothing was heard of whether it came up' : '';
+      return earlier && outcome === Outcome.PROVISIONED ? 'no confirmation was recorded' : '';
   }
 }

@@ -11,19 +11,19 @@ import { hostDetails } from './details.js';
 import { whyLines } from './why.js';
 
 export function defineHost(command: Command, terminal: Terminal): void {
-  fill(command, terminal, hostDetails);
+  defineCommand(command, terminal, hostDetails);
 }
 
 export function defineWhy(command: Command, terminal: Terminal): void {
-  fill(command, terminal, whyLines);
+  defineCommand(command, terminal, whyLines);
 }
 
-function fill(
+function defineCommand(
   command: Command,
   terminal: Terminal,
   render: (response: GetHostResponse, view: View) => string[],
 ): void {
-  command.option('--json', 'prints JSON, for programs');
+  command.option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner').action(
     async (identity: string, options: ConnectionOptions & { json?: true }) => {
       const response = await withProvisioner(options, terminal, ({ client, call }) =>

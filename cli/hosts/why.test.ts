@@ -17,7 +17,8 @@ import { whyLines } from './why.js';
 type Given = NonNullable<Parameters<typeof GetHostResponse.create>[0]>;
 
 function why(given: Given, columns?: number): string {
-  const host = { identity: 'n1.example.net', ...given.host };
+  // The default state is QUEUED, so that every run is described in the list instead of the headline.
+  const host = { identity: 'n1.example.net', state: HostState.QUEUED, ...given.host };
   return whyLines(GetHostResponse.create({ ...given, host }), { ...plainView, columns }).join('\n');
 }
 
@@ -44,24 +45,80 @@ describe('slipway why', () => {
         {
           cause: WaitCause.BACKOFF,
           until: fromNoon(252),
-          message: 'Its last run failed. What to do: see that the agent runs',
+          message: `The last run failed: UNREACHABLE: ${unreachable.message}. What to do: check the agent`,
         },
         { cause: WaitCause.PAUSED, message: 'Paused by eve.' },
       ],
       runs: [unreachable],
     });
-    expect(text).toBe(`n1.example.net waits until it may be tried again, for 4 min 3 s, since 11:55:57.
-3 runs in a row have failed. Last sighted 8 s ago, at 11:59:52.
+    expect(
+      text,
+    ).toBe(`n1.example.net failed at the identify step: the node is unreachable: connect ECONNREFUSED 10.0.0.7:7430.
+The host has been backing off for 4 min 3 s, since 11:55:57. 3 runs in a row have failed. Last sighted 8 s ago, at 11:59:52.
 
-It waits for the end of its backing off, for 4 min 12 s more, until 12:04:12.
-  Its last run failed.
-  What to do: see that the agent runs.
-Then also for the end of the pause.
+Waiting for the backoff to end, until 12:04:12 (4 min 12 s left).
+  The last run failed: UNREACHABLE.
+  What to do: check the agent.
+Also waiting for provisioning to be resumed.
   Paused by eve.
 
-Its runs, newest first:
-  11:55:55  FAILED UNREACHABLE after 2 s, last step IDENTIFY
-    the node did not answer: connect ECONNREFUSED 10.0.0.7:7430`);
+Runs, newest first:
+  11:55:55  FAILED UNREACHABLE after 2 s, last step IDENTIFY`);
+  });
+
+  const provisioned = { outcome: Outcome.PROVISIONED, confirmationAt: fromNoon(-241) };
+  const helper = { lastStep: Step.HELPER, message: 'rack unknown' };
+
+  test.each([
+    [
+      'was provisioned at 11:55:57 and confirmed 2 s later',
+      { ...provisioned, confirmation: Confirmation.CONFIRMED },
+    ],
+    [
+      'was provisioned at 11:55:57 and has not confirmed yet',
+      { ...provisioned, confirmation: Confirmation.PENDING },
+    ],
+    [
+      'was provisioned at 11:55:57 but did not confirm in time',
+      { ...provisioned, confirmation: Confirmation.MISSED },
+    ],
+    ['was provisioned at 11:55:57 but no confirmation was recorded', provisioned],
+    [
+      'was provisioned at 11:55:57 and confirmed immediately',
+      { outcome: Outcome.FAILED, confirmation: Confirmation.CONFIRMED, confirmationAt: fromNoon(-244) },
+    ],
+    [
+      'failed at the helper step: the helper exited with code 3',
+      { ...helper, outcome: Outcome.FAILED, reason: 'HELPER_EXIT', message: 'the helper exited with code 3' },
+    ],
+    ['was deferred by the helper at 11:55:57: rack unknown', { ...helper, outcome: Outcome.DEFERRED }],
+    ['was deferred by the node at 11:55:57', { outcome: Outcome.DEFERRED, lastStep: Step.CONFIGURE }],
+    ['was shut down by the helper at 11:55:57: rack unknown', { ...helper, outcome: Outcome.SHUT_DOWN }],
+    ['was upgraded at 11:55:57: from 1 to 2', { outcome: Outcome.UPGRADED, message: 'from 1 to 2' }],
+    [
+      'had its run cancelled at 11:55:57: the provisioner stopped',
+      { outcome: Outcome.CANCELLED, message: 'STOPPING' },
+    ],
+    [
+      'had its run interrupted at the configure step because the provisioner exited',
+      { earlier: true, lastStep: Step.CONFIGURE },
+    ],
+  ])('opens with "%s"', (expected, result) => {
+    const runs = [{ startedAt: fromNoon(-245), duration: toDuration(2_000), ...result }];
+    expect(why({ host: { state: HostState.RELEASED }, runs }).split('\n')[0]).toBe(
+      `n1.example.net ${expected}.`,
+    );
+  });
+
+  test('opens with the loop if a provisioned host is backing off', () => {
+    const runs = [{ ...provisioned, confirmation: Confirmation.CONFIRMED }];
+    expect(why({ host: { state: HostState.BACKING_OFF }, runs })).toMatch(
+      /^.+ but keeps returning to provisioning mode\./,
+    );
+  });
+
+  test('opens with the lack of runs for a host that never ran', () => {
+    expect(why({ host: { state: HostState.RELEASED } })).toBe('n1.example.net has no recorded runs.');
   });
 
   test('shows the number of consecutive failures once', () => {
@@ -72,20 +129,20 @@ Its runs, newest first:
 
   test('shows the position of a queued host', () => {
     const host = { state: HostState.QUEUED, stateSince: fromNoon(-3), queuePlace: 12 };
-    const waits = [{ cause: WaitCause.TURN, message: '11 hosts are before it in the queue' }];
+    const waits = [{ cause: WaitCause.TURN, message: '11 hosts are ahead of it in the queue' }];
     const text = why({ host, waits });
-    expect(text).toContain('n1.example.net waits for its turn (#12), for 3 s, since 11:59:57.');
-    expect(text).toContain('It waits for its turn.\n  11 hosts are before it in the queue.');
-    expect(text).toContain('No run of it is known.');
+    expect(text).toContain('n1.example.net has been queued for 3 s and is at position 12.');
+    expect(text).toContain('Waiting for a free worker.\n  11 hosts are ahead of it in the queue.');
+    expect(text).not.toContain('Runs');
   });
 
   test('shows the step and duration of a running host', () => {
     const host = { state: HostState.RUNNING, stateSince: fromNoon(-3), step: Step.HELPER };
     const runs = [{ startedAt: fromNoon(-3), duration: toDuration(3_000), lastStep: Step.HELPER }];
     const text = why({ host, runs, waits: [{ cause: WaitCause.HELPER, until: fromNoon(7) }] });
-    expect(text).toContain('n1.example.net is being worked on at HELPER, for 3 s, since 11:59:57.');
-    expect(text).toContain('It waits for the helper, for 7 s more, until 12:00:07.');
-    expect(text).toContain('  11:59:57  goes on for 3 s, at HELPER');
+    expect(text).toContain('n1.example.net has been running for 3 s and is at the helper step.');
+    expect(text).toContain('Waiting for the helper, until 12:00:07 (7 s left).');
+    expect(text).toContain('  11:59:57  running for 3 s, at HELPER');
   });
 
   test('shows no waits for a confirmed and released host', () => {
@@ -94,32 +151,29 @@ Its runs, newest first:
       { startedAt: fromNoon(-90), duration: toDuration(1_000), outcome: Outcome.PROVISIONED, ...confirmed },
     ];
     const text = why({ host: { state: HostState.RELEASED, stateSince: fromNoon(-5) }, runs });
-    expect(text).toContain('n1.example.net is not known at present: it was released 5 s ago, at 11:59:55.\n');
-    expect(text).toContain('It waits for nothing: it is done with.');
-    expect(text).toContain(
-      '    configured and restarted\n    it came up with that configuration 1 min ago, at 11:59:00',
-    );
+    expect(text).toBe(`n1.example.net was provisioned at 11:58:31 and confirmed 29 s later.
+Host record released 5 s ago, at 11:59:55.
+
+Runs, newest first:
+  11:58:30  PROVISIONED after 1 s`);
   });
 
   test.each([
-    [Confirmation.MISSED, 'it did not say in time that it came up; given up 1 min ago, at 11:59:00'],
-    [
-      Confirmation.PENDING,
-      'its word on the restart is missing; it has still to say that it came up (until 11:59:00)',
-    ],
-  ])('shows the confirmation state of a held host (%s)', (confirmation, said) => {
+    [Confirmation.MISSED, 'confirmation timed out 1 min ago, at 11:59:00'],
+    [Confirmation.PENDING, 'the reply to Restart was lost; confirmation pending until 11:59:00'],
+  ])('shows the confirmation state of a held host (%s)', (confirmation, expected) => {
     const run = {
       outcome: Outcome.PROVISIONED,
       confirmation,
       confirmationAt: fromNoon(-60),
       unsettled: true,
     };
-    expect(why({ host: { state: HostState.HELD }, runs: [run] })).toContain(said);
+    expect(why({ host: { state: HostState.HELD }, runs: [run] })).toContain(expected);
   });
 
   test('marks a wait whose deadline has passed', () => {
     const waits = [{ cause: WaitCause.HOLD, until: fromNoon(-1) }];
-    expect(why({ waits })).toContain('It waits for the end of its hold, until 11:59:59, which is now.');
+    expect(why({ waits })).toContain('Waiting for the hold to end, until 11:59:59 (due now).');
   });
 
   test('lists the runs of a previous provisioner process separately', () => {
@@ -132,22 +186,22 @@ Its runs, newest first:
       ],
     };
     const text = why(response);
-    expect(text).toContain(`Its runs, newest first:
+    expect(text).toContain(`Runs, newest first:
   11:59:30  FAILED UNREACHABLE after 2 s, last step IDENTIFY
-    the node did not answer: connect ECONNREFUSED 10.0.0.7:7430
-Its runs before the provisioner was started 1 min ago, at 11:59:00:
-  11:58:50  broken off, last step CONFIGURE
-    the provisioner ended while it went on
+    the node is unreachable: connect ECONNREFUSED 10.0.0.7:7430
+Runs before the provisioner restarted 1 min ago, at 11:59:00:
+  11:58:50  interrupted, last step CONFIGURE
+    the provisioner exited during the run
   11:55:55  PROVISIONED after 2 s, last step IDENTIFY
     configured and restarted
-    nothing was heard of whether it came up`);
+    no confirmation was recorded`);
     const [, ...earlier] = response.runs;
     expect(why({ ...response, runs: earlier })).not.toContain('newest first');
     const details = hostDetails(GetHostResponse.create(response), plainView).join('\n');
     expect(details).toMatch(
-      /restarted +the provisioner, 1 min ago, at 11:59:00; what started before is told by/,
+      /restarted +the provisioner, 1 min ago, at 11:59:00; earlier runs were read from/,
     );
-    expect(details).toMatch(/11:58:50 +broken off +CONFIGURE/);
+    expect(details).toMatch(/11:58:50 +interrupted +CONFIGURE/);
   });
 
   test('does not repeat the message of consecutive identical failures', () => {
@@ -155,27 +209,27 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     const cut = { ...unreachable, message: 'connect ECONNREFUSED 10...' };
     const text = why({ runs: [unreachable, cut, other, unreachable] });
     expect(text).toContain(`  11:55:55  FAILED UNREACHABLE after 2 s, last step IDENTIFY
-    the node did not answer: connect ECONNREFUSED 10.0.0.7:7430
+    the node is unreachable: connect ECONNREFUSED 10.0.0.7:7430
   11:55:55  FAILED UNREACHABLE after 2 s, as above
   11:55:55  FAILED UNREACHABLE after 2 s, last step IDENTIFY
-    the node did not answer: read ECONNRESET
+    the node is unreachable: read ECONNRESET
   11:55:55  FAILED UNREACHABLE after 2 s, last step IDENTIFY
-    the node did not answer: connect`);
+    the node is unreachable: connect`);
   });
 
   test('shows the first and last line of multi-line helper output', () => {
     const message = 'the helper exited with code 1: Traceback:\n  File "a.py"\n\nKeyError: rack';
     const text = why({ runs: [{ ...unreachable, reason: 'HELPER_EXIT', message }] });
-    expect(text).toContain(
-      '\n    the helper ended with an error: the helper exited with code 1: Traceback: … KeyError: rack',
-    );
+    expect(text).toContain('\n    the helper exited with code 1: Traceback: … KeyError: rack');
   });
 
   test('spells out a cancellation, and omits a description that equals the message', () => {
     const cancelled = { ...unreachable, outcome: Outcome.CANCELLED, reason: '', message: 'BREAKER' };
     const empty = { ...unreachable, reason: 'HELPER_EMPTY', message: 'the helper printed nothing' };
     const text = why({ runs: [cancelled, empty] });
-    expect(text).toContain('    stopped before the node was configured: the helper fails for every node\n');
+    expect(text).toContain(
+      "    cancelled before the node was configured: the helper's circuit breaker opened\n",
+    );
     expect(text).toContain('    the helper printed nothing');
     expect(text).not.toContain('nothing: the helper');
   });
@@ -195,7 +249,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
       { cause: WaitCause.BACKOFF, message: Array.from({ length: lines }, () => 'x'.repeat(50)).join(' ') },
     ];
     const all = Array.from({ length: 8 }, (_, index) => ({ ...unreachable, message: `refused ${index}` }));
-    const tall = why({ waits: waits(8), runs: all }, 60).split('\n');
+    const tall = why({ waits: waits(9), runs: all }, 60).split('\n');
     expect(tall.length).toBeLessThanOrEqual(23);
     expect(tall.at(-1)).toBe('  … and 4 more: slipway host n1.example.net');
     expect(why({ waits: waits(30), runs: all }, 60)).toContain('… and 7 more');
@@ -206,8 +260,8 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
     const pending = { ...unreachable, confirmation: Confirmation.PENDING };
     const missed = { ...unreachable, confirmation: Confirmation.MISSED };
     const text = why({ runs: [pending, pending, missed] });
-    expect(text.match(/it has still to say/g)).toHaveLength(1);
-    expect(text.match(/it did not say in time/g)).toHaveLength(1);
+    expect(text.match(/confirmation pending/g)).toHaveLength(1);
+    expect(text.match(/confirmation timed out/g)).toHaveLength(1);
   });
 
   test.each(Object.keys(reasonMeanings))('describes the failure reason %s', (reason) => {
@@ -222,7 +276,7 @@ Its runs before the provisioner was started 1 min ago, at 11:59:00:
 
   test.each(enumNames(WaitCause))('describes the wait cause %s', (name) => {
     const cause = WaitCause[name as keyof typeof WaitCause];
-    expect(why({ waits: [{ cause }] })).toMatch(/\nIt waits for (the|its|a|this|signing) /);
+    expect(why({ waits: [{ cause }] })).toMatch(/\nWaiting for (the|a|this|provisioning|usable) /);
   });
 
   test.each(enumNames(Outcome))('describes the outcome %s', (name) => {
@@ -251,7 +305,7 @@ test('slipway host shows the record, waits and runs', () => {
   expect(hostDetails(response, plainView).join('\n')).toBe(`n1.example.net
 state        held, for 30 s, since 11:59:30
 until        in 30 s, at 12:00:30
-waits for    the end of its hold, in 30 s, at 12:00:30
+waiting for  the hold to end, in 30 s, at 12:00:30
 address      10.0.0.7:7430
 certificate  ${'ab'.repeat(32)}
 discovery    d:7412
@@ -272,8 +326,9 @@ describe('an activation failure', () => {
   };
 
   test('is shown with every line of the output, escaped', () => {
-    expect(why({ host: { state: HostState.BACKING_OFF }, runs: [rolledBack] }, 80)).toContain(`
-Activation failed and was rolled back 8 s ago, at 11:59:52:
+    expect(
+      why({ host: { state: HostState.BACKING_OFF }, runs: [rolledBack] }, 100),
+    ).toContain(`n1.example.net failed to activate its configuration and was rolled back at 11:59:52:
   hooks.activate exited with code 1
   ${nginxError}
   \\u{1b}[31mtest failed

@@ -2,13 +2,13 @@
 
 import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
+  Confirmation,
   type GetHostResponse,
   Host,
   type Run,
   type Wait,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { stateInWords } from '../describe/states.js';
+import { stateName } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { count } from '../text/count.js';
 import { summariseLines } from '../text/multiline.js';
@@ -17,7 +17,7 @@ import { formatClock, formatSince, formatSpan, formatTime } from '../text/time.j
 import type { View } from '../text/view.js';
 import { indented } from '../text/wrap.js';
 import { describeActivationFailure } from './activation-failure.js';
-import { positionOrStep } from './rows.js';
+import { headline, isActive } from './headline.js';
 import { runHistoryLines } from './run-history.js';
 
 /** A 24-line terminal, less one line for the prompt. */
@@ -25,86 +25,83 @@ const screenLines = 23;
 
 export function whyLines(response: GetHostResponse, view: View): string[] {
   const { host = Host.create(), waits, runs } = response;
-  const standing = [
+  const headlineRun = isActive(host) ? undefined : runs[0];
+  const summary = [
+    ...headlineLines(host, runs, headlineRun, view),
     ...stateLines(host, waits, view),
-    ...activationLines(runs, view),
-    ...waitLines(host, waits, view),
-    '',
+    ...waitLines(waits, headlineRun, view),
   ];
-  const room = view.columns === undefined ? Number.POSITIVE_INFINITY : screenLines - standing.length;
-  return [...standing, ...runHistoryLines(response, room, view)];
+  if (runs.length === 0) return summary;
+  const maxLines = view.columns === undefined ? Number.POSITIVE_INFINITY : screenLines - summary.length - 1;
+  return [...summary, '', ...runHistoryLines(response, headlineRun, maxLines, view)];
 }
 
-function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
-  const place = positionOrStep(host);
-  const where =
-    host.state === HostState.RUNNING && place !== '' ? ` at ${place}` : place === '' ? '' : ` (${place})`;
-  const time = host.stateSince === undefined ? '' : timeIn(host.state, host.stateSince, view);
-  const first = `${printable(host.identity)} ${stateInWords(host.state)}${where}${time}.`;
-  const failed = `${count(host.failuresInARow, 'run')} in a row`;
-  // The provisioner's message may already include the count.
-  const isSaid = host.failuresInARow < 2 || waits.some(({ message }) => message.includes(failed));
-  const row = isSaid ? [] : [`${failed} have failed.`];
-  const sighted =
-    host.lastSightedAt === undefined ? [] : [`Last sighted ${formatTime(host.lastSightedAt, view)}.`];
-  return [
-    ...indented(first, 0, view.columns).map((text) => colourise({ text, style: 'title' }, view)),
-    ...indented([...row, ...sighted].join(' '), 0, view.columns).filter((line) => line !== ''),
-  ];
-}
-
-function activationLines(runs: readonly Run[], view: View): string[] {
+/** Returns the headline, followed by the hook output if an activation has failed since the last confirmation. */
+function headlineLines(host: Host, runs: readonly Run[], headlineRun: Run | undefined, view: View): string[] {
+  const title = headline(host, runs[0], view);
   const failure = describeActivationFailure(runs, view);
-  if (failure === undefined) return [];
-  const { summary, output } = failure;
-  const heading = indented(`${summary}${output.length === 0 ? '.' : ':'}`, 0, view.columns);
-  return [
-    '',
-    ...heading.map((text) => colourise({ text, style: 'bad' }, view)),
-    ...output.flatMap((line) => indented(line, 2, view.columns)),
-  ];
-}
-
-function timeIn(state: HostState, begun: Date, view: View): string {
-  return state === HostState.RELEASED
-    ? `: it was released ${formatTime(begun, view)}`
-    : `, ${formatSince(begun, view)}`;
-}
-
-function waitLines(host: Host, waits: readonly Wait[], view: View): string[] {
-  const [first, ...others] = waits;
-  if (first === undefined) {
-    const nothing =
-      host.state === HostState.RELEASED ? 'It waits for nothing: it is done with.' : 'It waits for nothing.';
-    return ['', nothing];
+  if (failure === undefined) return paragraph(title, [], 'title', view);
+  if (headlineRun?.confirmation === Confirmation.ACTIVATION_FAILED) {
+    return paragraph(title, failure.output, 'title', view);
   }
+  return [...paragraph(title, [], 'title', view), ...paragraph(failure.summary, failure.output, 'bad', view)];
+}
+
+function paragraph(heading: string, body: readonly string[], style: Style, view: View): string[] {
+  const text = body.length === 0 ? sentence(heading) : `${heading}:`;
   return [
-    '',
-    ...waitOf('It waits for', first, 'busy', view),
-    ...others.flatMap((wait) => waitOf('Then also for', wait, undefined, view)),
+    ...indented(text, 0, view.columns).map((line) => colourise({ text: line, style }, view)),
+    ...body.flatMap((line) => indented(line, 2, view.columns)),
   ];
 }
 
-function waitOf(
-  lead: string,
-  { cause, until, message }: Wait,
-  style: Style | undefined,
-  view: View,
-): string[] {
-  const when = until === undefined ? '' : `, ${limit(until, view)}`;
-  const head = indented(`${lead} ${describeWaitCause(cause)}${when}.`, 0, view.columns);
-  const parts = message === '' ? [] : summariseLines(message).split(/ (?=What to do: )/);
-  return [
-    ...head.map((text) => colourise({ text, style }, view)),
-    ...parts.flatMap((part) => indented(sentence(part), 2, view.columns)),
-  ];
+/** Returns the state, failure count and last sighting, except those that the headline or a wait already shows. */
+function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
+  const isInWaits = (text: string) => waits.some(({ message }) => message.includes(text));
+  const failures = `${count(host.failuresInARow, 'run')} in a row`;
+  const sentences = [
+    isActive(host) ? '' : describeIdleState(host, view),
+    host.failuresInARow < 2 || isInWaits(failures) ? '' : `${failures} have failed.`,
+    host.lastSightedAt === undefined || isInWaits('last sighted')
+      ? ''
+      : `Last sighted ${formatTime(host.lastSightedAt, view)}.`,
+  ].filter((text) => text !== '');
+  return sentences.length === 0 ? [] : indented(sentences.join(' '), 0, view.columns);
+}
+
+function describeIdleState({ state, stateSince }: Host, view: View): string {
+  if (stateSince === undefined) return '';
+  return state === HostState.RELEASED
+    ? `Host record released ${formatTime(stateSince, view)}.`
+    : `The host has been ${stateName(state)} ${formatSince(stateSince, view)}.`;
+}
+
+function waitLines(waits: readonly Wait[], headlineRun: Run | undefined, view: View): string[] {
+  const lines = waits.flatMap(({ cause, until, message }, index) => {
+    const lead = index === 0 ? 'Waiting for' : 'Also waiting for';
+    const deadline = until === undefined ? '' : `, ${formatDeadline(until, view)}`;
+    const style = index === 0 ? 'busy' : undefined;
+    const heading = indented(`${lead} ${describeWaitCause(cause)}${deadline}.`, 0, view.columns);
+    const explanation = summariseLines(withoutRunMessage(message, headlineRun));
+    const parts = explanation === '' ? [] : explanation.split(/ (?=What to do: )/);
+    return [
+      ...heading.map((text) => colourise({ text, style }, view)),
+      ...parts.flatMap((part) => indented(sentence(part), 2, view.columns)),
+    ];
+  });
+  return lines.length === 0 ? [] : ['', ...lines];
+}
+
+/** Removes the run's message, which the headline already shows, from the provisioner's explanation of a wait. */
+function withoutRunMessage(explanation: string, run: Run | undefined): string {
+  const quoted = run?.message.replace(/\.$/, '') ?? '';
+  return quoted === '' ? explanation : explanation.replace(`: ${quoted}.`, '.');
 }
 
 /** Formats the end of a wait, such as `until 14:03:22 (4 min 12 s left)`. */
-function limit(until: Date, view: View): string {
-  const left = until.getTime() - view.now;
-  const at = formatClock(until, view);
-  return left <= 0 ? `until ${at}, which is now` : `for ${formatSpan(left)} more, until ${at}`;
+function formatDeadline(until: Date, view: View): string {
+  const remainingMs = until.getTime() - view.now;
+  return `until ${formatClock(until, view)} (${remainingMs <= 0 ? 'due now' : `${formatSpan(remainingMs)} left`})`;
 }
 
 /** Adds a full stop unless the text already ends with punctuation. */

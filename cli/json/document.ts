@@ -18,10 +18,10 @@ export interface MessageCodec<T> {
 let registry: FileRegistry | undefined;
 
 /** @param name the full message name, such as `slipway.provisioner.v1.Event` */
-export function toDocument<T>(name: string, kind: MessageCodec<T>, message: T): JsonValue {
+export function toDocument<T>(name: string, codec: MessageCodec<T>, message: T): JsonValue {
   registry ??= createFileRegistry(descriptorSet());
   const description = registry.getMessage(name);
   if (description === undefined) throw new Error(`proto/descriptors.binpb has no message ${name}`);
-  const decoded = fromBinary(description, kind.encode(message).finish());
+  const decoded = fromBinary(description, codec.encode(message).finish());
   return toJson(description, decoded, { registry, alwaysEmitImplicit: true });
 }

@@ -19,23 +19,23 @@ export interface JsonListPrinter<T> {
  */
 export async function openList<T>(
   name: string,
-  kind: MessageCodec<T>,
+  codec: MessageCodec<T>,
   list: string,
   { out, drained }: Pick<Terminal, 'out' | 'drained'>,
 ): Promise<JsonListPrinter<T>> {
   const { toDocument } = await import('./document.js');
-  let isBegun = false;
+  let hasStarted = false;
   let isEmpty = true;
   const add = (page: T): Parts => {
-    const parts = partsOf(toDocument(name, kind, page), list);
+    const parts = partsOf(toDocument(name, codec, page), list);
     const { before, items } = parts;
-    const head = isBegun
+    const head = hasStarted
       ? ''
       : `{\n${before.map((field) => `${field},\n`).join('')}${indentation}"${list}": [`;
     const first = isEmpty && items.length > 0 ? '\n' : '';
     const separator = isEmpty || items.length === 0 ? '' : ',\n';
     out(head + first + separator + items.join(',\n'));
-    isBegun = true;
+    hasStarted = true;
     isEmpty &&= items.length === 0;
     return parts;
   };
@@ -70,13 +70,13 @@ interface Parts {
 
 function partsOf(document: unknown, list: string): Parts {
   const fields = Object.entries(document as object);
-  const place = fields.findIndex(([name]) => name === list);
-  const items: readonly unknown[] = fields[place]?.[1];
+  const listIndex = fields.findIndex(([name]) => name === list);
+  const items: readonly unknown[] = fields[listIndex]?.[1];
   const text = ([name, value]: [string, unknown]) => indented(`"${name}": ${jsonText(value)}`, 1);
   return {
-    before: fields.slice(0, place).map(text),
+    before: fields.slice(0, listIndex).map(text),
     items: items.map((item) => indented(jsonText(item), 2)),
-    after: fields.slice(place + 1).map(text),
+    after: fields.slice(listIndex + 1).map(text),
   };
 }
 

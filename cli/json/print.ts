@@ -9,12 +9,12 @@ export const indentation = '  ';
 /** @param name the full message name, such as `slipway.provisioner.v1.GetStatusResponse` */
 export async function printJson<T>(
   name: string,
-  kind: MessageCodec<T>,
+  codec: MessageCodec<T>,
   message: T,
   terminal: Pick<Terminal, 'out'>,
 ): Promise<void> {
   const { toDocument } = await import('./document.js');
-  terminal.out(jsonDocument(toDocument(name, kind, message)));
+  terminal.out(jsonDocument(toDocument(name, codec, message)));
 }
 
 /** Returns indented JSON with a final newline. */

@@ -46,7 +46,7 @@ describe('slipway keys new', () => {
     writeFileSync(publicFile, 'precious');
     const refused = await slipway(['keys', 'new', file, '--public', publicFile]);
     expect(refused).toMatchObject({ code: 1, out: '' });
-    expect(refused.err).toContain(`${publicFile} is there already`);
+    expect(refused.err).toContain(`${publicFile} already exists`);
     expect(() => statSync(file)).toThrow('ENOENT');
 
     expect(await slipway(['keys', 'new', file, '--public', publicFile, '--force'])).toMatchObject({

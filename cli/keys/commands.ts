@@ -8,19 +8,17 @@ import { newKeyPair } from './key-pair.js';
 export function defineKeys(keys: Command, terminal: Terminal): void {
   keys
     .command('new')
-    .description(
-      'Makes a key pair and prints the public key. FILE gets the private one: 64 hex digits, mode 0600.',
-    )
-    .argument('<FILE>', 'where the private key (its seed) goes')
-    .option('--public <FILE>', 'writes the public key to a file, too')
-    .option('--force', 'replaces files that are there')
+    .description('Create an ed25519 key pair and print the public key')
+    .argument('<FILE>', 'output file for the private key (the seed as 64 hex digits, mode 0600)')
+    .option('--public <FILE>', 'also write the public key to this file')
+    .option('--force', 'overwrite existing files')
     .addHelpText('after', example)
     .action((file: string, options: NewKeyOptions) => newKey(file, options, terminal));
 }
 
 const example = `
-Settings of the provisioner: jwt_signing_key: FILE. Whoever verifies what is signed needs the public key only:
-jwt_verify_cert takes the hex digits themselves, or the file of --public.
+To sign with the key, set the provisioner's jwt_signing_key to FILE. Verifiers need only the public key:
+set jwt_verify_cert to its hex digits or to the --public file.
 `;
 
 interface NewKeyOptions {
@@ -34,10 +32,10 @@ async function newKey(file: string, options: NewKeyOptions, terminal: Terminal):
   if (!force) await assertNoneExist([file, ...(options.public === undefined ? [] : [options.public])]);
   const { seed, publicKey } = newKeyPair();
   await writeAtomically({ path: file, text: seed.reveal(), isPrivate: true }, force);
-  terminal.err(`the private key is in ${file}\n`);
+  terminal.err(`wrote the private key to ${file}\n`);
   if (options.public !== undefined) {
     await writeAtomically({ path: options.public, text: publicKey, isPrivate: false }, force);
-    terminal.err(`the public key is in ${options.public}\n`);
+    terminal.err(`wrote the public key to ${options.public}\n`);
   }
   terminal.out(`${publicKey}\n`);
 }

@@ -50,7 +50,7 @@ export interface Layout {
 }
 
 /** Creating a certificate takes 3 ms, so the nodes of a larger swarm share one. */
-const mostOwnCertificates = 500;
+const maxUniqueCertificates = 500;
 
 /** Returns whether the stack needs certificates, keys and a token. */
 export function needsTrust(options: StackOptions): boolean {
@@ -97,7 +97,7 @@ export function provisionerConfig({ options, ports, trust }: Layout): Record<str
 }
 
 export function swarmFlags({ options, ports, trust }: Layout): string[] {
-  const sharesCertificate = isEncrypted(options) && options.nodes > mostOwnCertificates;
+  const sharesCertificate = isEncrypted(options) && options.nodes > maxUniqueCertificates;
   return [
     ...['--nodes', String(options.nodes)],
     ...['--listen', `0.0.0.0:${ports.swarm}`],

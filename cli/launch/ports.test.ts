@@ -8,7 +8,7 @@ async function portInsteadOf(port: number): Promise<number> {
   return (await freePorts(['a'], { random: () => choices.shift() ?? Math.random() })).a;
 }
 
-async function portGivenBack(): Promise<number> {
+async function releasedPort(): Promise<number> {
   const lease = new AbortController();
   const { a } = await freePorts(['a'], { signal: lease.signal });
   lease.abort();
@@ -22,7 +22,7 @@ test('allocates a distinct port per name, below the ephemeral range', async () =
 });
 
 test('skips a port that is in use', async () => {
-  const taken = await portGivenBack();
+  const taken = await releasedPort();
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(taken, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
@@ -35,6 +35,6 @@ test('does not allocate a reserved port twice, even without a listener', async (
 });
 
 test('allocates a released port again', async () => {
-  const port = await portGivenBack();
+  const port = await releasedPort();
   expect(await portInsteadOf(port)).toBe(port);
 });

@@ -5,10 +5,10 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /** Below the ephemeral range, so that no outgoing connection takes a service's port while the service is down. */
-const lowest = 12_000;
-const highest = 31_999;
+const minPort = 12_000;
+const maxPort = 31_999;
 
-const mostTries = 100;
+const maxAttempts = 100;
 
 export interface PortOptions {
   /** Releases the ports when aborted. Without it, they stay reserved until this process exits. */
@@ -25,18 +25,18 @@ export async function freePorts<Name extends string>(
   names: readonly Name[],
   options: PortOptions = {},
 ): Promise<Record<Name, number>> {
-  const ports = await Promise.all(names.map(async (name) => [name, await reserveSome(options)]));
+  const ports = await Promise.all(names.map(async (name) => [name, await reserveRandomPort(options)]));
   return Object.fromEntries(ports);
 }
 
-async function reserveSome({ signal, random = Math.random }: PortOptions): Promise<number> {
-  for (let tries = 1; ; tries++) {
-    const port = lowest + Math.floor(random() * (highest - lowest + 1));
+async function reserveRandomPort({ signal, random = Math.random }: PortOptions): Promise<number> {
+  for (let attempt = 1; ; attempt++) {
+    const port = minPort + Math.floor(random() * (maxPort - minPort + 1));
     try {
       await reserve(port, signal);
       return port;
     } catch (error) {
-      if (tries >= mostTries) throw error;
+      if (attempt >= maxAttempts) throw error;
     }
   }
 }

@@ -42,6 +42,6 @@ export function serviceEnvironment(service: ServiceName): NodeJS.ProcessEnv {
 /** Returns the absolute path of a file under dist/. Throws if the project is not built. */
 export function builtFile(path: string): string {
   const file = join(projectRoot(), 'dist', path);
-  if (!existsSync(file)) throw new Error(`${file} is not there: run "npm run build" first`);
+  if (!existsSync(file)) throw new Error(`${file} is missing: run "npm run build" first`);
   return file;
 }

@@ -37,7 +37,7 @@ export class ServiceEndedError extends Error {
 
   constructor({ service, exit, logFile }: ServiceProcess) {
     super(
-      `${service} ended with ${exit?.code ?? exit?.signal}; its log ends:\n${lastLines(logFile, 5)}\n(${logFile})`,
+      `${service} exited with ${exit?.code ?? exit?.signal}; the end of its log:\n${lastLines(logFile, 5)}\n(${logFile})`,
     );
   }
 }

@@ -17,15 +17,15 @@ export interface UntilOptions {
  * @throws Error on timeout, AbortError if the signal is aborted, or any error from `poll`
  */
 export async function until<T>(
-  look: () => Promise<T | undefined | false> | T | undefined | false,
+  poll: () => Promise<T | undefined | false> | T | undefined | false,
   options: UntilOptions,
 ): Promise<T> {
   const deadline = performance.now() + options.timeoutMs;
   for (;;) {
-    const found = await look();
+    const found = await poll();
     if (found !== undefined && found !== false) return found;
     if (performance.now() > deadline) {
-      throw new Error(`${options.what}: not within ${options.timeoutMs} ms`);
+      throw new Error(`timed out after ${options.timeoutMs} ms waiting for: ${options.what}`);
     }
     await wait(options.everyMs ?? 50, undefined, { signal: options.signal });
   }

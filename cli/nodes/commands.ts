@@ -20,23 +20,21 @@ interface Options extends ConnectionOptions {
 
 export function defineNodes(command: Command, terminal: Terminal): void {
   command
-    .option('--component <NAME>', 'those of this component; may be given several times', collect)
-    .option('--label <NAME=VALUE>', 'those with this label; may be given several times', collectLabel)
-    .option('--json', 'prints JSON, for programs');
+    .option('--component <NAME>', 'filter by component (repeatable)', collect)
+    .option('--label <NAME=VALUE>', 'filter by label (repeatable)', collectLabel)
+    .option('--json', 'print JSON');
   addConnectionOptions(command, 'discovery').action((options: Options) => listNodes(options, terminal));
 }
 
 export function defineDiscover(command: Command, terminal: Terminal): void {
-  command.option('--json', 'prints JSON, for programs');
+  command.option('--json', 'print JSON');
   addConnectionOptions(command, 'discovery').action(async (options: Options) => {
     const response = await withDiscovery(options, terminal, ({ client, call }) => call(client.discover, {}));
     if (options.json === true) {
       await printJson('slipway.discovery.v1.DiscoverResponse', DiscoverResponse, response, terminal);
     } else {
       const { sighted, probed } = response;
-      terminal.out(
-        `${count(sighted, 'node is', 'nodes are')} sighted, ${count(probed, 'target is', 'targets are')} probed\n`,
-      );
+      terminal.out(`sighting ${count(sighted, 'node')}, probing ${count(probed, 'target')}\n`);
     }
   });
 }

@@ -8,11 +8,11 @@ import { formatDistance } from '../text/time.js';
 import type { View } from '../text/view.js';
 
 const columns: readonly Column[] = [
-  { title: 'IDENTITY', whole: true },
-  { title: 'ADDRESS', whole: true },
+  { title: 'IDENTITY', noTruncate: true },
+  { title: 'ADDRESS', noTruncate: true },
   { title: 'VERSION' },
-  { title: 'UP', right: true },
-  { title: 'HEARD', right: true },
+  { title: 'UP', alignRight: true },
+  { title: 'SEEN', alignRight: true },
   { title: 'SOURCE' },
   { title: 'COMPONENT' },
   { title: 'LABELS' },

@@ -5,11 +5,11 @@ import type { ServiceName, Terminal } from '../terminal.js';
 
 /** Returns the definition of a command that passes all following arguments to the service. */
 export function serviceCommand(name: ServiceName) {
-  return (command: Command, terminal: Terminal, words: readonly string[]): void => {
+  return (command: Command, terminal: Terminal, args: readonly string[]): void => {
     command
       .helpOption(false)
       .allowUnknownOption()
       .allowExcessArguments()
-      .action(() => terminal.runService(name, words.slice(words.indexOf(name) + 1)));
+      .action(() => terminal.runService(name, args.slice(args.indexOf(name) + 1)));
   };
 }

@@ -10,7 +10,7 @@ import { viewOf } from '../text/view.js';
 import { statusLines } from './lines.js';
 
 export function defineStatus(command: Command, terminal: Terminal): void {
-  command.option('--json', 'prints JSON, for programs');
+  command.option('--json', 'print JSON');
   addConnectionOptions(command, 'provisioner').action(
     async (options: ConnectionOptions & { json?: true }) => {
       const status = await withProvisioner(options, terminal, ({ client, call }) =>

@@ -16,27 +16,30 @@ import type { View } from '../text/view.js';
 export function breakerLine(breaker: BreakerStatus | undefined, view: View): StyledText {
   if (breaker === undefined) return '';
   const { open, failures, limit, reason } = breaker;
-  if (!open && failures === 0) return 'works';
-  const last = reason === '' ? '' : `; the last: ${printable(reason)}${colon(breaker.message)}`;
-  const row = `${count(failures, 'failure')} in a row`;
-  if (!open) return `${row}, at ${limit} no run starts any more${last}`;
+  if (!open && failures === 0) return 'ok';
+  const last = reason === '' ? '' : `; last error: ${printable(reason)}${colon(breaker.message)}`;
+  const streak = `${count(failures, 'failure')} in a row`;
+  if (!open) return `${streak}; the circuit breaker opens at ${limit}${last}`;
   const probe =
-    breaker.nextProbeAt === undefined ? '' : `; tried again ${formatTime(breaker.nextProbeAt, view)}`;
-  const text = `fails: no run has started ${formatSince(breaker.since, view)}, after ${row}${probe}${last}`;
+    breaker.nextProbeAt === undefined ? '' : `; next probe ${formatTime(breaker.nextProbeAt, view)}`;
+  const text = `failing: runs suspended ${formatSince(breaker.since, view)}, after ${streak}${probe}${last}`;
   return { text, style: 'bad' };
 }
 
 export function discoveryLines(discovery: DiscoveryStatus, view: View): StyledText[] {
   const { address, connected, epoch, interval, revision, skipped, lastError } = discovery;
   const name = printable(address);
-  const passed = skipped === 0n ? '' : `; ${count(skipped, 'event')} not understood and passed over`;
+  const skippedNote = skipped === 0n ? '' : `; ${count(skipped, 'event')} invalid and skipped`;
   if (!connected) {
-    const text = `${name}: not watched ${formatSince(discovery.since, view)}${colon(lastError)}${passed}`;
+    const text = `${name}: disconnected ${formatSince(discovery.since, view)}${colon(lastError)}${skippedNote}`;
     return [{ text, style: 'bad' }];
   }
-  const pace = interval === undefined ? '' : `, nodes are sighted every ${formatWireDuration(interval)}`;
-  const place = epoch === '' ? '' : `, revision ${revision}`;
-  return [`${name}: watched ${formatSince(discovery.since, view)}${pace}${place}${passed}`];
+  const intervalNote =
+    interval === undefined ? '' : `, nodes are sighted every ${formatWireDuration(interval)}`;
+  const revisionNote = epoch === '' ? '' : `, revision ${revision}`;
+  return [
+    `${name}: connected ${formatSince(discovery.since, view)}${intervalNote}${revisionNote}${skippedNote}`,
+  ];
 }
 
 export function logLines(log: LogStatus | undefined): StyledText[] {
@@ -60,16 +63,16 @@ export function logLines(log: LogStatus | undefined): StyledText[] {
 export function credentialLine(credential: CredentialStatus, view: View): StyledText {
   const { name, expiresAt, usable, message } = credential;
   if (!usable)
-    return { text: `${printable(name)}: not usable, runs wait for it${colon(message)}`, style: 'bad' };
+    return { text: `${printable(name)}: unusable, so runs are blocked${colon(message)}`, style: 'bad' };
   if (expiresAt === undefined) return `${printable(name)}: does not expire`;
   const left = expiresAt.getTime() - view.now;
   const verb = left < 0 ? 'expired' : 'expires';
-  const style = left < 0 ? 'bad' : left < soonMs ? 'busy' : undefined;
+  const style = left < 0 ? 'bad' : left < expiryWarningMs ? 'busy' : undefined;
   return { text: `${printable(name)}: ${verb} ${formatTime(expiresAt, view)}`, style };
 }
 
 /** Credentials that expire within this time are highlighted. */
-const soonMs = 7 * 86_400_000;
+const expiryWarningMs = 7 * 86_400_000;
 
 function colon(text: string): string {
   return text === '' ? '' : `: ${summariseLines(text)}`;

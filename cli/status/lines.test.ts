@@ -5,7 +5,7 @@ import { toDuration } from '../../shared/grpc/time.js';
 import { fromNoon, plainView } from '../../test/support/views.js';
 import { statusLines } from './lines.js';
 
-const well: Parameters<typeof GetStatusResponse.create>[0] = {
+const healthy: Parameters<typeof GetStatusResponse.create>[0] = {
   site: 'lab',
   provisioner: 'p-1',
   version: '1.2.3',
@@ -36,8 +36,8 @@ const well: Parameters<typeof GetStatusResponse.create>[0] = {
   credentials: [{ name: 'jwt_signing_token', expiresAt: fromNoon(86_400 * 30), usable: true }],
 };
 
-function lines(over: Parameters<typeof GetStatusResponse.create>[0] = {}): string {
-  return statusLines(GetStatusResponse.create({ ...well, ...over }), plainView).join('\n');
+function lines(overrides: Parameters<typeof GetStatusResponse.create>[0] = {}): string {
+  return statusLines(GetStatusResponse.create({ ...healthy, ...overrides }), plainView).join('\n');
 }
 
 describe('slipway status for a provisioner', () => {
@@ -51,9 +51,9 @@ hosts       12 queued, 64 running, 300 held, 4 backing off
 per second  10.2 sightings, 5.0 runs, 4.9 provisioned, 0.1 failed, 4.9 confirmed (last minute)
 runs        1200 PROVISIONED
 failed      3 runs: 3 UNREACHABLE
-confirmed   1190 nodes; 10 awaited, 0 missed
-helper      works
-discovery   d:7412: watched for 1 h, since 11:00:00, nodes are sighted every 1 min, revision 47
+confirmed   1190 nodes; 10 pending, 0 missed
+helper      ok
+discovery   d:7412: connected for 1 h, since 11:00:00, nodes are sighted every 1 min, revision 47
 events      1 to 480 in log l-1; 3 subscribers
 keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
   });
@@ -66,14 +66,14 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
       /paused +yes, for 1 min 30 s, since 11:58:30; paused by eve: switch/,
     ],
     [
-      'does not lead',
+      'is not the leader',
       { pause: { paused: true, notLeader: true } },
       /paused +yes, another provisioner is the leader/,
     ],
     [
       'drops sightings',
       { queue: { entries: 5, limit: 5, dropped: 7n } },
-      /queue +5 hosts of at most 5; 7 sightings did not fit/,
+      /queue +5 hosts of at most 5; 7 sightings dropped/,
     ],
     [
       'has a helper that fails',
@@ -88,17 +88,17 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
           message: 'exit code 3',
         },
       },
-      /helper +fails: no run has started for 30 s, since 11:59:30, after 20 failures in a row; tried again in 12 s, at 12:00:12; the last: HELPER_EXIT: exit code 3/,
+      /helper +failing: runs suspended for 30 s, since 11:59:30, after 20 failures in a row; next probe in 12 s, at 12:00:12; last error: HELPER_EXIT: exit code 3/,
     ],
     [
-      'has a helper that fails at times',
+      'has a helper that fails intermittently',
       { breaker: { failures: 2, limit: 20, reason: 'HELPER_EMPTY' } },
-      /helper +2 failures in a row, at 20 no run starts any more; the last: HELPER_EMPTY/,
+      /helper +2 failures in a row; the circuit breaker opens at 20; last error: HELPER_EMPTY/,
     ],
     [
-      'sees no discovery',
+      'is disconnected from discovery',
       { discoveries: [{ address: 'd:1', connected: false, since: fromNoon(-5), lastError: 'refused' }] },
-      /discovery +d:1: not watched for 5 s, since 11:59:55: refused/,
+      /discovery +d:1: disconnected for 5 s, since 11:59:55: refused/,
     ],
     [
       'cannot write its log',
@@ -108,7 +108,7 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
     [
       'cannot sign',
       { credentials: [{ name: 'jwt_signing_key', usable: false, message: 'ENOENT' }] },
-      /keys +jwt_signing_key: not usable, runs wait for it: ENOENT/,
+      /keys +jwt_signing_key: unusable, so runs are blocked: ENOENT/,
     ],
     [
       'has a key that has expired',
@@ -117,8 +117,8 @@ keys        jwt_signing_token: expires in 30 d, at 2030-01-31 12:00:00`);
     ],
   ];
 
-  test.each(cases)('that %s', (_, over, said) => {
-    expect(lines(over)).toMatch(said);
+  test.each(cases)('that %s', (_, overrides, expected) => {
+    expect(lines(overrides)).toMatch(expected);
   });
 
   test('escapes terminal control sequences', () => {

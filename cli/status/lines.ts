@@ -55,9 +55,9 @@ function readyLine({ ready, notReadyBecause }: GetStatusResponse): StyledText {
 export function pauseLine(pause: PauseStatus | undefined, view: View): StyledText {
   if (pause?.paused !== true) return 'no';
   const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
-  const said = pause.message === '' ? '' : `: ${printable(pause.message)}`;
+  const detail = pause.message === '' ? '' : `: ${printable(pause.message)}`;
   const reasons = [
-    ...(pause.byOperator ? [`paused${by}${said}`] : []),
+    ...(pause.byOperator ? [`paused${by}${detail}`] : []),
     ...(pause.notLeader ? ['another provisioner is the leader'] : []),
   ];
   const time = formatSince(pause.since, view);
@@ -68,7 +68,7 @@ function queueLine(queue: QueueStatus | undefined): StyledText {
   if (queue === undefined) return '';
   const { entries, limit, oldest, dropped } = queue;
   const waits = oldest === undefined ? '' : `, the oldest has waited ${formatWireDuration(oldest)}`;
-  const lost = dropped === 0n ? '' : `; ${count(dropped, 'sighting')} did not fit`;
+  const lost = dropped === 0n ? '' : `; ${count(dropped, 'sighting')} dropped`;
   const text = `${count(entries, 'host')} of at most ${limit}${waits}${lost}`;
   return { text, style: entries >= limit ? 'bad' : undefined };
 }
@@ -88,32 +88,32 @@ function ratesLine(rates: Rates | undefined): StyledText {
   if (rates === undefined) return '';
   const { sightings, runs, provisioned, failed, confirmed } = rates;
   const each = { sightings, runs, provisioned, failed, confirmed };
-  const said = Object.entries(each).map(([name, rate]) => `${rate.toFixed(1)} ${name}`);
-  return `${said.join(', ')} (last minute)`;
+  const detail = Object.entries(each).map(([name, rate]) => `${rate.toFixed(1)} ${name}`);
+  return `${detail.join(', ')} (last minute)`;
 }
 
 /** Counts runs by outcome, excluding failures. */
 function runsLine(outcomes: readonly OutcomeCount[]): StyledText {
-  if (outcomes.length === 0) return 'none since its start';
-  return mostFirst(outcomes.filter(({ reason }) => reason === ''))
+  if (outcomes.length === 0) return 'none since startup';
+  return sortByCount(outcomes.filter(({ reason }) => reason === ''))
     .map((each) => `${each.count}${nonBreakingSpace}${outcomeName(each)}`)
     .join(', ');
 }
 
 /** Counts failed runs by reason. Empty if there are none. */
 function failedLine(outcomes: readonly OutcomeCount[]): StyledText {
-  const failed = mostFirst(outcomes.filter(({ reason }) => reason !== ''));
+  const failed = sortByCount(outcomes.filter(({ reason }) => reason !== ''));
   if (failed.length === 0) return '';
   const all = failed.reduce((sum, { count: each }) => sum + each, 0n);
   return `${count(all, 'run')}: ${failed.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`).join(', ')}`;
 }
 
-function mostFirst(outcomes: readonly OutcomeCount[]): OutcomeCount[] {
+function sortByCount(outcomes: readonly OutcomeCount[]): OutcomeCount[] {
   return outcomes.toSorted((one, other) => Number(other.count - one.count));
 }
 
 function confirmationsLine({ confirmations }: GetStatusResponse): StyledText {
   if (confirmations === undefined) return '';
   const { confirmed, pending, missed } = confirmations;
-  return `${count(confirmed, 'node')}; ${pending} awaited, ${missed} missed`;
+  return `${count(confirmed, 'node')}; ${pending} pending, ${missed} missed`;
 }

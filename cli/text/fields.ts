@@ -10,9 +10,9 @@ export type Field = readonly [name: string, lines: StyledText | readonly StyledT
 /** Long values wrap within the value column. */
 export function formatFields(all: readonly Field[], view: View): string[] {
   const shown = all
-    .map(([name, lines]) => [name, (isList(lines) ? lines : [lines]).filter(isSaid)] as const)
+    .map(([name, lines]) => [name, (isList(lines) ? lines : [lines]).filter(isNonEmpty)] as const)
     .filter(([, lines]) => lines.length > 0);
-  const margin = shown.reduce((most, [name]) => Math.max(most, name.length), 0) + 2;
+  const margin = shown.reduce((max, [name]) => Math.max(max, name.length), 0) + 2;
   const width = view.columns === undefined ? undefined : Math.max(view.columns - margin, 20);
   return shown.flatMap(([name, lines]) =>
     lines
@@ -25,6 +25,6 @@ function isList(lines: StyledText | readonly StyledText[]): lines is readonly St
   return Array.isArray(lines);
 }
 
-function isSaid(line: StyledText): boolean {
+function isNonEmpty(line: StyledText): boolean {
   return plainText(line) !== '';
 }

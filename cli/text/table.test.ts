@@ -5,8 +5,8 @@ import { table } from './table.js';
 import { nonBreakingSpace, wrap } from './wrap.js';
 
 const columns = [
-  { title: 'NAME', whole: true },
-  { title: 'N', right: true },
+  { title: 'NAME', noTruncate: true },
+  { title: 'N', alignRight: true },
   { title: 'EMPTY' },
   { title: 'MESSAGE' },
 ] as const;
@@ -31,10 +31,10 @@ describe('a table', () => {
   });
 
   test('drops an optional column that does not fit', () => {
-    const spare = columns.map((each) =>
-      each.title === 'MESSAGE' ? { ...each, spare: true as const } : each,
+    const optional = columns.map((each) =>
+      each.title === 'MESSAGE' ? { ...each, optional: true as const } : each,
     );
-    const first = (wide: number) => table(spare, rows, { ...plainView, columns: wide })[1];
+    const first = (wide: number) => table(optional, rows, { ...plainView, columns: wide })[1];
     expect(first(35)).toBe('a.example.net   7  a message that…');
     expect(first(34)).toBe('a.example.net   7');
   });

@@ -6,18 +6,18 @@ import { truncate } from './wrap.js';
 
 export interface Column {
   readonly title: string;
-  readonly right?: true;
-  readonly whole?: true;
+  readonly alignRight?: true;
+  readonly noTruncate?: true;
   /** The column is dropped if too little of it would fit to be useful. */
-  readonly spare?: true;
+  readonly optional?: true;
 }
 
 const gap = 2;
 
-const narrowest = 8;
+const minWidth = 8;
 
 /** An optional column is dropped instead of being truncated below this width. */
-const narrowestSpare = 16;
+const minOptionalWidth = 16;
 
 /**
  * Returns the header line and one line per row. Columns that are empty in every row are omitted.
@@ -31,7 +31,7 @@ export function table(
 ): string[] {
   const natural = columns.map(({ title }, index) => {
     const cells = rows.map((row) => plainText(row[index] ?? '').length);
-    const widest = cells.reduce((most, each) => Math.max(most, each), 0);
+    const widest = cells.reduce((max, each) => Math.max(max, each), 0);
     return widest === 0 ? 0 : Math.max(widest, title.length);
   });
   const widths = view.columns === undefined ? natural : fitted(columns, natural, view.columns);
@@ -40,21 +40,21 @@ export function table(
 }
 
 /** Shrinks the columns to fit `maxWidth`, starting with the last. */
-function fitted(columns: readonly Column[], natural: readonly number[], room: number): number[] {
+function fitted(columns: readonly Column[], natural: readonly number[], maxWidth: number): number[] {
   const widths = [...natural];
   const shown = widths.filter((width) => width > 0);
-  let over = shown.reduce((sum, width) => sum + width, 0) + gap * (shown.length - 1) - room;
-  for (const [index, { title, whole, spare }] of [...columns.entries()].reverse()) {
+  let excess = shown.reduce((sum, width) => sum + width, 0) + gap * (shown.length - 1) - maxWidth;
+  for (const [index, { title, noTruncate, optional }] of [...columns.entries()].reverse()) {
     const width = widths[index] ?? 0;
-    if (over <= 0 || whole === true || width === 0) continue;
-    if (spare === true && width - over < Math.min(width, narrowestSpare)) {
+    if (excess <= 0 || noTruncate === true || width === 0) continue;
+    if (optional === true && width - excess < Math.min(width, minOptionalWidth)) {
       widths[index] = 0;
-      over -= width + gap;
+      excess -= width + gap;
       continue;
     }
-    const least = Math.min(width, Math.max(narrowest, title.length));
-    widths[index] = Math.max(width - over, least);
-    over -= width - widths[index];
+    const min = Math.min(width, Math.max(minWidth, title.length));
+    widths[index] = Math.max(width - excess, min);
+    excess -= width - widths[index];
   }
   return widths;
 }
@@ -65,14 +65,14 @@ function line(
   widths: readonly number[],
   view: View,
 ): string {
-  const cells = columns.flatMap(({ right }, index) => {
+  const cells = columns.flatMap(({ alignRight }, index) => {
     const width = widths[index] ?? 0;
     if (width === 0) return [];
     const cell = row[index] ?? '';
     const text = truncate(plainText(cell), width);
     const padding = ' '.repeat(width - text.length);
     const painted = colourise(withText(cell, text), view);
-    return [right === true ? padding + painted : painted + padding];
+    return [alignRight === true ? padding + painted : painted + padding];
   });
   return cells.join(' '.repeat(gap)).trimEnd();
 }

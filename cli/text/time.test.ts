@@ -15,8 +15,8 @@ describe('durations', () => {
     [7_509_000, '2 h 5 min'],
     [266_400_000, '3 d 2 h'],
     [-5_000, '-5 s'],
-  ])('formats %d ms as %s', (ms, said) => {
-    expect(formatSpan(ms)).toBe(said);
+  ])('formats %d ms as %s', (ms, expected) => {
+    expect(formatSpan(ms)).toBe(expected);
   });
 });
 

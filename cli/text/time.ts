@@ -18,10 +18,10 @@ export function formatSpan(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < 10_000) return `${Number((Math.floor(ms / 100) / 10).toFixed(1))} s`;
   const first = units.findIndex(([unit]) => ms >= unit);
-  let left = ms;
+  let remaining = ms;
   const parts = units.slice(first, first + 2).map(([unit, name]) => {
-    const amount = Math.floor(left / unit);
-    left -= amount * unit;
+    const amount = Math.floor(remaining / unit);
+    remaining -= amount * unit;
     return amount === 0 ? '' : `${amount} ${name}`;
   });
   return parts.filter((part) => part !== '').join(' ');
@@ -42,10 +42,10 @@ export function formatClock(date: Date, view: View, withMs = false): string {
 /** Returns `4 min 3 s ago, at 13:55:07` or `in 4 min 12 s, at 14:03:22`. Empty if unset. */
 export function formatTime(date: Date | undefined, view: View): string {
   if (date === undefined) return '';
-  const away = date.getTime() - view.now;
+  const offsetMs = date.getTime() - view.now;
   const at = formatClock(date, view);
-  if (Math.abs(away) < 1_000) return `now, at ${at}`;
-  return away < 0 ? `${formatSpan(-away)} ago, at ${at}` : `in ${formatSpan(away)}, at ${at}`;
+  if (Math.abs(offsetMs) < 1_000) return `now, at ${at}`;
+  return offsetMs < 0 ? `${formatSpan(-offsetMs)} ago, at ${at}` : `in ${formatSpan(offsetMs)}, at ${at}`;
 }
 
 /** Returns `for 4 min 3 s, since 13:55:07`. Empty if unset. */

@@ -15,7 +15,7 @@ export interface View {
 /** Enables colour on a terminal, unless NO_COLOR is set or TERM is `dumb`. */
 export function viewOf(terminal: Terminal): View {
   const { columns, env, timeZone } = terminal;
-  const declined = (env.NO_COLOR ?? '') !== '' || env.TERM === 'dumb';
-  const colour = columns !== undefined && !declined;
+  const isDisabled = (env.NO_COLOR ?? '') !== '' || env.TERM === 'dumb';
+  const colour = columns !== undefined && !isDisabled;
   return { now: terminal.now().getTime(), columns, colour, calendar: calendarOf(timeZone) };
 }

@@ -9,7 +9,7 @@ export const nonBreakingSpace = '\u00a0';
  * @param width undefined disables wrapping
  */
 export function wrap(text: string, width: number | undefined): string[] {
-  if (width === undefined) return [unglued(text)];
+  if (width === undefined) return [withNormalSpaces(text)];
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(' ')) {
@@ -20,10 +20,10 @@ export function wrap(text: string, width: number | undefined): string[] {
       line = line === '' ? word : `${line} ${word}`;
     }
   }
-  return [...lines, line].map(unglued);
+  return [...lines, line].map(withNormalSpaces);
 }
 
-function unglued(text: string): string {
+function withNormalSpaces(text: string): string {
   return text.replaceAll(nonBreakingSpace, ' ');
 }
 

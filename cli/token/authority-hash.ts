@@ -15,12 +15,12 @@ export async function readAuthorityHash(path: string, terminal: Terminal): Promi
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1;
   if (count > 1) {
     throw new UsageError(
-      `${path} has ${count} certificates: give a file with the one that discovery's certificate is of in the end`,
+      `${path} contains ${count} certificates: pass a file with only the root CA of discovery's certificate`,
     );
   }
   const certificate = parse(pem);
-  if (certificate === undefined) throw new UsageError(`${path} is no certificate in PEM`);
-  if (!certificate.ca) throw new UsageError(`${path} is not the certificate of a CA`);
+  if (certificate === undefined) throw new UsageError(`${path} is not a PEM certificate`);
+  if (!certificate.ca) throw new UsageError(`${path} is not a CA certificate`);
   return certificateSha256(certificate.raw);
 }
 

@@ -10,12 +10,12 @@ const meanings: Readonly<Record<string, string>> = {
   cht: 'provisioning secret',
   chs: 'brokers over TLS only',
   chu: 'brokers',
-  chsrv: 'domain of the brokers',
+  chsrv: 'broker SRV domain',
   chpd: 'provisioning by default',
   chrd: 'registration file',
   chf: 'facts file',
-  chusr: 'user name at the brokers',
-  chpwd: 'password at the brokers',
+  chusr: 'broker user name',
+  chpwd: 'broker password',
   ou: 'organisation',
   v2: 'protocol version 2',
   update: 'may be upgraded',
@@ -24,7 +24,7 @@ const meanings: Readonly<Record<string, string>> = {
   sub: 'subject',
   exp: 'expires',
   nbf: 'valid from',
-  iat: 'made',
+  iat: 'issued',
   issexp: 'issuer expires',
   jti: 'id',
 };
@@ -32,26 +32,20 @@ const meanings: Readonly<Record<string, string>> = {
 const times: readonly string[] = ['exp', 'nbf', 'iat', 'issexp'];
 
 const kinds: Readonly<Record<string, string>> = {
-  choria_provisioning: 'provisioning token: what a node boots with',
-  choria_server: 'server token: what a provisioned node proves itself with',
-  choria_client_id: 'client token: of a person, or of who signs for others',
+  choria_provisioning: 'provisioning token: a node boots with it',
+  choria_server: 'server token: authenticates a provisioned node',
+  choria_client_id: 'client token: identifies a user or a delegated signer',
 };
 
 /** Returns the token's type and one labelled line per claim. */
 export function describeToken({ algorithm, claims }: DecodedToken, now: Date): string {
   const purpose = String(claims.get('purpose') || claims.get('sub') || '');
-  const kind = kinds[purpose] ?? `token of another purpose: ${printable(purpose)}`;
+  const kind = kinds[purpose] ?? `token with an unknown purpose: ${printable(purpose)}`;
   const lines = [...claims].map(([name, value]) => {
     const meaning = meanings[name] ?? '';
     return `${printable(name).padEnd(12)}  ${meaning.padEnd(24)}  ${describeValue(name, value, now)}`.trimEnd();
   });
-  return [
-    kind,
-    `signed with ${printable(algorithm)}; nothing of it has been verified`,
-    '',
-    ...lines,
-    '',
-  ].join('\n');
+  return [kind, `signed with ${printable(algorithm)}; not verified`, '', ...lines, ''].join('\n');
 }
 
 function describeValue(name: string, value: unknown, now: Date): string {

@@ -27,7 +27,7 @@ describe('slipway token view', () => {
     const { code, out } = await view(`${provisioning}\n`);
     expect(code).toBe(0);
     expect(out).toMatch(/^provisioning token/);
-    expect(out).toContain('nothing of it has been verified');
+    expect(out).toContain('not verified');
     expect(out).toMatch(/cht +provisioning secret +\[secret\]/);
     expect(out).toMatch(/exp +expires +2100-01-01T00:00:00\.000Z \(in \d+d\)/);
     expect(out).not.toContain('s3cret');
@@ -90,7 +90,7 @@ describe('slipway token verify', () => {
     });
     expect(await verify(server, '--key', organisation)).toMatchObject({
       code: 0,
-      out: expect.stringMatching(/^valid: a server token of n1\.example\.net/),
+      out: expect.stringMatching(/^valid: a server token for n1\.example\.net/),
     });
     const file = join(testFolder(), 'key');
     writeFileSync(file, organisation);
@@ -98,14 +98,18 @@ describe('slipway token verify', () => {
   });
 
   test.each([
-    { what: 'signed by another', token: tokenOf({ purpose: 'choria_provisioning' }), rule: 'SIGNATURE' },
     {
-      what: 'of no algorithm',
+      what: 'a token signed with another key',
+      token: tokenOf({ purpose: 'choria_provisioning' }),
+      rule: 'SIGNATURE',
+    },
+    {
+      what: 'a token with algorithm none',
       token: tokenOf({ purpose: 'choria_provisioning' }, { alg: 'none' }),
       rule: 'ALGORITHM',
     },
     { what: 'a client token', token: vectors.chain_issuer_token, rule: 'PURPOSE' },
-    { what: 'no token', token: 'junk', rule: 'MALFORMED' },
+    { what: 'malformed input', token: 'junk', rule: 'MALFORMED' },
   ])('exits with code 1 and the failed check for $what', async ({ token, rule }) => {
     const { code, out, err } = await verify(token, '--key', organisation);
     expect({ code, out }).toEqual({ code: 1, out: '' });

@@ -20,12 +20,12 @@ beforeEach(async () => {
 });
 
 /** Runs the command with the site's key. */
-function make(...options: string[]) {
+function createToken(...options: string[]) {
   return slipway(['token', 'provisioning', token, '--signing-key', seed, ...options], { now });
 }
 
 /** Decodes the token and checks its signature, independently of the product's code. */
-function opened(key = `302a300506032b6570032100${publicKey}`, algorithm: string | null = null) {
+function decodeToken(key = `302a300506032b6570032100${publicKey}`, algorithm: string | null = null) {
   const [header = '', payload = '', signature = ''] = readFileSync(token, 'utf8').split('.');
   const decode = (part: string) => Buffer.from(part, 'base64url').toString('utf8');
   const spki = createPublicKey({ key: Buffer.from(key, 'hex'), format: 'der', type: 'spki' });
@@ -40,9 +40,9 @@ function opened(key = `302a300506032b6570032100${publicKey}`, algorithm: string 
 
 describe('slipway token provisioning', () => {
   test("creates a signed token with the claims that agents read, in Choria's order", async () => {
-    const { code, out } = await make('--default');
+    const { code, out } = await createToken('--default');
     expect(code).toBe(0);
-    const { signed, header, claims } = opened();
+    const { signed, header, claims } = decodeToken();
     expect(signed).toBe(true);
     expect(header).toBe('{"alg":"EdDSA","typ":"JWT"}');
     const secret = readFileSync(`${token}.secret`, 'utf8').trim();
@@ -65,7 +65,7 @@ describe('slipway token provisioning', () => {
   });
 
   test('writes files with mode 0600 and generates a 256-bit secret', async () => {
-    await make();
+    await createToken();
     for (const file of [token, `${token}.secret`]) expect(statSync(file).mode & 0o777).toBe(0o600);
     expect(readFileSync(token, 'utf8')).not.toContain('\n');
     expect(readFileSync(`${token}.secret`, 'utf8')).toMatch(/^[\w-]{43}\n$/);
@@ -74,7 +74,7 @@ describe('slipway token provisioning', () => {
   test('maps every option to its claim', async () => {
     const passwordFile = join(folder, 'password');
     writeFileSync(passwordFile, 'br0ker\n');
-    const { code } = await make(
+    const { code } = await createToken(
       ...['--secret-file', passwordFile, '--validity', '90m', '--org', 'acme', '--extensions', '{"rack":7}'],
       ...['--url', 'nats://a:4222', '--url', 'nats://b:4222', '--srv', 'example.net', '--secure'],
       ...[
@@ -90,7 +90,7 @@ describe('slipway token provisioning', () => {
       ...['--protocol-v2', '--upgrades'],
     );
     expect(code).toBe(0);
-    expect(opened().claims).toMatchObject({
+    expect(decodeToken().claims).toMatchObject({
       cht: 'br0ker',
       chs: true,
       chu: 'nats://a:4222,nats://b:4222',
@@ -115,17 +115,17 @@ describe('slipway token provisioning', () => {
       { input: 'newest\nolder\n' },
     );
     expect(code).toBe(0);
-    expect(opened().claims).toMatchObject({ cht: 'newest' });
-    expect(opened().claims).not.toHaveProperty('exp');
+    expect(decodeToken().claims).toMatchObject({ cht: 'newest' });
+    expect(decodeToken().claims).not.toHaveProperty('exp');
   });
 
   test('adds the CA hash to the other extensions with --ca', async () => {
     const certs = join(folder, 'certs');
     await slipway(['certs', 'dev', certs]);
     const der = new X509Certificate(readFileSync(join(certs, 'ca.pem'))).raw;
-    await make('--ca', join(certs, 'ca.pem'), '--extensions', '{"rack":7}');
+    await createToken('--ca', join(certs, 'ca.pem'), '--extensions', '{"rack":7}');
     const hash = createHash('sha256').update(der).digest('hex');
-    expect(opened().claims.extensions).toEqual({ rack: 7, slipway_ca_sha256: hash });
+    expect(decodeToken().claims.extensions).toEqual({ rack: 7, slipway_ca_sha256: hash });
   });
 
   test('signs with RS256 if the key is RSA', async () => {
@@ -134,44 +134,47 @@ describe('slipway token provisioning', () => {
     writeFileSync(pem, privateKey.export({ format: 'pem', type: 'pkcs8' }));
     const { out } = await slipway(['token', 'provisioning', token, '--signing-key', pem]);
     const spki = rsa.export({ format: 'der', type: 'spki' }).toString('hex');
-    expect(opened(spki, 'sha256')).toMatchObject({ signed: true, header: '{"alg":"RS256","typ":"JWT"}' });
+    expect(decodeToken(spki, 'sha256')).toMatchObject({
+      signed: true,
+      header: '{"alg":"RS256","typ":"JWT"}',
+    });
     expect(out).toContain(String(rsa.export({ format: 'pem', type: 'spki' })));
   });
 
   test('warns if --ca or --default is missing', async () => {
-    expect((await make()).err).toMatch(/without --ca: .*\nwithout --default: /);
+    expect((await createToken()).err).toMatch(/without --ca: .*\nwithout --default: /);
     await slipway(['certs', 'dev', join(folder, 'certs')]);
-    expect(await make('--force', '--default', '--ca', join(folder, 'certs/ca.pem'))).toMatchObject({
+    expect(await createToken('--force', '--default', '--ca', join(folder, 'certs/ca.pem'))).toMatchObject({
       err: '',
     });
   });
 
   test('does not replace the token or the secret without --force', async () => {
-    await make();
+    await createToken();
     const before = readFileSync(token, 'utf8');
-    const again = await make();
+    const again = await createToken();
     expect(again.code).toBe(1);
-    expect(again.err).toContain(`${token} and ${token}.secret are there already`);
+    expect(again.err).toContain(`${token} and ${token}.secret already exist`);
     expect(readFileSync(token, 'utf8')).toBe(before);
-    expect(await make('--force')).toMatchObject({ code: 0 });
+    expect(await createToken('--force')).toMatchObject({ code: 0 });
     expect(readFileSync(token, 'utf8')).not.toBe(before);
   });
 });
 
 describe('slipway token provisioning exits with code 2', () => {
-  async function refused(...options: string[]): Promise<string> {
-    const { code, out, err } = await make(...options);
+  async function expectUsageError(...options: string[]): Promise<string> {
+    const { code, out, err } = await createToken(...options);
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(() => statSync(token)).toThrow('ENOENT');
     return err;
   }
 
   test('for invalid option values', async () => {
-    expect(await refused('--validity', '30')).toContain('30s');
-    expect(await refused('--validity', '0s')).toContain('a second or more');
-    expect(await refused('--extensions', '[1]')).toContain('JSON object');
-    expect(await refused('--extensions', '{')).toContain('JSON object');
-    expect(await refused('--token', 's3cret')).toContain('--token');
+    expect(await expectUsageError('--validity', '30')).toContain('30s');
+    expect(await expectUsageError('--validity', '0s')).toContain('at least one second');
+    expect(await expectUsageError('--extensions', '[1]')).toContain('JSON object');
+    expect(await expectUsageError('--extensions', '{')).toContain('JSON object');
+    expect(await expectUsageError('--token', 's3cret')).toContain('--token');
   });
 
   test('if the output would overwrite an input, even with --force', async () => {
@@ -187,22 +190,22 @@ describe('slipway token provisioning exits with code 2', () => {
     writeFileSync(other, 'not a key\n');
     const wrongKey = await slipway(['token', 'provisioning', token, '--signing-key', other]);
     expect(wrongKey.code).toBe(2);
-    expect(wrongKey.err).toContain(`${other} is no key to sign with`);
+    expect(wrongKey.err).toContain(`${other} is not a valid signing key`);
     expect(wrongKey.err).not.toContain('not a key');
-    expect(await refused('--ca', other)).toContain(`${other} is no certificate`);
-    expect(await refused('--secret-file', join(folder, 'nowhere'))).toMatch(/nowhere/);
+    expect(await expectUsageError('--ca', other)).toContain(`${other} is not a PEM certificate`);
+    expect(await expectUsageError('--secret-file', join(folder, 'nowhere'))).toMatch(/nowhere/);
     writeFileSync(other, ' \n');
-    expect(await refused('--secret-file', other)).toContain('is empty');
-    expect(await refused('--secret-file', '-', '--password-file', '-')).toContain('standard input');
+    expect(await expectUsageError('--secret-file', other)).toContain('is empty');
+    expect(await expectUsageError('--secret-file', '-', '--password-file', '-')).toContain('standard input');
   });
 
   test('if --ca is not a CA certificate or contains two certificates', async () => {
     const certs = join(folder, 'certs');
     await slipway(['certs', 'dev', certs]);
-    expect(await refused('--ca', join(certs, 'discovery.pem'))).toContain('not the certificate of a CA');
+    expect(await expectUsageError('--ca', join(certs, 'discovery.pem'))).toContain('not a CA certificate');
     const both = join(folder, 'both.pem');
     const ca = readFileSync(join(certs, 'ca.pem'), 'utf8');
     writeFileSync(both, ca + ca);
-    expect(await refused('--ca', both)).toContain('2 certificates');
+    expect(await expectUsageError('--ca', both)).toContain('2 certificates');
   });
 });

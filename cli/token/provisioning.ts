@@ -17,45 +17,48 @@ import { readAuthorityHash } from './authority-hash.js';
 export function addProvisioningCommand(token: Command, terminal: Terminal): void {
   token
     .command('provisioning')
-    .description('Makes the token that nodes boot with, and signs it. FILE gets it, mode 0600.')
-    .argument('<FILE>', 'where the token goes')
+    .description('Create and sign the provisioning token that nodes boot with')
+    .argument('<FILE>', 'output file for the token (mode 0600)')
     .requiredOption(
       '--signing-key <FILE>',
-      'the key of the site: an ed25519 seed in hex, or PEM of ed25519 or RSA',
+      "the site's private key: an ed25519 seed in hex, or an ed25519 or RSA key in PEM",
     )
-    .option('--secret-file <FILE>', 'the provisioning secret, the first line of it; else a new one is made')
-    .option('--ca <FILE>', 'the CA that discovery is to be of (PEM): nodes report to no other')
-    .option('--default', 'nodes that have no configuration are in provisioning mode')
+    .option(
+      '--secret-file <FILE>',
+      'read the provisioning secret from the first line (default: generate one)',
+    )
+    .option(
+      '--ca <FILE>',
+      'CA certificate (PEM) to pin; nodes only report to discovery services that it signed',
+    )
+    .option('--default', 'start unconfigured nodes in provisioning mode')
     .addOption(
-      new Option('--validity <DURATION>', 'how long it is valid: 30d, 1y, or "never" for one without end')
+      new Option('--validity <DURATION>', 'validity, such as 30d or 1y, or "never" for no expiry')
         .argParser(parseValidity)
         .default(parseValidity('1y'), '1y'),
     )
     .option('--org <NAME>', 'the organisation', 'choria')
-    .option('--extensions <JSON>', 'an object with more for nodes and helpers', parseExtensions)
-    .option('--url <URL>', 'a broker; may be given several times', (url, before: string[] = []) => [
-      ...before,
-      url,
-    ])
-    .option('--srv <DOMAIN>', 'the domain whose SRV records name the brokers')
-    .option('--secure', 'brokers must be reached over TLS')
-    .option('--username <NAME>', 'for the brokers')
-    .option('--password-file <FILE>', 'for the brokers')
-    .option('--registration <PATH>', 'a file of the node, published as its registration')
-    .option('--facts <PATH>', 'a file of the node, with its facts')
-    .option('--protocol-v2', "Choria's protocol version 2")
-    .option('--upgrades', "the node's release may be replaced")
-    .option('--force', 'replaces files that are there')
+    .option('--extensions <JSON>', 'JSON object with extra data for nodes and helpers', parseExtensions)
+    .option('--url <URL>', 'broker URL (repeatable)', (url, before: string[] = []) => [...before, url])
+    .option('--srv <DOMAIN>', 'domain whose SRV records list the brokers')
+    .option('--secure', 'require TLS for broker connections')
+    .option('--username <NAME>', 'broker user name')
+    .option('--password-file <FILE>', 'file with the broker password')
+    .option('--registration <PATH>', 'file on the node to publish as its registration')
+    .option('--facts <PATH>', 'file on the node that contains its facts')
+    .option('--protocol-v2', "use Choria's protocol version 2")
+    .option('--upgrades', "allow upgrades of the node's release")
+    .option('--force', 'overwrite existing files')
     .addHelpText('after', notes)
     .action((file: string, options: Options) => makeToken(file, options, terminal));
 }
 
 const notes = `
-Without --secret-file the new secret is written beside the token, to FILE.secret. The provisioner needs it too:
-token_file: FILE.secret. "-" stands for standard input, for one of the files. Options from --url on are for agents
-that also speak to Choria brokers; the mock node does not need them.
+Without --secret-file, a new secret is written to FILE.secret. Set the provisioner's token_file to that path.
+One input file may be "-" for standard input. The options from --url to --upgrades are for agents that also
+connect to Choria brokers; the mock node does not need them.
 
-Whoever reads the token knows the secret in it, and with it can act on every node that has the same one.
+Keep the token private: it contains the secret, which gives control over every node that shares it.
 `;
 
 interface Options {
@@ -84,7 +87,7 @@ type Validity = { readonly seconds: number | undefined };
 async function makeToken(file: string, options: Options, terminal: Terminal): Promise<void> {
   const inputs = [options.signingKey, options.secretFile, options.passwordFile, options.ca];
   if (inputs.filter((input) => input === '-').length > 1) {
-    throw new UsageError('standard input ("-") can stand for one file only');
+    throw new UsageError('standard input ("-") can be used for only one file');
   }
   const force = options.force === true;
   assertDistinctPaths([file, options.signingKey, options.ca]);
@@ -126,21 +129,19 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
   }
   await writeAtomically({ path: file, text: token, isPrivate: true }, force);
   const lines = [
-    `${file}  the token, ${expiresAt === undefined ? 'without end' : `valid until ${formatUnixTime(expiresAt)}`}`,
+    `${file}  the token, ${expiresAt === undefined ? 'no expiry' : `valid until ${formatUnixTime(expiresAt)}`}`,
     ...(newSecretFile === undefined
       ? []
-      : [`${newSecretFile}  the new secret in it; for the provisioner: token_file`]),
+      : [`${newSecretFile}  the new secret; set the provisioner's token_file to this path`]),
     ...publicKeyLines(signingKey.key),
     ...(caSha256 === undefined ? [] : [`CA, SHA-256: ${caSha256}`]),
   ];
   terminal.out(`${lines.join('\n')}\n`);
   if (caSha256 === undefined) {
-    terminal.err(
-      'without --ca: nodes report over TLS only where they have the CA certificate of discovery\n',
-    );
+    terminal.err('without --ca: nodes need their own copy of the CA certificate to report over TLS\n');
   }
   if (options.default !== true) {
-    terminal.err('without --default: nodes want provisioning only where their configuration says so\n');
+    terminal.err('without --default: nodes enter provisioning mode only if their configuration enables it\n');
   }
 }
 
@@ -149,7 +150,9 @@ async function readSigningKey(path: string, terminal: Terminal): Promise<Signing
   try {
     return parseSigningKey(text);
   } catch (error) {
-    throw new UsageError(`${path} is no key to sign with: ${error instanceof Error ? error.message : error}`);
+    throw new UsageError(
+      `${path} is not a valid signing key: ${error instanceof Error ? error.message : error}`,
+    );
   }
 }
 
@@ -162,17 +165,17 @@ async function readSecret(path: string | undefined, terminal: Terminal): Promise
 
 function publicKeyLines(privateKey: KeyObject): string[] {
   if (privateKey.asymmetricKeyType === 'ed25519') {
-    return [`verified with: ${rawPublicKey(privateKey).toString('hex')} (jwt_verify_cert)`];
+    return [`verification key: ${rawPublicKey(privateKey).toString('hex')} (jwt_verify_cert)`];
   }
   const pem = createPublicKey(privateKey).export({ format: 'pem', type: 'spki' });
-  return [`verified with (jwt_verify_cert, in a file):\n${String(pem).trimEnd()}`];
+  return [`verification key (jwt_verify_cert, in a file):\n${String(pem).trimEnd()}`];
 }
 
 function parseValidity(text: string): Validity {
   if (text === 'never') return { seconds: undefined };
   try {
     const seconds = Math.floor(durationMs(text) / 1000);
-    if (seconds < 1) throw new InvalidArgumentError('Expected a second or more.');
+    if (seconds < 1) throw new InvalidArgumentError('Expected at least one second.');
     return { seconds };
   } catch (error) {
     if (error instanceof DurationError) throw new InvalidArgumentError(`${error.message}.`);

@@ -22,14 +22,18 @@ type Purpose = (typeof purposes)[number];
 export function addVerifyCommand(token: Command, terminal: Terminal): void {
   token
     .command('verify')
-    .description('Verifies a provisioning token or a server token, as the services do.')
-    .argument('<FILE>', 'the token; "-" for standard input')
+    .description('Verify a provisioning token or a server token with the checks that the services apply')
+    .argument('<FILE>', 'token file ("-" for standard input)')
     .requiredOption(
       '--key <KEY>',
-      'the public key: a file, or an ed25519 key in hex; of a server token that of the organisation, of a provisioning token that of the site (jwt_verify_cert)',
+      "public key, as a file or ed25519 hex: the organisation's for a server token, the site's (jwt_verify_cert) for a provisioning token",
     )
-    .addOption(new Option('--purpose <PURPOSE>', 'what it must be for (what it says)').choices([...purposes]))
-    .addHelpText('after', '\nExit codes: 0 valid, 1 not valid, 2 it could not be tried.')
+    .addOption(
+      new Option('--purpose <PURPOSE>', 'required purpose; taken from the token if omitted').choices([
+        ...purposes,
+      ]),
+    )
+    .addHelpText('after', '\nExit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.')
     .action(async (file: string, options: Options) => {
       const text = await readText(file, 'the token', terminal);
       const key = await openKey(options.key);
@@ -38,7 +42,9 @@ export function addVerifyCommand(token: Command, terminal: Terminal): void {
       } catch (error) {
         if (!(error instanceof TrustError)) throw error;
         if (error.fault === 'SIGNATURE' && (await isSignedBySeed(text, key))) {
-          throw new UsageError('--key: this is the private key of whoever signed; give its public key');
+          throw new UsageError(
+            '--key: this is the private key that signed the token; pass the public key instead',
+          );
         }
         throw new CommandError(`not valid, ${error.fault}: ${error.message}`);
       }
@@ -73,11 +79,11 @@ async function verify(
     return `a provisioning token, ${endOf(expiresAt)}`;
   }
   const { identity, expiresAt } = await verifyServerToken(text, key, now);
-  return `a server token of ${identity}, ${endOf(expiresAt)}`;
+  return `a server token for ${identity}, ${endOf(expiresAt)}`;
 }
 
 function endOf(expiresAt: number | undefined): string {
-  return expiresAt === undefined ? 'without end' : `until ${formatUnixTime(expiresAt)}`;
+  return expiresAt === undefined ? 'no expiry' : `until ${formatUnixTime(expiresAt)}`;
 }
 
 /** Reads the unverified purpose claim to select the verifier, which checks the claim again. */

@@ -10,10 +10,10 @@ import { describeToken } from './describe.js';
 export function addViewCommand(token: Command, terminal: Terminal): void {
   token
     .command('view')
-    .description('Prints what a token says. It verifies nothing: "slipway token verify" does.')
-    .argument('<FILE>', 'the token; "-" for standard input')
-    .option('--json', 'prints the claims as JSON')
-    .option('--show-secrets', 'prints secrets and passwords, too')
+    .description('Print a token\'s claims without verifying it (see "slipway token verify")')
+    .argument('<FILE>', 'token file ("-" for standard input)')
+    .option('--json', 'print the claims as JSON')
+    .option('--show-secrets', 'do not mask secrets and passwords')
     .action(async (file: string, options: Options) => {
       const opened = decodeToken(await readText(file, 'the token', terminal));
       const shown = options.showSecrets === true ? opened : masked(opened);

@@ -76,7 +76,7 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
       '--key',
       key,
     );
-    expect(verified).toContain('valid: a server token of node-00003.swarm.local');
+    expect(verified).toContain('valid: a server token for node-00003.swarm.local');
   });
 
   test('discovery stops cleanly, starts again, and new nodes are confirmed', async () => {

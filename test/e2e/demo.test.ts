@@ -56,13 +56,13 @@ test('a helper that fails every node: exit code 1, soon, with the reason and wha
   expect(await demo.exited, demo.output()).toBe(1);
   expect(performance.now() - began).toBeLessThan(40_000);
   expect(demo.output()).toContain('0 of 10 nodes confirmed');
-  expect(demo.output()).toMatch(/\d+ × HELPER_EXIT, the last: node-.*no licence/);
+  expect(demo.output()).toMatch(/\d+ × HELPER_EXIT, latest: node-.*no licence/);
 });
 
 test('a helper that cannot be run ends the demo at once, in the words of the provisioner', async () => {
   const demo = startDemo('--helper', '"unfinished');
   expect(await demo.exited, demo.output()).toBe(1);
-  expect(demo.output()).toMatch(/provisioner ended with 2.*helper/s);
+  expect(demo.output()).toMatch(/provisioner exited with 2.*helper/s);
 });
 
 test('a wrong command line: exit code 2 and how it is used', async () => {
@@ -84,7 +84,7 @@ describe('no process is left behind', () => {
 
   test('by a demo that is killed', async () => {
     const demo = startDemo('--nodes', '5', '--keep');
-    const directory = await untilPrinted(demo, 'kept up');
+    const directory = await untilPrinted(demo, 'services are running');
     expect(processesWith(directory)).not.toEqual([]);
     demo.child.kill('SIGKILL');
     await until(() => processesWith(directory).length === 0, {

@@ -8,7 +8,7 @@ import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 
-test('after a kill the host is told of, with the run that was broken off', async () => {
+test('after a kill the host is told of, with the run that was interrupted', async () => {
   const stack = await prepareStack({ nodes: 1, helper: testHelper('stamped.sh') });
   const fakes = await FakeNodes.start();
   onTestFinished(() => fakes.stop());
@@ -28,11 +28,11 @@ test('after a kill the host is told of, with the run that was broken off', async
   const isBack = async () => (await ask(stack, 'status')) !== '';
   await until(isBack, { what: 'the provisioner is back', timeoutMs: 10_000 });
   const why = await ask(stack, 'why', node.identity);
-  expect(why).toContain(`${node.identity} is not known at present.\n`);
-  expect(why).toContain('It has not been sighted since the provisioner was restarted during its last run.');
-  expect(why).toMatch(
-    /Its runs before the provisioner was started .+:\n +\S+ +broken off, last step HELPER\n/,
+  expect(why).toContain(`${node.identity} had its run interrupted`);
+  expect(why).toContain(
+    'The node has not been sighted since the provisioner was restarted during its last run.',
   );
+  expect(why).toMatch(/Runs before the provisioner restarted .+:\n +\S+ +interrupted, last step HELPER\n/);
 
   await stack.start('discovery');
   node.delays.clear();
@@ -40,9 +40,7 @@ test('after a kill the host is told of, with the run that was broken off', async
   const isDone = async () => (await ask(stack, 'why', node.identity)).includes('PROVISIONED');
   await until(isDone, { what: 'it is provisioned', timeoutMs: 60_000 });
   const after = await ask(stack, 'why', node.identity);
-  expect(after).toMatch(
-    /Its runs, newest first:\n +\S+ +PROVISIONED[\s\S]+Its runs before .+:\n.+ broken off/,
-  );
+  expect(after).toMatch(/Runs, newest first:\n +\S+ +PROVISIONED[\s\S]+Runs before .+:\n.+ interrupted/);
 });
 
 /** @returns what a command prints; empty where the provisioner does not answer */

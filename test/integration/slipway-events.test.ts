@@ -104,10 +104,10 @@ describe('slipway events --follow', () => {
       { $case: 'after', value: { logId, sequence: 6n } },
       { $case: 'after', value: { logId, sequence: 6n } },
     ]);
-    expect(err).toMatch(/cannot reach the provisioner at \S+: the provisioner stops; trying again\n/);
-    expect(err.match(/trying again/g)).toHaveLength(1);
-    expect(err).toContain('the provisioner is back; going on\n');
-    expect(err).toContain(`to go on from here: --after ${logId}:7\n`);
+    expect(err).toMatch(/cannot reach the provisioner at \S+: the provisioner stops; reconnecting\n/);
+    expect(err.match(/reconnecting/g)).toHaveLength(1);
+    expect(err).toContain('reconnected to the provisioner\n');
+    expect(err).toContain(`to resume from here: --after ${logId}:7\n`);
   });
 
   test('advances its position on a bookmark if a filter hides events', async () => {
@@ -137,7 +137,7 @@ describe('slipway events --follow', () => {
     const { out } = await events({ watchEvents }, ['-f', '--after', `${logId}:9`], until('eve4'));
     expect(out.split('\n').map((line) => line.slice(0, 50))).toEqual([
       '-- the events of log old-log from 9 on are missing',
-      '-- events 1 to 3 are missing: they were too old, o',
+      '-- events 1 to 3 are missing: removed by the reten',
       expect.stringContaining('PAUSED'),
       '',
     ]);
@@ -181,7 +181,7 @@ describe('slipway events --follow', () => {
 
   test('can be stopped while it waits to reconnect', async () => {
     const { watchEvents } = scripted([bookmark(4), unavailable]);
-    const { code, err } = await events({ watchEvents }, ['-f'], until('trying again'));
+    const { code, err } = await events({ watchEvents }, ['-f'], until('reconnecting'));
     expect(code).toBe(0);
     expect(err).toContain(`--after ${logId}:4`);
   });
@@ -307,7 +307,7 @@ describe('slipway events', () => {
     [['--after', '12'], 'Expected LOG_ID:SEQUENCE'],
     [['--earliest', '--after', `${logId}:1`], 'cannot be used with'],
     [['--type', 'run-finishd'], 'did you mean RUN_FINISHED?'],
-    [['--last', '0'], 'Expected a whole number'],
+    [['--last', '0'], 'Expected a positive whole number'],
   ])('rejects %j', async (words, message) => {
     const { code, err } = await events({}, words);
     expect(code).toBe(2);

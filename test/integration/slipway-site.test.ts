@@ -37,10 +37,10 @@ describe('slipway and a provisioner', () => {
     const failed = await run('why', 'bad.example.net');
     expect(failed).toMatchObject({ code: 0, err: '' });
     expect(failed.out).toContain('FAILED NOT_PROVISIONING');
-    expect(failed.out).toContain('the node takes no configuration any more');
+    expect(failed.out).toMatch(/^bad\.example\.net failed at the identify step: .*provisioning mode/);
     expect(failed.out).toContain('What to do: ');
     const held = await run('why', 'good.example.net');
-    expect(held.out).toMatch(/It waits for the end of its hold, for .* more, until \d\d:\d\d:\d\d\./);
+    expect(held.out).toMatch(/Waiting for the hold to end, until \d\d:\d\d:\d\d \(.* left\)\./);
     expect(held.out.split('\n').length).toBeLessThan(24);
     expect(JSON.parse((await run('host', 'good.example.net', '--json')).out)).toMatchObject({
       host: { identity: 'good.example.net', state: 'HOST_STATE_HELD', lastOutcome: 'OUTCOME_PROVISIONED' },
@@ -112,7 +112,7 @@ describe('slipway events and the event service', () => {
     });
     log.append([{ type: 'RESUMED' }]);
     const followed = await following;
-    expect(followed).toMatchObject({ code: 0, err: `to go on from here: --after ${logId}:10\n` });
+    expect(followed).toMatchObject({ code: 0, err: `to resume from here: --after ${logId}:10\n` });
     expect(
       followed.out
         .trimEnd()

@@ -148,7 +148,7 @@ describe('slipway pause and resume', () => {
     const { code, err } = await runWithFakes({ provisioner: { pause: asked.handler } }, ['pause', 'disks']);
     expect({ code, err }).toEqual({
       code: 0,
-      err: 'it was paused already and its message stays: resume and pause again to change it\n',
+      err: 'already paused, so the message was not changed; resume and pause again to change it\n',
     });
   });
 
@@ -157,7 +157,7 @@ describe('slipway pause and resume', () => {
       ResumeResponse.create({ pause: { paused: true, notLeader: true } }),
     ).handler;
     const { out } = await runWithFakes({ provisioner: { resume } }, ['resume']);
-    expect(out).toBe('resumed, and still paused: yes, another provisioner is the leader\n');
+    expect(out).toBe('resumed, but still paused: yes, another provisioner is the leader\n');
   });
 });
 
@@ -186,7 +186,7 @@ describe('commands for one host', () => {
       await runWithFakes({ provisioner: { reprovisionHost: asked.handler } }, ['reprovision', 'n1']),
     ).toMatchObject({
       code: 0,
-      out: 'n1 restarts into provisioning mode in 2 s, asked as r-1: as you wish\n',
+      out: 'n1 restarts into provisioning mode in 2 s (run r-1): as you wish\n',
     });
     expect(asked.requests).toEqual([{ identity: 'n1', address: '' }]);
   });
@@ -226,9 +226,9 @@ describe('slipway helper test', () => {
     expect(asked.requests).toEqual([{ input: { $case: 'inputJson', value: input } }]);
     expect(code).toBe(0);
     expect(out).toBe(`a run would end as PROVISIONED
-because        it would be configured
+cause          it would be configured
 helper         took 50 ms, exit code 0
-gives          a private key
+provides       a private key
 configuration  plugin.x = 1
 `);
   });
@@ -238,7 +238,7 @@ configuration  plugin.x = 1
     const testHelper = answering(() => TestHelperResponse.create(failed)).handler;
     const { code, out } = await runWithFakes({ provisioner: { testHelper } }, ['helper', 'test', 'n1']);
     expect(code).toBe(1);
-    expect(out).toContain('a run would end as FAILED HELPER_EXIT (the helper ended with an error)\n');
+    expect(out).toContain('a run would end as FAILED HELPER_EXIT (the helper exited with an error)\n');
     expect(out).toMatch(/exit code 3\nstderr +no such site\n/);
   });
 
@@ -247,7 +247,7 @@ configuration  plugin.x = 1
     async (words) => {
       expect(await runWithFakes({}, words)).toMatchObject({
         code: 2,
-        err: expect.stringContaining('either the ID of a host'),
+        err: expect.stringContaining('either a host ID'),
       });
     },
   );
@@ -272,7 +272,7 @@ describe('discovery', () => {
     const { code, out } = await runWithFakes({ discovery: { listNodes: listNodes.handler } }, words);
     expect({ code, out }).toEqual({
       code: 0,
-      out: 'IDENTITY  ADDRESS     HEARD  LABELS\nn1        10.0.0.7:1    4 s  rack=7\nn2        10.0.0.7:1    4 s  rack=7\n',
+      out: 'IDENTITY  ADDRESS     SEEN  LABELS\nn1        10.0.0.7:1   4 s  rack=7\nn2        10.0.0.7:1   4 s  rack=7\n',
     });
     expect(listNodes.requests[0]?.filter).toEqual({ components: ['c'], labels: { rack: '7', room: '' } });
   });
@@ -283,7 +283,7 @@ describe('discovery', () => {
     );
     expect(await runWithFakes({ discovery: { discover: discover.handler } }, ['discover'])).toMatchObject({
       code: 0,
-      out: '5 nodes are sighted, 1 target is probed\n',
+      out: 'sighting 5 nodes, probing 1 target\n',
     });
   });
 });
@@ -301,15 +301,15 @@ describe('a failed call', () => {
     [status.NOT_FOUND, '', 3, 'n1 is not there'],
     [status.UNAVAILABLE, '', 4, 'cannot reach the provisioner at ADDRESS: n1 is not there'],
     [status.UNAVAILABLE, 'NODE_UNREACHABLE', 4, 'n1 is not there'],
-    [status.UNAUTHENTICATED, '', 5, 'the provisioner at ADDRESS does not allow that: n1 is not there'],
-    [status.PERMISSION_DENIED, '', 5, 'the provisioner at ADDRESS does not allow that: n1 is not there'],
+    [status.UNAUTHENTICATED, '', 5, 'the provisioner at ADDRESS denied the request: n1 is not there'],
+    [status.PERMISSION_DENIED, '', 5, 'the provisioner at ADDRESS denied the request: n1 is not there'],
     [status.FAILED_PRECONDITION, 'PAUSED', 1, 'n1 is not there'],
     [status.INVALID_ARGUMENT, 'ARGUMENT_INVALID', 2, 'n1 is not there'],
     [
       status.INTERNAL,
       '',
       1,
-      'the provisioner at ADDRESS failed: n1 is not there (INTERNAL); its log has more',
+      'the provisioner at ADDRESS failed: n1 is not there (INTERNAL); see its log for details',
     ],
   ])('with status %i %s exits with %i', async (grpcCode, reason, code, message) => {
     const result = await runWithFakes(refused(grpcCode, reason), ['host', 'n1']);
@@ -329,7 +329,7 @@ describe('a failed call', () => {
       '100ms',
     ]);
     expect(code).toBe(4);
-    expect(err).toMatch(/no answer from the provisioner at \S+ within 100ms/);
+    expect(err).toMatch(/no response from the provisioner at \S+ within 100ms/);
   });
 
   test('exits with 4 if the connection is refused', async () => {

@@ -24,12 +24,12 @@ it('reports an error only for the credentials that are unusable', () => {
     why: '/signer.jwt: it has expired; renew it',
   } as const;
   const expired = { ...certificate, expiryMessage: 'it expired' };
-  const standings = credentialStates({
+  const states = credentialStates({
     certificate: expired,
     signer: { expiresAt: 7, lastSeen },
     hasSigningToken: true,
   });
-  expect(standings.map(({ name, whyNot }) => [name, whyNot])).toEqual([
+  expect(states.map(({ name, whyNot }) => [name, whyNot])).toEqual([
     ['tls.cert', 'it expired'],
     ['jwt_signing_key', undefined],
     ['jwt_signing_token', lastSeen.why],

@@ -41,19 +41,19 @@ export function credentialStates({
   signer,
   hasSigningToken,
 }: CredentialSources): readonly CredentialState[] {
-  const standings: CredentialState[] = [];
+  const states: CredentialState[] = [];
   if (certificate !== undefined) {
     const { current, expiryMessage: whyNot } = certificate;
-    standings.push({ name: 'tls.cert', expiresAt: current.expiresAt, whyNot });
+    states.push({ name: 'tls.cert', expiresAt: current.expiresAt, whyNot });
   }
-  if (signer === undefined) return standings;
+  if (signer === undefined) return states;
   const seen = signer.lastSeen;
   const whyNot = (name: string) =>
     seen?.kind === 'UNUSABLE' && seen.setting === name ? seen.why : undefined;
-  standings.push({ name: 'jwt_signing_key', expiresAt: undefined, whyNot: whyNot('jwt_signing_key') });
+  states.push({ name: 'jwt_signing_key', expiresAt: undefined, whyNot: whyNot('jwt_signing_key') });
   if (hasSigningToken) {
     const expiresAt = signer.expiresAt === undefined ? undefined : signer.expiresAt * 1000;
-    standings.push({ name: 'jwt_signing_token', expiresAt, whyNot: whyNot('jwt_signing_token') });
+    states.push({ name: 'jwt_signing_token', expiresAt, whyNot: whyNot('jwt_signing_token') });
   }
-  return standings;
+  return states;
 }

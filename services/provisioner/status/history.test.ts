@@ -49,7 +49,7 @@ describe('the history of a node', () => {
   it('lists runs newest first', async () => {
     const { clock, history, start, run } = harness();
     const startedAt = clock.now();
-    const first = run(name, 'so and so');
+    const first = run(name, 'some detail');
     await clock.advance(1_000);
     const second = start();
     expect(history.of(name)?.runs).toMatchObject([
@@ -59,7 +59,7 @@ describe('the history of a node', () => {
         outcome: 'PROVISIONED',
         durationMs: 13,
         startedAt,
-        message: 'so and so',
+        message: 'some detail',
         lastStep: 'RESTART',
       },
     ]);
@@ -147,7 +147,7 @@ describe('the history cache', () => {
   });
 
   it('evicts the least recently updated entry when full, even for a host in the fleet', () => {
-    const { known, history, run } = harness({ runs: 8, identities: 2, lifeMs: hour });
+    const { known, history, run } = harness({ runs: 8, identities: 2, ttlMs: hour });
     const [a, b, c] = ['a', 'b', 'c'].map((short) => identity(short));
     if (a === undefined || b === undefined || c === undefined) throw new Error('no names');
     known.add(b);

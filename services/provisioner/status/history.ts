@@ -30,13 +30,13 @@ export interface HistoryLimits {
   readonly runs: number;
   readonly identities: number;
   /** Counted from the last update of an entry. */
-  readonly lifeMs: number;
+  readonly ttlMs: number;
 }
 
-const historyLimits: HistoryLimits = { runs: maxRunsPerHost, identities: 100_000, lifeMs: 2 * 3_600_000 };
+const historyLimits: HistoryLimits = { runs: maxRunsPerHost, identities: 100_000, ttlMs: 2 * 3_600_000 };
 
 /** In characters, for a node's last run and for its earlier runs. */
-const longestMessage = { last: 1_000, earlier: 200 } as const;
+const maxMessageLength = { last: 1_000, earlier: 200 } as const;
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -70,7 +70,7 @@ export class History implements EventSink {
     this.#limits = limits;
     this.#entries = new TtlCache(clock, {
       maxEntries: limits.identities,
-      ttlMs: limits.lifeMs,
+      ttlMs: limits.ttlMs,
       renew: isKnown,
     });
   }
@@ -108,13 +108,13 @@ export class History implements EventSink {
         this.#finish(event);
         return;
       case 'NODE_CONFIRMED':
-        this.#settle(event.identity, event.runId, { confirmation: 'CONFIRMED' });
+        this.#recordConfirmation(event.identity, event.runId, { confirmation: 'CONFIRMED' });
         return;
       case 'CONFIRMATION_MISSED':
-        this.#settle(event.identity, event.runId, { confirmation: 'MISSED' });
+        this.#recordConfirmation(event.identity, event.runId, { confirmation: 'MISSED' });
         return;
       case 'ACTIVATION_FAILED':
-        this.#settle(event.identity, event.runId, {
+        this.#recordConfirmation(event.identity, event.runId, {
           confirmation: 'ACTIVATION_FAILED',
           activationMessage: event.message,
         });
@@ -150,10 +150,10 @@ export class History implements EventSink {
     entry.earlier = packRuns(
       before.map((run) => ({
         ...run,
-        message: clipped(run.message, longestMessage.earlier),
+        message: truncate(run.message, maxMessageLength.earlier),
         ...(run.activationMessage !== undefined &&
           run !== newestRollback && {
-            activationMessage: clipped(run.activationMessage, longestMessage.earlier),
+            activationMessage: truncate(run.activationMessage, maxMessageLength.earlier),
           }),
       })),
     );
@@ -173,25 +173,25 @@ export class History implements EventSink {
     run.durationMs = Math.round(event.durationMs);
     run.outcome = event.outcome;
     run.reason = event.reason;
-    run.message = clipped(event.message, longestMessage.last);
+    run.message = truncate(event.message, maxMessageLength.last);
     run.lastStep = event.lastStep;
     run.unsettled = event.unsettled;
   }
 
-  #settle(
+  #recordConfirmation(
     identity: Identity,
     runId: RunId,
     result: Pick<RunRecord, 'confirmation' | 'activationMessage'>,
   ): void {
     const entry = this.#entries.get(identity);
     if (entry === undefined) return;
-    const settled = { ...result, confirmationAt: this.#clock.now() };
+    const update = { ...result, confirmationAt: this.#clock.now() };
     if (entry.last?.runId === runId) {
-      entry.last = { ...entry.last, ...settled };
+      entry.last = { ...entry.last, ...update };
     } else {
       const earlier = unpackRuns(entry.earlier);
       if (!earlier.some((run) => run.runId === runId)) return;
-      entry.earlier = packRuns(earlier.map((run) => (run.runId === runId ? { ...run, ...settled } : run)));
+      entry.earlier = packRuns(earlier.map((run) => (run.runId === runId ? { ...run, ...update } : run)));
     }
     this.#touch(identity);
   }
@@ -218,6 +218,6 @@ function runsOf({ last, earlier }: Entry): RunRecord[] {
   return last === undefined ? unpackRuns(earlier) : [last, ...unpackRuns(earlier)];
 }
 
-function clipped(text: string, length: number): string {
+function truncate(text: string, length: number): string {
   return flat(text.length <= length ? text : `${text.slice(0, length - 3)}...`);
 }

@@ -66,7 +66,7 @@ export interface HostQueriesOptions {
   readonly history: History;
   /** Returns the run's confirmation if it is still pending. */
   readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
-  readonly circumstances: () => WaitContext;
+  readonly waitContext: () => WaitContext;
 }
 
 export class HostQueries {
@@ -83,10 +83,10 @@ export class HostQueries {
     const { hosts, more } = roster.page(query);
     const queued = hosts.filter(({ state }) => state === 'QUEUED').map(({ identity }) => identity);
     const places = roster.queuePositions(new Set(queued));
-    const accounts = hosts.map((view) =>
-      this.#known(view, history.lastEnded(view.identity), places.get(view.identity) ?? 0),
+    const summaries = hosts.map((view) =>
+      this.#summary(view, history.lastEnded(view.identity), places.get(view.identity) ?? 0),
     );
-    return { hosts: accounts, more };
+    return { hosts: summaries, more };
   }
 
   /**
@@ -96,22 +96,22 @@ export class HostQueries {
    */
   of(
     identity: Identity,
-    recall: (identity: Identity) => HostHistory | undefined = () => undefined,
+    loadFromLog: (identity: Identity) => HostHistory | undefined = () => undefined,
   ): HostDetails | undefined {
     const roster = this.#options.roster;
     const view = roster.get(identity);
-    const remembered = this.#options.history.of(identity);
-    const isWhole = remembered !== undefined && remembered.runs.length >= maxRunsPerHost;
-    const past = isWhole ? remembered : mergeHistory(remembered, recall(identity), view !== undefined);
-    if (view === undefined) return past && this.#forgotten(past);
+    const cached = this.#options.history.of(identity);
+    const isComplete = cached !== undefined && cached.runs.length >= maxRunsPerHost;
+    const past = isComplete ? cached : mergeHistory(cached, loadFromLog(identity), view !== undefined);
+    if (view === undefined) return past && this.#releasedDetails(past);
     const place =
       view.state === 'QUEUED' ? (roster.queuePositions(new Set([identity])).get(identity) ?? 0) : 0;
-    const host = this.#known(view, lastEnded(past), place);
+    const host = this.#summary(view, lastEnded(past), place);
     const known = past ?? { identity, runs: [], released: undefined, loop: undefined, conflict: undefined };
-    return this.#full(host, standingOf(view, place), known, view);
+    return this.#details(host, situationOf(view, place), known, view);
   }
 
-  #known(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostSummary {
+  #summary(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostSummary {
     const { identity, state, since, until, node, version, admittedAt, lastSightedAt, run } = view;
     const { address, bootId, certificateSha256, discovery } = node;
     return {
@@ -134,11 +134,11 @@ export class HostQueries {
     };
   }
 
-  #forgotten(past: HostHistory): HostDetails {
+  #releasedDetails(past: HostHistory): HostDetails {
     const { identity, released } = past;
     const lastRun = lastEnded(past);
     const host: HostSummary = {
-      ...(released ?? unknownPlace),
+      ...(released ?? unknownRecord),
       identity,
       state: 'RELEASED',
       since: released?.at,
@@ -150,33 +150,33 @@ export class HostQueries {
       failuresInRow: this.#options.roster.failuresInRow(identity),
       lastRun,
     };
-    return this.#full(host, { state: 'RELEASED' }, past, undefined);
+    return this.#details(host, { state: 'RELEASED' }, past, undefined);
   }
 
-  #full(
+  #details(
     host: HostSummary,
-    standing: HostSituation,
+    situation: HostSituation,
     past: HostHistory,
     view: HostView | undefined,
   ): HostDetails {
-    const { circumstances } = this.#options;
-    const runs = past.runs.map((run) => this.#account(run, view));
+    const { waitContext } = this.#options;
+    const runs = past.runs.map((run) => this.#runDetails(run, view));
     const waiting = runs.find(({ outcome, confirmed }) => outcome && confirmed?.state === 'PENDING');
     const waits = waitsOf(
       {
-        standing,
+        situation,
         lastSightedAt: host.lastSightedAt,
         isStale: view?.isStale ?? false,
         failuresInRow: host.failuresInRow,
         past,
         pending: waiting && { run: waiting, until: waiting.confirmed?.at },
       },
-      circumstances(),
+      waitContext(),
     );
     return { host, waits, runs };
   }
 
-  #account(run: RunRecord, view: HostView | undefined): RunDetails {
+  #runDetails(run: RunRecord, view: HostView | undefined): RunDetails {
     const { clock, pendingConfirmation } = this.#options;
     const now = view?.run?.runId === run.runId ? view.run : undefined;
     const pending = run.confirmation === undefined ? pendingConfirmation(run.runId) : undefined;
@@ -197,7 +197,7 @@ function lastEnded(past: HostHistory | undefined): RunRecord | undefined {
 }
 
 /** Defaults for a node whose host record was not kept. */
-const unknownPlace = {
+const unknownRecord = {
   address: '',
   version: '',
   certificateSha256: '',
@@ -206,7 +206,7 @@ const unknownPlace = {
   lastSightedAt: undefined,
 };
 
-function standingOf({ state, until, run, since }: HostView, place: number): HostSituation {
+function situationOf({ state, until, run, since }: HostView, place: number): HostSituation {
   switch (state) {
     case 'QUEUED':
       return { state, place };

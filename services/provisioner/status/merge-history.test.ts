@@ -26,8 +26,8 @@ describe('merging cached history with history from the event log', () => {
   });
 
   it('lists each run once, newest first, preferring the cached version', () => {
-    const told = [...(one ?? []).map((each) => ({ ...each, outcome: undefined })), ...(two ?? [])];
-    const all = mergeHistory(past([...(three ?? []), ...(one ?? [])]), past(told), true);
+    const logged = [...(one ?? []).map((each) => ({ ...each, outcome: undefined })), ...(two ?? [])];
+    const all = mergeHistory(past([...(three ?? []), ...(one ?? [])]), past(logged), true);
     expect(all?.runs).toEqual([...(three ?? []), ...(one ?? []), ...(two ?? [])]);
   });
 

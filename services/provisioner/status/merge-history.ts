@@ -8,20 +8,20 @@ import { type HostHistory, maxRunsPerHost } from './host-history.js';
  * @param isKnown whether the fleet has a record of the node
  */
 export function mergeHistory(
-  past: HostHistory | undefined,
-  recalled: HostHistory | undefined,
+  cached: HostHistory | undefined,
+  logged: HostHistory | undefined,
   isKnown: boolean,
 ): HostHistory | undefined {
-  if (recalled === undefined) return past;
-  const remembered = past?.runs ?? [];
-  const ids = new Set(remembered.map(({ runId }) => runId));
-  const others = recalled.runs.filter(({ runId }) => !ids.has(runId));
+  if (logged === undefined) return cached;
+  const cachedRuns = cached?.runs ?? [];
+  const ids = new Set(cachedRuns.map(({ runId }) => runId));
+  const others = logged.runs.filter(({ runId }) => !ids.has(runId));
   return {
-    identity: recalled.identity,
-    runs: [...remembered, ...others].slice(0, maxRunsPerHost),
-    released: isKnown ? undefined : (past?.released ?? recalled.released),
+    identity: logged.identity,
+    runs: [...cachedRuns, ...others].slice(0, maxRunsPerHost),
+    released: isKnown ? undefined : (cached?.released ?? logged.released),
     // Loops and conflicts in the log may be out of date.
-    loop: past?.loop,
-    conflict: past?.conflict,
+    loop: cached?.loop,
+    conflict: cached?.conflict,
   };
 }

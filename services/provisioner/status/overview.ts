@@ -44,7 +44,7 @@ export class Overview implements EventSink {
   readonly hosts: HostQueries;
   readonly about: ProvisionerInfo;
   readonly #options: OverviewOptions;
-  readonly #tally: RunCounters;
+  readonly #counters: RunCounters;
   readonly #history: History;
 
   constructor(options: OverviewOptions) {
@@ -52,7 +52,7 @@ export class Overview implements EventSink {
     const { hostReader } = options.fleet;
     this.#options = options;
     this.about = options.about;
-    this.#tally = new RunCounters(clock);
+    this.#counters = new RunCounters(clock);
     this.#history = new History({
       clock,
       isKnown: (identity) => hostReader.get(identity) !== undefined,
@@ -62,7 +62,7 @@ export class Overview implements EventSink {
       roster: hostReader,
       history: this.#history,
       pendingConfirmation: (runId) => confirmations.waitsFor(runId),
-      circumstances: () => this.#circumstances(),
+      waitContext: () => this.#waitContext(),
     });
   }
 
@@ -70,7 +70,7 @@ export class Overview implements EventSink {
   status(): ProvisionerStatus {
     const { about, bounds, readiness, pause, fleet, confirmations, breaker, sightings, log, credentials } =
       this.#options;
-    const { dropped, perSecond, outcomes, confirmed, missed } = this.#tally;
+    const { dropped, perSecond, outcomes, confirmed, missed } = this.#counters;
     return {
       ...about,
       bounds,
@@ -89,13 +89,13 @@ export class Overview implements EventSink {
   }
 
   publish(event: ProvisioningEvent): void {
-    this.#tally.publish(event);
+    this.#counters.publish(event);
     this.#history.publish(event);
   }
 
   /** Counts the discovery events that are sightings. */
   recordNodeEvent(type: NodeEvent['type']): void {
-    if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') this.#tally.sighted();
+    if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') this.#counters.sighted();
   }
 
   /** Saves a host's record as the fleet releases it. */
@@ -115,14 +115,14 @@ export class Overview implements EventSink {
     });
   }
 
-  #circumstances(): WaitContext {
+  #waitContext(): WaitContext {
     const { clock, bounds, pause, breaker, fleet, freshness, sightings, helper } = this.#options;
     return {
       now: clock.now(),
       pause: pause.record,
       breaker: breaker.status,
       workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
-      runsPerSecond: this.#tally.perSecond.runs,
+      runsPerSecond: this.#counters.perSecond.runs,
       intervalMs: freshness.intervalMs,
       discoveryMissing: sightings.disconnectedReason,
       queueLimit: bounds.queueLimit,

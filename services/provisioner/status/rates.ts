@@ -31,18 +31,18 @@ export class Rates {
   }
 
   count(name: RateName): void {
-    this.#moveOn();
+    this.#advance();
     const counts = this.#counts[name];
-    const place = this.#second % windowSeconds;
-    counts[place] = (counts[place] ?? 0) + 1;
+    const bucket = this.#second % windowSeconds;
+    counts[bucket] = (counts[bucket] ?? 0) + 1;
   }
 
   /** Averages over the last minute, or over the uptime (at least one second) if that is shorter. */
   get perSecond(): Readonly<Record<RateName, number>> {
-    this.#moveOn();
+    this.#advance();
     const seconds = (this.#clock.monotonic() - this.#startedAt) / 1000;
-    const over = Math.min(Math.max(seconds, 1), windowSeconds);
-    const mean = (name: RateName) => this.#counts[name].reduce((sum, count) => sum + count, 0) / over;
+    const windowLength = Math.min(Math.max(seconds, 1), windowSeconds);
+    const mean = (name: RateName) => this.#counts[name].reduce((sum, count) => sum + count, 0) / windowLength;
     return {
       sightings: mean('sightings'),
       runs: mean('runs'),
@@ -57,7 +57,7 @@ export class Rates {
   }
 
   /** Clears the buckets of the seconds that have started since the last call. */
-  #moveOn(): void {
+  #advance(): void {
     const now = this.#now;
     const first = Math.max(this.#second + 1, now - windowSeconds + 1);
     for (let second = first; second <= now; second++) {

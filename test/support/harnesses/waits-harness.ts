@@ -73,14 +73,14 @@ export function released(cause: ReleasedHost['cause']): ReleasedHost {
 }
 
 export interface Case {
-  readonly standing: HostSituation;
+  readonly situation: HostSituation;
   readonly runs?: readonly RunRecord[];
   readonly past?: Partial<HostHistory>;
   readonly subject?: Partial<HostFacts>;
   readonly under?: Partial<WaitContext>;
 }
 
-export function waits({ standing, runs = [], past, subject, under }: Case): Wait[] {
+export function waits({ situation, runs = [], past, subject, under }: Case): Wait[] {
   const known: HostHistory = {
     identity: identity('a.example.net'),
     runs,
@@ -91,7 +91,7 @@ export function waits({ standing, runs = [], past, subject, under }: Case): Wait
   };
   return waitsOf(
     {
-      standing,
+      situation,
       lastSightedAt: now - 5_000,
       isStale: false,
       failuresInRow: 0,

@@ -1,64 +1,89 @@
 // Waits that apply in several host states: a pause, an open circuit breaker, missing sightings and a pending
 // confirmation.
 
-import { at, colon, count, helpOn, say, span, todo } from './format.js';
+import {
+  adviceFor,
+  colon,
+  count,
+  formatAdvice,
+  formatSpan,
+  formatTimestamp,
+  joinSentences,
+} from './format.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
 /** Empty unless the provisioner is paused. */
 export function pauseWait({ pause }: WaitContext): Wait[] {
   if (pause === undefined) return [];
   const by = pause.by === '' ? '' : ` by ${pause.by}`;
-  const what = `The provisioner is paused since ${at(pause.since)}${by}${colon(pause.message)}`;
-  const then = 'No run starts and no host is admitted until somebody resumes it';
-  return [{ cause: 'PAUSED', until: undefined, message: say(what, then) }];
+  const situation = `Provisioning was paused at ${formatTimestamp(pause.since)}${by}${colon(pause.message)}`;
+  const consequence = 'No runs start and no hosts are admitted until an operator runs slipway resume';
+  return [{ cause: 'PAUSED', until: undefined, message: joinSentences(situation, consequence) }];
 }
 
 /** Empty unless the helper's circuit breaker is open. */
 export function breakerWait({ breaker, now }: WaitContext): Wait[] {
   const { open, failuresInRow, reason, message } = breaker;
   if (open === undefined) return [];
-  const row = `${count(failuresInRow, 'failure', 'failures')} in a row, the last ${reason}${colon(message)}`;
-  const what = `The helper has failed for every node since ${at(open.since)}: ${row}`;
-  const then = 'No run starts but one at a time to try it, each with another node, until it works again';
+  const streak = `${count(failuresInRow, 'failure', 'failures')} in a row, most recently ${reason}${colon(message)}`;
+  const situation = `The helper has failed for every node since ${formatTimestamp(open.since)}: ${streak}`;
+  const consequence =
+    'Runs are suspended until it recovers, except for one probe at a time, each with a different node';
   const until = open.nextProbeAt > now ? open.nextProbeAt : undefined;
-  return [{ cause: 'BREAKER', until, message: say(what, then, todo(helpOn(reason))) }];
+  return [
+    {
+      cause: 'BREAKER',
+      until,
+      message: joinSentences(situation, consequence, formatAdvice(adviceFor(reason))),
+    },
+  ];
 }
 
 /** Returns the waits that block all runs. */
-export function standstill(circumstances: WaitContext): Wait[] {
-  return [...pauseWait(circumstances), ...breakerWait(circumstances)];
+export function globalWaits(context: WaitContext): Wait[] {
+  return [...pauseWait(context), ...breakerWait(context)];
 }
 
 /** Returns a wait for the next sighting, with a warning if no discovery service is connected. */
 export function sightingWait({ discoveryMissing }: WaitContext, message: string): Wait {
-  const missing = discoveryMissing === undefined ? '' : `Nothing is sighted now: ${discoveryMissing}`;
-  return { cause: 'SIGHTING', until: undefined, message: say(missing, message) };
+  const missing = discoveryMissing === undefined ? '' : `No nodes can be sighted: ${discoveryMissing}`;
+  return { cause: 'SIGHTING', until: undefined, message: joinSentences(missing, message) };
 }
 
 /** Advice for a node that is no longer sighted. */
-export const seeThatItReports = 'See that the node runs and reports to discovery';
+export const checkReportingAdvice = 'Check that the node is running and reporting to discovery';
 
 /**
  * Returns a wait for a sighting if the host is stale.
  *
  * @param consequence a clause describing what happens to the host without a new sighting
  */
-export function staleWait(subject: HostFacts, circumstances: WaitContext, then: string): Wait[] {
+export function staleWait(subject: HostFacts, context: WaitContext, consequence: string): Wait[] {
   const { isStale, lastSightedAt } = subject;
   if (!isStale || lastSightedAt === undefined) return [];
-  const what = `It was last sighted ${span(circumstances.now - lastSightedAt)} ago`;
-  return [sightingWait(circumstances, say(`${what}, and ${then}`, todo(seeThatItReports)))];
+  const situation = `The node was last sighted ${formatSpan(context.now - lastSightedAt)} ago`;
+  return [
+    sightingWait(
+      context,
+      joinSentences(`${situation}, and ${consequence}`, formatAdvice(checkReportingAdvice)),
+    ),
+  ];
 }
 
 /** Empty unless a confirmation is pending. */
 export function confirmationWait({ pending }: HostFacts): Wait[] {
   if (pending === undefined) return [];
   const { run, until } = pending;
-  const doubt = run.unsettled ? 'Its answer to Restart was lost, and only this will tell' : '';
-  const what =
+  const lostReply = run.unsettled
+    ? 'Its reply to Restart was lost, so only the confirmation can show that it restarted'
+    : '';
+  const situation =
     run.outcome === 'PROVISIONED'
-      ? 'The node is configured and has still to say that it came up'
-      : 'The node has its configuration from a run that could not restart it, and may still restart by itself';
-  const help = 'Where it is up, see that its agent reaches discovery; else look at the node’s log';
-  return [{ cause: 'CONFIRMATION', until, message: say(what, doubt, todo(help)) }];
+      ? 'The node has not yet reported that it started with the new configuration'
+      : 'The node was configured by a run that could not restart it, and may still restart by itself';
+  const advice =
+    "If the node is up, check that its agent can reach discovery. Otherwise, check the node's log";
+  return [
+    { cause: 'CONFIRMATION', until, message: joinSentences(situation, lostReply, formatAdvice(advice)) },
+  ];
 }

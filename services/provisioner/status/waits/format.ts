@@ -4,7 +4,7 @@ import { formatDuration } from '../../../../shared/config/durations.js';
 import { adviceByReason, type Reason } from './remediation.js';
 
 /** Joins the non-empty sentences with full stops. The result has no final full stop. */
-export function say(...sentences: readonly (string | undefined)[]): string {
+export function joinSentences(...sentences: readonly (string | undefined)[]): string {
   return sentences
     .filter((sentence) => sentence !== undefined && sentence !== '')
     .map((sentence) => sentence?.replace(/\.$/, ''))
@@ -12,24 +12,24 @@ export function say(...sentences: readonly (string | undefined)[]): string {
 }
 
 /** Formats Unix milliseconds to the second: `2030-01-01T00:00:00Z`. */
-export function at(moment: number): string {
+export function formatTimestamp(moment: number): string {
   return new Date(moment).toISOString().replace(/\.\d+Z$/, 'Z');
 }
 
 /** Rounds to seconds, or to minutes from one hour upwards. */
-export function span(ms: number): string {
+export function formatSpan(ms: number): string {
   if (ms < 1_000) return 'less than 1s';
   const unit = ms < 3_600_000 ? 1_000 : 60_000;
   return formatDuration(Math.round(ms / unit) * unit);
 }
 
 /** Formats the advice that ends a message, if any. The CLI starts a new line at "What to do: ". */
-export function todo(help: string | undefined): string {
-  return help === undefined || help === '' ? '' : `What to do: ${help}`;
+export function formatAdvice(advice: string | undefined): string {
+  return advice === undefined || advice === '' ? '' : `What to do: ${advice}`;
 }
 
 /** Returns the advice for a failure reason, or undefined for an unknown reason. */
-export function helpOn(reason: string): string | undefined {
+export function adviceFor(reason: string): string | undefined {
   return Object.hasOwn(adviceByReason, reason) ? adviceByReason[reason as Reason] : undefined;
 }
 

@@ -22,8 +22,8 @@ describe('a held host', () => {
   const heldAfter = (
     outcome: OutcomeKind,
     over: Partial<RunRecord> = {},
-    more: Omit<Case, 'standing'> = {},
-  ) => waits({ standing: held, runs: [run({ outcome, reason: '', message: '', ...over })], ...more });
+    more: Omit<Case, 'situation'> = {},
+  ) => waits({ situation: held, runs: [run({ outcome, reason: '', message: '', ...over })], ...more });
 
   it('waits for its hold to end after any outcome', () => {
     for (const outcome of ['PROVISIONED', 'SHUT_DOWN', 'UPGRADE_FAILED', 'SUPERSEDED'] as const) {
@@ -38,14 +38,16 @@ describe('a held host', () => {
     const all = heldAfter('PROVISIONED', {}, { subject: { pending }, under: { pause } });
     expect(causes(all)).toEqual(['HOLD', 'CONFIRMATION']);
     expect(all[1]?.until).toBe(until + 1);
-    expect(all[1]?.message).toMatch(/answer to Restart was lost/);
-    expect(messages(heldAfter('PROVISIONED', { confirmation: 'CONFIRMED' }))).toMatch(/has come up/);
-    expect(messages(heldAfter('PROVISIONED', { confirmation: 'MISSED' }))).toMatch(/has not said in time/);
+    expect(all[1]?.message).toMatch(/reply to Restart was lost/);
+    expect(messages(heldAfter('PROVISIONED', { confirmation: 'CONFIRMED' }))).toMatch(/was confirmed/);
+    expect(messages(heldAfter('PROVISIONED', { confirmation: 'MISSED' }))).toMatch(/did not confirm in time/);
   });
 
   it('reports the outcome of its last run', () => {
     const stopped = messages(heldAfter('SHUT_DOWN', { message: 'scrapped' }));
-    expect(stopped).toMatch(/wanted it stopped: scrapped.*What to do: Nothing, unless it is wanted again/);
+    expect(stopped).toMatch(
+      /requested a shutdown: scrapped.*What to do: Nothing, unless you need the node again/,
+    );
     expect(messages(heldAfter('SUPERSEDED', { message: 'a higher fence' }))).toMatch(
       /Another provisioner .*: a higher fence/,
     );
@@ -65,50 +67,50 @@ describe('a held host', () => {
 });
 
 describe('a host that is backing off', () => {
-  const away: HostSituation = { state: 'BACKING_OFF', until };
+  const backingOff: HostSituation = { state: 'BACKING_OFF', until };
 
   it('reports the failure count, the last failure and the advice', () => {
-    const [wait, ...others] = waits({ standing: away, runs: [run()], subject: { failuresInRow: 4 } });
+    const [wait, ...others] = waits({ situation: backingOff, runs: [run()], subject: { failuresInRow: 4 } });
     expect(others).toEqual([]);
     expect(wait).toMatchObject({ cause: 'BACKOFF', until });
     expect(wait?.message).toBe(
-      '4 runs in a row have failed. Its last run failed at IDENTIFY: UNREACHABLE: connect ECONNREFUSED. When the time ' +
-        `is over it is queued, where it was sighted of late; else released. What to do: ${adviceByReason.UNREACHABLE}`,
+      '4 runs in a row have failed. The last run failed at IDENTIFY: UNREACHABLE: connect ECONNREFUSED. After this ' +
+        `delay, the host is queued if it was sighted recently, and otherwise released. What to do: ${adviceByReason.UNREACHABLE}`,
     );
   });
 
   it('reports whether the helper or the node deferred it', () => {
     const deferred = (lastStep: RunRecord['lastStep']) =>
       waits({
-        standing: away,
+        situation: backingOff,
         runs: [run({ outcome: 'DEFERRED', reason: '', message: 'rack is not wired', lastStep })],
       });
     expect(causes(deferred('HELPER'))).toEqual(['DEFERRED']);
-    expect(messages(deferred('HELPER'))).toMatch(/helper asked to be asked later: rack is not wired/);
-    expect(messages(deferred('CONFIGURE'))).toMatch(/node asked to be released: rack is not wired/);
+    expect(messages(deferred('HELPER'))).toMatch(/helper deferred the run: rack is not wired/);
+    expect(messages(deferred('CONFIGURE'))).toMatch(/node deferred the run: rack is not wired/);
   });
 
   it('reports a provisioning loop', () => {
     const loop = { times: 3, withinMs: 3_600_000 };
     const all = waits({
-      standing: away,
+      situation: backingOff,
       runs: [run({ outcome: 'DEFERRED', reason: '' })],
       past: { loop },
     });
     expect(causes(all)).toEqual(['BACKOFF']);
-    expect(messages(all)).toMatch(/3 times within 1h .* looping/);
-    expect(causes(waits({ standing: away, past: { loop } }))).toEqual(['BACKOFF']);
+    expect(messages(all)).toMatch(/looping.* 3 times within 1h/);
+    expect(causes(waits({ situation: backingOff, past: { loop } }))).toEqual(['BACKOFF']);
   });
 
   it('also waits for a sighting if stale, and for a pause to end', () => {
     const subject = { isStale: true, lastSightedAt: now - 600_000 };
-    const all = waits({ standing: away, runs: [run()], subject, under: { pause } });
+    const all = waits({ situation: backingOff, runs: [run()], subject, under: { pause } });
     expect(causes(all)).toEqual(['BACKOFF', 'SIGHTING', 'PAUSED']);
     expect(all[1]?.message).toMatch(/last sighted 10m ago/);
   });
 
   it('reports that no discovery service is connected', () => {
-    const all = waits({ standing: away, runs: [run()], under: { discoveryMissing: noDiscovery } });
+    const all = waits({ situation: backingOff, runs: [run()], under: { discoveryMissing: noDiscovery } });
     expect(causes(all)).toEqual(['BACKOFF', 'SIGHTING']);
     expect(all[1]?.message).toContain(noDiscovery);
   });
@@ -119,25 +121,27 @@ describe('a released host', () => {
   const releasedBy = (
     cause: ReleasedHost['cause'],
     over: Partial<RunRecord> = {},
-    more: Omit<Case, 'standing' | 'runs' | 'past'> = {},
-  ) => waits({ standing: afterRelease, runs: [run(over)], past: { released: released(cause) }, ...more });
+    more: Omit<Case, 'situation' | 'runs' | 'past'> = {},
+  ) => waits({ situation: afterRelease, runs: [run(over)], past: { released: released(cause) }, ...more });
 
   it('waits for its next sighting', () => {
     const [wait, ...others] = releasedBy('RUN_FINISHED');
     expect(others).toEqual([]);
     expect(wait).toMatchObject({ cause: 'SIGHTING', until: undefined });
-    expect(wait?.message).toContain('Its next sighting admits it; live nodes are sighted once in 1m');
-    expect(wait?.message).toContain('It was last sighted 5s ago');
+    expect(wait?.message).toContain(
+      'The next sighting queues the host again; live nodes are sighted every 1m',
+    );
+    expect(wait?.message).toContain('The node was last sighted 5s ago');
   });
 
   it('reports each outcome', () => {
     const texts: Partial<Record<OutcomeKind, RegExp>> = {
       UPGRADED: /was upgraded from 1 to 2 and restarts/,
-      SHUT_DOWN: /wanted it stopped/,
-      DEFERRED: /node asked to be released/,
+      SHUT_DOWN: /requested a shutdown/,
+      DEFERRED: /node deferred the run/,
       SKIPPED_STALE: /not been sighted for 2 intervals/,
       SUPERSEDED: /superseded: from 1 to 2/,
-      CANCELLED: /cancelled: from 1 to 2; nothing is held against/,
+      CANCELLED: /cancelled: from 1 to 2; this does not count as a failure/,
     };
     for (const [outcome, text] of Object.entries(texts)) {
       const ended = { outcome: outcome as OutcomeKind, reason: '', message: 'from 1 to 2' };
@@ -147,15 +151,17 @@ describe('a released host', () => {
 
   it('reports that a full queue may be dropping its sightings', () => {
     const text = messages(releasedBy('RUN_FINISHED', {}, { under: { queueIsFull: true } }));
-    expect(text).toContain('The queue is full (queue_limit 50000), and what is sighted besides is dropped');
-    expect(text).toContain('What to do: Raise queue_limit or workers where that is too late');
+    expect(text).toContain('The queue is full (queue_limit 50000), so sightings of new hosts are dropped');
+    expect(text).toContain('What to do: Increase queue_limit or workers if the delay is too long');
   });
 
   it('gets no advice about missing sightings if it was shut down', () => {
     const silent = { subject: { lastSightedAt: now - 600_000 } };
-    expect(messages(releasedBy('HOLD_OVER', {}, silent))).toContain('See that the node runs');
+    expect(messages(releasedBy('HOLD_OVER', {}, silent))).toContain('Check that the node is running');
     const stopped = { outcome: 'SHUT_DOWN', reason: '', message: '' } as const;
-    expect(messages(releasedBy('HOLD_OVER', stopped, silent))).not.toContain('See that the node runs');
+    expect(messages(releasedBy('HOLD_OVER', stopped, silent))).not.toContain(
+      'Check that the node is running',
+    );
   });
 
   it('waits for nothing once confirmed', () => {
@@ -171,38 +177,38 @@ describe('a released host', () => {
     expect(all.map((wait) => [wait.cause, wait.until])).toEqual([['CONFIRMATION', until]]);
     const missed = releasedBy('HOLD_OVER', { ...provisioned, confirmation: 'MISSED' });
     expect(causes(missed)).toEqual(['SIGHTING']);
-    expect(messages(missed)).toMatch(/has not said in time that it came up/);
+    expect(messages(missed)).toMatch(/did not confirm in time/);
   });
 
   it('may still confirm if it was configured but not restarted', () => {
-    const cutOff = run({
+    const notRestarted = run({
       reason: 'RPC_FAILED',
       message: 'configured, but not restarted: x',
       lastStep: 'RESTART',
     });
     const all = waits({
-      standing: afterRelease,
-      runs: [cutOff],
+      situation: afterRelease,
+      runs: [notRestarted],
       past: { released: released('RUN_FINISHED') },
-      subject: { pending: { run: cutOff, until } },
+      subject: { pending: { run: notRestarted, until } },
     });
     expect(causes(all)).toEqual(['SIGHTING', 'CONFIRMATION']);
     expect(all[1]?.message).toMatch(/may still restart by itself/);
   });
 
   it('reports a release cause other than the end of a run', () => {
-    expect(messages(releasedBy('GONE'))).toMatch(/stops, or was not heard of.*last sighted 5s ago/);
-    expect(messages(releasedBy('NOT_SIGHTED'))).toMatch(/had not been sighted of late/);
+    expect(messages(releasedBy('GONE'))).toMatch(/shut down or its lease expired.*last sighted 5s ago/);
+    expect(messages(releasedBy('NOT_SIGHTED'))).toMatch(/last sighting was stale/);
     expect(messages(releasedBy('QUEUE_FULL'))).toMatch(/queue is full \(queue_limit 50000\)/);
-    expect(messages(releasedBy('OPERATOR'))).toMatch(/An operator released it/);
-    const neverRun = waits({ standing: afterRelease, past: { released: released('GONE') } });
+    expect(messages(releasedBy('OPERATOR'))).toMatch(/An operator released the host/);
+    const neverRun = waits({ situation: afterRelease, past: { released: released('GONE') } });
     expect(causes(neverRun)).toEqual(['SIGHTING']);
   });
 
   it('gets the advice about missing sightings first if it is stale', () => {
     const [wait] = releasedBy('RUN_FINISHED', {}, { subject: { lastSightedAt: now - 600_000 } });
     expect(wait?.message).toMatch(
-      /It was last sighted 10m ago\. What to do: See that the node runs and reports/,
+      /The node was last sighted 10m ago\. What to do: Check that the node is running and reporting/,
     );
     expect(wait?.message).toContain(adviceByReason.UNREACHABLE);
   });
@@ -213,17 +219,17 @@ describe('a released host', () => {
 
   it('reports a provisioner restart', () => {
     expect(messages(releasedBy(undefined))).toMatch(
-      /^It has not been sighted since the provisioner was restarted\. Its last run failed at IDENTIFY/,
+      /^The node has not been sighted since the provisioner was restarted\. The last run failed at IDENTIFY/,
     );
-    const neverRun = waits({ standing: afterRelease, past: { released: released(undefined) } });
-    expect(messages(neverRun)).toMatch(/provisioner was restarted\. Its next sighting admits it/);
-    const brokenOff = run({ outcome: undefined, reason: '', message: '', earlier: true });
+    const neverRun = waits({ situation: afterRelease, past: { released: released(undefined) } });
+    expect(messages(neverRun)).toMatch(/provisioner was restarted\. The next sighting queues/);
+    const interrupted = run({ outcome: undefined, reason: '', message: '', earlier: true });
     const during = waits({
-      standing: afterRelease,
-      runs: [brokenOff, run()],
+      situation: afterRelease,
+      runs: [interrupted, run()],
       past: { released: released(undefined) },
     });
-    expect(messages(during)).toMatch(/provisioner was restarted during its last run\. Its last run failed/);
+    expect(messages(during)).toMatch(/provisioner was restarted during its last run\. The last run failed/);
   });
 
   it('waits for nothing if confirmed before a provisioner restart, unless sighted since', () => {
@@ -237,7 +243,7 @@ describe('a released host', () => {
   it('waits for a pause first, and reports that no discovery service is connected', () => {
     const all = releasedBy('RUN_FINISHED', {}, { under: { pause, discoveryMissing: noDiscovery } });
     expect(causes(all)).toEqual(['PAUSED', 'SIGHTING']);
-    expect(all[1]?.message).toMatch(/^Nothing is sighted now: no discovery service is watched/);
+    expect(all[1]?.message).toMatch(/^No nodes can be sighted: no discovery service is watched/);
   });
 });
 
@@ -245,15 +251,15 @@ it.each(Object.entries(adviceByReason))(
   'reports the reason, message and advice after %s',
   (reason, advice) => {
     const upgrade = reason.startsWith('UPGRADE_');
-    const failed = run({ outcome: upgrade ? 'UPGRADE_FAILED' : 'FAILED', reason, message: 'so and so' });
+    const failed = run({ outcome: upgrade ? 'UPGRADE_FAILED' : 'FAILED', reason, message: 'some detail' });
     const states: readonly Case[] = [
-      { standing: { state: 'RELEASED' }, past: { released: released('RUN_FINISHED') } },
-      { standing: { state: 'BACKING_OFF', until } },
-      ...(upgrade ? [{ standing: { state: 'HELD', until } as const }] : []),
+      { situation: { state: 'RELEASED' }, past: { released: released('RUN_FINISHED') } },
+      { situation: { state: 'BACKING_OFF', until } },
+      ...(upgrade ? [{ situation: { state: 'HELD', until } as const }] : []),
     ];
     for (const state of states) {
       const [wait] = waits({ ...state, runs: [failed] });
-      expect(wait?.message).toContain(`${reason}: so and so`);
+      expect(wait?.message).toContain(`${reason}: some detail`);
       // The advice must come last, because the CLI prints everything after "What to do:" as advice.
       expect(wait?.message.endsWith(`What to do: ${advice}`)).toBe(true);
     }
@@ -273,17 +279,17 @@ const outcomes: Readonly<Record<OutcomeKind, true>> = {
 };
 
 it.each(Object.keys(outcomes) as OutcomeKind[])('has a message in every idle state after %s', (outcome) => {
-  const runs = [run({ outcome, reason: '', message: 'so and so' })];
+  const runs = [run({ outcome, reason: '', message: 'some detail' })];
   const causes = ['HOLD_OVER', 'RUN_FINISHED', 'GONE', 'NOT_SIGHTED', 'QUEUE_FULL', 'OPERATOR'] as const;
   const states: readonly Case[] = [
-    { standing: { state: 'HELD', until }, runs },
-    { standing: { state: 'BACKING_OFF', until }, runs },
+    { situation: { state: 'HELD', until }, runs },
+    { situation: { state: 'BACKING_OFF', until }, runs },
     ...causes.map((cause) => ({
-      standing: { state: 'RELEASED' } as const,
+      situation: { state: 'RELEASED' } as const,
       runs,
       past: { released: released(cause) },
     })),
-    { standing: { state: 'RELEASED' }, runs },
+    { situation: { state: 'RELEASED' }, runs },
   ];
   for (const state of states) {
     const [wait] = waits(state);

@@ -4,99 +4,108 @@ import { staleAfterIntervals } from '../../fleet/staleness.js';
 import type { ReleasedHost, RunRecord } from '../host-history.js';
 import {
   breakerWait,
+  checkReportingAdvice,
   confirmationWait,
+  globalWaits,
   pauseWait,
-  seeThatItReports,
   sightingWait,
   staleWait,
-  standstill,
 } from './blockers.js';
-import { count, say, span, todo } from './format.js';
-import { deferredByHelper, lastWords } from './last-run.js';
+import { count, formatAdvice, formatSpan, joinSentences } from './format.js';
+import { deferredByHelper, describeLastRun } from './last-run.js';
 import type { HostFacts, Wait, WaitContext } from './wait.js';
 
-export function heldWaits(subject: HostFacts, until: number, circumstances: WaitContext): Wait[] {
+export function heldWaits(subject: HostFacts, until: number, context: WaitContext): Wait[] {
   const run = lastEnded(subject);
-  const { said, help } = heldBecause(run);
-  const message = say(said, whenHoldIsOver(run), todo(help));
+  const { summary, advice } = describeHoldCause(run);
+  const message = joinSentences(summary, describeHoldEffect(run), formatAdvice(advice));
   // A host that was provisioned or shut down needs no further run, so a pause or an open breaker does not affect
   // it.
-  const stopped =
-    run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN' ? [] : standstill(circumstances);
+  const stopped = run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN' ? [] : globalWaits(context);
   return [{ cause: 'HOLD', until, message }, ...confirmationWait(subject), ...stopped];
 }
 
-function heldBecause(run: RunRecord | undefined): ReturnType<typeof lastWords> {
+function describeHoldCause(run: RunRecord | undefined): ReturnType<typeof describeLastRun> {
   // A superseded run only leads to a hold if another provisioner superseded it.
-  if (run?.outcome !== 'SUPERSEDED') return lastWords(run);
+  if (run?.outcome !== 'SUPERSEDED') return describeLastRun(run);
   return {
-    said: `Another provisioner of the site works on it: ${run.message}`,
-    help: 'Run one provisioner of the site only',
+    summary: `Another provisioner of this site is provisioning the node: ${run.message}`,
+    advice: 'Run only one provisioner per site',
   };
 }
 
-function whenHoldIsOver(run: RunRecord | undefined): string {
+function describeHoldEffect(run: RunRecord | undefined): string {
   return run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN'
-    ? 'It stays known for a while, so that late sightings of it are not taken for new ones; a new boot in provisioning ' +
-        'mode is queued at once'
-    : 'After that it is released, and its next sighting admits it';
+    ? 'The hold keeps late sightings from starting another run. A new boot in provisioning ' +
+        'mode is queued immediately'
+    : 'After the hold, the host is released and its next sighting queues it again';
 }
 
-export function backingOffWaits(subject: HostFacts, until: number, circumstances: WaitContext): Wait[] {
+export function backingOffWaits(subject: HostFacts, until: number, context: WaitContext): Wait[] {
   const run = lastEnded(subject);
   const isDeferred = subject.past.loop === undefined && run?.outcome === 'DEFERRED';
   const first: Wait = {
     cause: isDeferred ? 'DEFERRED' : 'BACKOFF',
     until,
-    message: whyBackingOff(subject, run),
+    message: describeBackoff(subject, run),
   };
-  const sighting = staleWait(subject, circumstances, 'is released where it is not sighted before its time');
+  const sighting = staleWait(
+    subject,
+    context,
+    'the host will be released unless it is sighted before the backoff ends',
+  );
   return [
     first,
     ...confirmationWait(subject),
-    ...(sighting.length > 0 ? sighting : unseen(circumstances)),
-    ...standstill(circumstances),
+    ...(sighting.length > 0 ? sighting : discoveryMissingWait(context)),
+    ...globalWaits(context),
   ];
 }
 
 /** Staleness is not evaluated while no discovery service is connected. */
-function unseen(circumstances: WaitContext): Wait[] {
-  if (circumstances.discoveryMissing === undefined) return [];
-  return [sightingWait(circumstances, 'When its time has come it is run all the same')];
+function discoveryMissingWait(context: WaitContext): Wait[] {
+  if (context.discoveryMissing === undefined) return [];
+  return [sightingWait(context, 'The host will still be run when the backoff ends')];
 }
 
-function whyBackingOff({ past: { loop }, failuresInRow }: HostFacts, run: RunRecord | undefined): string {
-  const { said, help } = lastWords(run);
-  const then = 'When the time is over it is queued, where it was sighted of late; else released';
+function describeBackoff({ past: { loop }, failuresInRow }: HostFacts, run: RunRecord | undefined): string {
+  const { summary, advice } = describeLastRun(run);
+  const next = 'After this delay, the host is queued if it was sighted recently, and otherwise released';
   if (loop !== undefined) {
-    const often = `${count(loop.times, 'time', 'times')} within ${span(loop.withinMs)}`;
-    const what = `It came back in provisioning mode ${often} after it was provisioned, or said that it would: it is looping`;
-    const loopHelp =
-      'See what its configuration makes of plugin.choria.server.provision, and look at the node’s log and disk';
-    return say(what, said, then, todo(loopHelp));
+    const frequency = `${count(loop.times, 'time', 'times')} within ${formatSpan(loop.withinMs)}`;
+    const situation = `The node is looping: it returned to provisioning mode, or reported that it would, ${frequency}`;
+    const loopAdvice =
+      "Check plugin.choria.server.provision in its configuration, and check the node's log and disk";
+    return joinSentences(situation, summary, next, formatAdvice(loopAdvice));
   }
-  const isRow = failuresInRow > 1 && run !== undefined && !deferredOnly(run);
-  return say(isRow ? `${failuresInRow} runs in a row have failed` : '', said, then, todo(help));
+  const isStreak = failuresInRow > 1 && run !== undefined && !isHelperDeferral(run);
+  return joinSentences(
+    isStreak ? `${failuresInRow} runs in a row have failed` : '',
+    summary,
+    next,
+    formatAdvice(advice),
+  );
 }
 
-function deferredOnly(run: RunRecord): boolean {
+function isHelperDeferral(run: RunRecord): boolean {
   return run.outcome === 'DEFERRED' && deferredByHelper(run);
 }
 
-export function releasedWaits(subject: HostFacts, circumstances: WaitContext): Wait[] {
+export function releasedWaits(subject: HostFacts, context: WaitContext): Wait[] {
   const run = lastEnded(subject);
   const { released } = subject.past;
-  const isOfRun = released?.cause === 'HOLD_OVER' || released?.cause === 'RUN_FINISHED';
-  const isLast = isOfRun || (isEarlier(released) && !wasSightedAfter(run, subject));
-  if (released?.cause === 'CONFIGURED' || (isLast && run?.confirmation === 'CONFIRMED')) return [];
+  const isReleasedAfterRun = released?.cause === 'HOLD_OVER' || released?.cause === 'RUN_FINISHED';
+  const isRunLatest =
+    isReleasedAfterRun || (isFromPreviousProcess(released) && !wasSightedAfter(run, subject));
+  if (released?.cause === 'CONFIGURED' || (isRunLatest && run?.confirmation === 'CONFIRMED')) return [];
   const confirmation = confirmationWait(subject);
-  if (isOfRun && run?.outcome === 'PROVISIONED' && confirmation.length > 0) return confirmation;
-  const sighting = sightingWait(circumstances, whyReleased(subject, run, circumstances));
-  return [...pauseWait(circumstances), sighting, ...breakerWait(circumstances), ...confirmation];
+  if (isReleasedAfterRun && run?.outcome === 'PROVISIONED' && confirmation.length > 0) return confirmation;
+  const sighting = sightingWait(context, describeRelease(subject, run, context));
+  return [...pauseWait(context), sighting, ...breakerWait(context), ...confirmation];
 }
 
 /** Whether a previous provisioner process exited while it had a record of the host. */
-function isEarlier(released: ReleasedHost | undefined): boolean {
+function isFromPreviousProcess(released: ReleasedHost | undefined): boolean {
   return released !== undefined && released.cause === undefined;
 }
 
@@ -105,58 +114,65 @@ function wasSightedAfter(run: RunRecord | undefined, { past, lastSightedAt = 0 }
 }
 
 /** Explains why the host was released and how it will be admitted again. */
-function whyReleased(subject: HostFacts, run: RunRecord | undefined, circumstances: WaitContext): string {
-  const { queueLimit, intervalMs } = circumstances;
-  const { said, help } = lastWords(run);
-  const next = `Its next sighting admits it; live nodes are sighted once in ${span(intervalMs)}`;
-  const heard = hearing(subject, circumstances);
+function describeRelease(subject: HostFacts, run: RunRecord | undefined, context: WaitContext): string {
+  const { queueLimit, intervalMs } = context;
+  const { summary, advice } = describeLastRun(run);
+  const next = `The next sighting queues the host again; live nodes are sighted every ${formatSpan(intervalMs)}`;
+  const sightingInfo = describeSighting(subject, context);
   // A node that was shut down is not expected to report.
-  const hearingHelp = run?.outcome === 'SHUT_DOWN' ? undefined : heard.help;
-  const helps = todo([hearingHelp, help].filter((text) => text !== undefined).join('. '));
-  if (isEarlier(subject.past.released)) return say(whileItWasKnown(subject), said, next, heard.said, helps);
+  const sightingAdvice = run?.outcome === 'SHUT_DOWN' ? undefined : sightingInfo.advice;
+  const allAdvice = formatAdvice([sightingAdvice, advice].filter((text) => text !== undefined).join('. '));
+  if (isFromPreviousProcess(subject.past.released))
+    return joinSentences(describeRestart(subject), summary, next, sightingInfo.summary, allAdvice);
   switch (subject.past.released?.cause) {
     case 'GONE': {
-      const gone = 'The node said that it stops, or was not heard of for as long as its lease';
-      return say(gone, said, next, heard.said, helps);
+      const gone = 'The node shut down or its lease expired';
+      return joinSentences(gone, summary, next, sightingInfo.summary, allAdvice);
     }
     case 'NOT_SIGHTED':
-      return say('It was to be tried again, and had not been sighted of late', said, next, heard.said, helps);
+      return joinSentences(
+        'The retry was skipped because the last sighting was stale',
+        summary,
+        next,
+        sightingInfo.summary,
+        allAdvice,
+      );
     case 'QUEUE_FULL': {
-      const full = `It was to be queued again, and the queue is full (queue_limit ${queueLimit})`;
-      const room = 'A later sighting admits it when there is room';
-      return say(full, room, todo(roomForMore));
+      const full = `The host could not be queued again because the queue is full (queue_limit ${queueLimit})`;
+      const room = 'A later sighting queues it once there is room';
+      return joinSentences(full, room, formatAdvice(queueFullAdvice));
     }
     case 'OPERATOR':
-      return say('An operator released it', said, next, heard.said, helps);
+      return joinSentences('An operator released the host', summary, next, sightingInfo.summary, allAdvice);
     default:
-      return say(said, next, heard.said, helps);
+      return joinSentences(summary, next, sightingInfo.summary, allAdvice);
   }
 }
 
-function whileItWasKnown({ past: { runs } }: HostFacts): string {
+function describeRestart({ past: { runs } }: HostFacts): string {
   const [newest] = runs;
   const during = newest?.earlier && newest.outcome === undefined ? ' during its last run' : '';
-  return `It has not been sighted since the provisioner was restarted${during}`;
+  return `The node has not been sighted since the provisioner was restarted${during}`;
 }
 
 /** Describes the last sighting, with advice if the host is stale or the queue is full. */
-function hearing(
+function describeSighting(
   { lastSightedAt }: HostFacts,
   { now, intervalMs, discoveryMissing, queueIsFull, queueLimit }: WaitContext,
-): { readonly said: string; readonly help: string | undefined } {
-  if (lastSightedAt === undefined) return { said: '', help: undefined };
+): { readonly summary: string; readonly advice: string | undefined } {
+  if (lastSightedAt === undefined) return { summary: '', advice: undefined };
   const ago = now - lastSightedAt;
-  const sighted = `It was last sighted ${span(ago)} ago`;
+  const sighted = `The node was last sighted ${formatSpan(ago)} ago`;
   if (queueIsFull) {
     // Dropped sightings are not recorded per host, so this host may or may not be affected.
-    const full = `The queue is full (queue_limit ${queueLimit}), and what is sighted besides is dropped until there is room`;
-    return { said: say(sighted, full), help: roomForMore };
+    const full = `The queue is full (queue_limit ${queueLimit}), so sightings of new hosts are dropped`;
+    return { summary: joinSentences(sighted, full), advice: queueFullAdvice };
   }
   const isLong = ago > staleAfterIntervals * intervalMs && discoveryMissing === undefined;
-  return { said: sighted, help: isLong ? seeThatItReports : undefined };
+  return { summary: sighted, advice: isLong ? checkReportingAdvice : undefined };
 }
 
-const roomForMore = 'Raise queue_limit or workers where that is too late';
+const queueFullAdvice = 'Increase queue_limit or workers if the delay is too long';
 
 function lastEnded({ past }: HostFacts): RunRecord | undefined {
   // A run that was interrupted by a crash has no outcome, but its node can still report a rollback.

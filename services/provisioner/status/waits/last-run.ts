@@ -3,76 +3,80 @@
 import { staleAfterIntervals } from '../../fleet/staleness.js';
 import type { OutcomeKind } from '../../model/outcome.js';
 import type { RunRecord } from '../host-history.js';
-import { colon, helpOn, say } from './format.js';
+import { adviceFor, colon, joinSentences } from './format.js';
 
-export interface LastWords {
-  readonly said: string;
-  readonly help?: string | undefined;
+export interface RunDescription {
+  readonly summary: string;
+  readonly advice?: string | undefined;
 }
 
 /** The summary is empty if there is no run or it has not ended. */
-export function lastWords(run: RunRecord | undefined): LastWords {
+export function describeLastRun(run: RunRecord | undefined): RunDescription {
   if (run?.confirmation === 'ACTIVATION_FAILED') return activationFailed;
-  return run?.outcome === undefined ? { said: '' } : byOutcome[run.outcome](run);
+  return run?.outcome === undefined ? { summary: '' } : byOutcome[run.outcome](run);
 }
 
-const activationFailed: LastWords = {
-  said: 'The activation of its last configuration failed, and the node rolled it back',
-  help: "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
+const activationFailed: RunDescription = {
+  summary: 'The node rolled back its last configuration because activation failed',
+  advice: "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
 };
 
-const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => LastWords>> = {
+const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => RunDescription>> = {
   PROVISIONED: ({ confirmation }) => {
     switch (confirmation) {
       case 'CONFIRMED':
-        return { said: 'It is provisioned and has come up' };
+        return { summary: 'The last run was confirmed' };
       case 'MISSED':
         return {
-          said: 'It was configured and has not said in time that it came up',
-          help: 'Look at the node’s log; where it is up, see that its agent reaches discovery',
+          summary: 'The node was provisioned but did not confirm in time',
+          advice: "Check the node's log. If the node is up, check that its agent can reach discovery",
         };
       case 'ACTIVATION_FAILED':
         return activationFailed;
       case undefined:
-        return { said: 'It is provisioned' };
+        return { summary: 'The last run succeeded' };
     }
   },
   UPGRADED: ({ message }) => ({
-    said: `It was upgraded ${message} and restarts; it is configured when it is back in provisioning mode`,
+    summary: `The node was upgraded ${message} and restarts; it will be configured once it is back in provisioning mode`,
   }),
   SHUT_DOWN: ({ message }) => ({
-    said: `The helper wanted it stopped${colon(message)}`,
-    help: 'Nothing, unless it is wanted again: then start it, and have the helper answer otherwise',
+    summary: `The helper requested a shutdown${colon(message)}`,
+    advice: "Nothing, unless you need the node again. Then change the helper's reply and start the node",
   }),
   DEFERRED: (run) =>
     deferredByHelper(run)
       ? {
-          said: `The helper asked to be asked later${colon(run.message)}`,
-          help: 'See why the helper defers it',
+          summary: `The helper deferred the run${colon(run.message)}`,
+          advice: 'Check why the helper defers this node',
         }
       : {
-          said: `The node asked to be released${colon(run.message)}`,
-          help: 'Where that lasts, look at the agent’s log',
+          summary: `The node deferred the run${colon(run.message)}`,
+          advice: "If this persists, check the agent's log",
         },
   FAILED: failed,
   UPGRADE_FAILED: failed,
   SKIPPED_STALE: () => ({
-    said: `Its turn came when it had not been sighted for ${staleAfterIntervals} intervals`,
-    help: 'See that the node runs and reports to discovery; where the queue is slow, raise workers',
+    summary: `The run was skipped because the node had not been sighted for ${staleAfterIntervals} intervals`,
+    advice:
+      'Check that the node is running and reporting to discovery. If the queue is slow, increase workers',
   }),
   SUPERSEDED: ({ message }) => ({
-    said: `Its last run was superseded${colon(message)}`,
-    help: 'Where that repeats, see why the node keeps booting, or which other provisioner works on it',
+    summary: `The last run was superseded${colon(message)}`,
+    advice: 'If this repeats, check why the node keeps rebooting, or look for a second provisioner',
   }),
   CANCELLED: ({ message }) => ({
-    said: `Its last run was cancelled${colon(message)}; nothing is held against the node`,
+    summary: `The last run was cancelled${colon(message)}; this does not count as a failure`,
   }),
 };
 
-function failed({ outcome, lastStep, reason, message }: RunRecord): LastWords {
-  const how = outcome === 'UPGRADE_FAILED' ? 'did not get the node upgraded' : 'failed';
+function failed({ outcome, lastStep, reason, message }: RunRecord): RunDescription {
+  const how = outcome === 'UPGRADE_FAILED' ? 'failed to upgrade the node' : 'failed';
   const where = lastStep === undefined ? '' : ` at ${lastStep}`;
-  return { said: say(`Its last run ${how}${where}: ${reason}${colon(message)}`), help: helpOn(reason) };
+  return {
+    summary: joinSentences(`The last run ${how}${where}: ${reason}${colon(message)}`),
+    advice: adviceFor(reason),
+  };
 }
 
 /** The helper can only defer in the HELPER step. A deferral in any other step comes from the node. */

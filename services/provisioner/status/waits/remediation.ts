@@ -5,54 +5,52 @@ import type { FailureReason, UpgradeFailureReason } from '../../model/outcome.js
 export type Reason = FailureReason | UpgradeFailureReason;
 
 export const adviceByReason: Readonly<Record<Reason, string>> = {
-  UNREACHABLE: 'See that the agent runs and that the provisioner may reach its port; check node_networks',
+  UNREACHABLE:
+    'Check that the agent is running, that the provisioner can reach its port, and that node_networks allows its address',
   IDENTITY_MISMATCH:
-    'An address that was given to another machine mends itself with the next report. Else look for two machines ' +
-    'behind one address',
-  NOT_PROVISIONING: 'Nothing, if it is configured. Else put it back into provisioning mode',
-  FEATURE_MISSING: 'Give the node a token, replace its release, or turn the feature off',
+    'If the address was reassigned, the next report corrects it. Otherwise, look for two machines behind one address',
+  NOT_PROVISIONING: 'Nothing, if the node is configured. Otherwise, return it to provisioning mode',
+  FEATURE_MISSING: 'Give the node a provisioning token, upgrade its agent, or disable the feature',
   PROOF_INVALID:
-    'Put the node’s secret into token or token_file; while the secret is being changed, old and new',
+    "Add the node's secret to token or token_file. During a rotation, list both the old and the new secret",
   SECRET_MISMATCH:
-    'Look at how the node was made: its token is not the one that its agent goes by. Where token is not set, set it',
+    'Check how the node was built: its token and its agent use different secrets. If the token setting is empty, set it',
   RPC_FAILED:
-    'Look at the step failed lines before it and at the agent’s log; where the node refuses Configure with ' +
-    'INVALID_ARGUMENT, at what the helper answered',
-  MESSAGE_TOO_LARGE: 'Raise max_inventory, or make facts or configuration smaller',
-  REPLY_INVALID: 'Look at the agent’s version; report it',
-  RUN_TIMEOUT: 'Look for the slow step; raise run_timeout',
+    "Check the preceding STEP_FAILED events and the agent's log. If Configure failed with INVALID_ARGUMENT, check the helper's reply",
+  MESSAGE_TOO_LARGE: 'Increase max_inventory, or reduce the size of the facts or the configuration',
+  REPLY_INVALID: "Check the agent's version and report the bug",
+  RUN_TIMEOUT: 'Find the slow step, or increase run_timeout',
   TOKEN_INVALID:
-    'Give the node a token of this site, or set the key that signed it. Where it says is the seed of a signer, ' +
-    'jwt_verify_cert holds the private key: put the public one there. If nobody made such a token, find out who the ' +
-    'node is',
-  KEY_PROOF_INVALID: 'Look at the agent’s version; else find out who answers there',
+    "Give the node a token for this site, or set jwt_verify_cert to the signer's public key. If the message mentions a seed, jwt_verify_cert holds the private key by mistake. If you did not issue the token, investigate the node",
+  KEY_PROOF_INVALID:
+    "Check the agent's version. If it is correct, investigate which machine responds at that address",
   KEY_CHANGED:
-    'Look for the other provisioner; have the helper sign the request that it is given, or leave certificate out of ' +
-    'its answer',
-  CSR_INVALID: 'Look at the agent’s version; else find out who answers there',
-  CSR_DENIED: 'Nothing, if the list is right: nobody gets a certificate for that name',
-  KEY_INVALID: 'Convert it (openssl rsa -traditional); turn features.jwt on, or leave key out of the answer',
+    'Look for a second provisioner. Make the helper sign the certificate request in its input, or omit certificate from its reply',
+  CSR_INVALID:
+    "Check the agent's version. If it is correct, investigate which machine responds at that address",
+  CSR_DENIED: 'Nothing, if the deny list is correct: no certificate is issued for that name',
+  KEY_INVALID:
+    "Convert the key (openssl rsa -traditional), enable features.jwt, or omit key from the helper's reply",
   SERVER_CLAIMS_EXPIRED:
-    'Mend the helper: a number under 1000000000 is seconds from now, a greater one Unix seconds',
-  SIGNING_FAILED: 'Look at jwt_signing_key and jwt_signing_token',
-  EMPTY_CONFIGURATION: 'Mend the helper; to leave a node alone it answers defer',
+    "Fix exp in the helper's reply: a number below 1000000000 means seconds from now, and a larger one means Unix seconds",
+  SIGNING_FAILED: 'Check jwt_signing_key and jwt_signing_token',
+  EMPTY_CONFIGURATION: 'Make the helper return a configuration, or defer to skip the node',
   FENCE_AHEAD:
-    'Set the clocks right; then slipway provision with --force overtakes it. Else the node remembers until the time has ' +
-    'come',
-  PROVISIONING_ENABLED: 'Have the helper set "plugin.choria.server.provision": "false"',
-  RESTARTED_UNCONFIGURED: 'Look at the node’s log and disk: something discards its configuration',
+    'Correct the clocks, then run slipway provision --force. Otherwise, the node rejects runs until the time of the fence has passed',
+  PROVISIONING_ENABLED: 'Make the helper set "plugin.choria.server.provision": "false"',
+  RESTARTED_UNCONFIGURED: "Check the node's log and disk: its configuration is being discarded",
   UPGRADE_REFUSED:
-    'Set upgrades_repository; leave upgrade out of the helper’s answer for such nodes; or set upgrades_optional',
+    "Set upgrades_repository, omit upgrade from the helper's reply for such nodes, or set upgrades_optional",
   UPGRADE_RPC_FAILED:
-    'Look at the agent’s log; see that upgrades_repository has that release and that nodes reach it',
+    "Check the agent's log, that upgrades_repository has the release, and that the node can reach it",
   UPGRADE_LOOP:
-    'See what the repository gives under that version, and what the helper answers for the node. Once that is mended, restart the provisioner, which forgets the row of upgrades, or wait until the row is two hours old',
+    'Check which release the repository serves for that version, and which version the helper requests. After the fix, restart the provisioner to reset the upgrade count, or wait two hours for it to expire',
   HELPER_TIMEOUT:
-    'Make the helper faster, or raise helper_timeout; see that it leaves nothing behind that holds its output',
-  HELPER_EXIT: 'Mend the helper: the message has what it wrote to standard error',
-  HELPER_EMPTY: 'Have the helper print its answer; to leave a node alone it answers defer',
-  HELPER_INVALID: 'Mend the helper’s answer at the place or key that the message names',
-  HELPER_TOO_LARGE: 'Make the helper’s answer smaller',
+    'Make the helper faster, or increase helper_timeout. Check that no child process keeps its output open',
+  HELPER_EXIT: 'Fix the helper. The message includes its standard error',
+  HELPER_EMPTY: 'Make the helper print a reply. It can return defer to skip the node',
+  HELPER_INVALID: "Fix the helper's reply at the position or key named in the message",
+  HELPER_TOO_LARGE: "Reduce the size of the helper's reply",
   HELPER_NOT_FOUND:
-    'Put the helper where the setting helper says, executable and with its interpreter; it is looked for with every run',
+    'Check that the helper setting names an executable file and that its interpreter is installed. No restart is needed',
 };

@@ -42,7 +42,7 @@ export type HostSituation =
 
 /** The inputs that concern one host. */
 export interface HostFacts {
-  readonly standing: HostSituation;
+  readonly situation: HostSituation;
   /** Undefined if the node has not been sighted since the provisioner started. */
   readonly lastSightedAt: number | undefined;
   /** True if the last sighting is too old for a run to start. */

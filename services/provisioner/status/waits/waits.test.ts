@@ -15,51 +15,51 @@ describe('a queued host', () => {
 
   it('reports its position, the busy workers and an estimated start time', () => {
     const busy = { workers: { busy: 64, total: 64 }, runsPerSecond: 0.5 };
-    const [wait, ...others] = waits({ standing: second, under: busy });
+    const [wait, ...others] = waits({ situation: second, under: busy });
     expect(others).toEqual([]);
     expect(wait).toMatchObject({ cause: 'TURN', until: undefined });
     expect(wait?.message).toBe(
-      '12 hosts are before it in the queue; all 64 workers are busy. At the pace of the last minute its turn comes at ' +
-        'about 2030-01-01T00:00:24Z. What to do: Raise workers where that takes too long',
+      '12 hosts are ahead of it in the queue; all 64 workers are busy. At the current rate, its run will start at ' +
+        'about 2030-01-01T00:00:24Z. What to do: Increase workers if the wait is too long',
     );
   });
 
   it('reports that it is next', () => {
-    expect(messages(waits({ standing: { state: 'QUEUED', place: 1 } }))).toBe(
-      'It is the next in the queue; 3 of 64 workers are busy',
+    expect(messages(waits({ situation: { state: 'QUEUED', place: 1 } }))).toBe(
+      'The host is next in the queue; 3 of 64 workers are busy',
     );
     const one = { workers: { busy: 1, total: 1 } };
-    expect(messages(waits({ standing: { state: 'QUEUED', place: 1 }, under: one }))).toMatch(
+    expect(messages(waits({ situation: { state: 'QUEUED', place: 1 }, under: one }))).toMatch(
       /; the only worker is busy$/,
     );
   });
 
   it('waits for a pause to end first', () => {
-    const all = waits({ standing: second, under: { pause, runsPerSecond: 0.5 } });
+    const all = waits({ situation: second, under: { pause, runsPerSecond: 0.5 } });
     expect(causes(all)).toEqual(['PAUSED', 'TURN']);
-    expect(messages(all)).not.toContain('At the pace');
-    expect(messages(all)).toContain('paused since 2029-12-31T23:59:00Z by ops: new switch');
+    expect(messages(all)).not.toContain('At the current rate');
+    expect(messages(all)).toContain('paused at 2029-12-31T23:59:00Z by ops: new switch');
   });
 
   it('waits for an open breaker, with the last failure and the time of the next probe', () => {
-    const [wait, ...others] = waits({ standing: second, under: { breaker } });
+    const [wait, ...others] = waits({ situation: second, under: { breaker } });
     expect(causes(others)).toEqual(['TURN']);
     expect(wait).toMatchObject({ cause: 'BREAKER', until: now + 4_000 });
     expect(wait?.message).toBe(
-      'The helper has failed for every node since 2029-12-31T23:59:30Z: 22 failures in a row, the last HELPER_EXIT: exit ' +
-        'code 3. No run starts but one at a time to try it, each with another node, until it works again. What to do: ' +
-        'Mend the helper: the message has what it wrote to standard error',
+      'The helper has failed for every node since 2029-12-31T23:59:30Z: 22 failures in a row, most recently HELPER_EXIT: exit ' +
+        'code 3. Runs are suspended until it recovers, except for one probe at a time, each with a different node. What to do: ' +
+        adviceByReason.HELPER_EXIT,
     );
   });
 
   it('has no breaker deadline while a probe is running', () => {
     const probing = { ...breaker, open: { since: now - 30_000, nextProbeAt: now - 100 } };
-    const [wait] = waits({ standing: second, under: { breaker: probing } });
+    const [wait] = waits({ situation: second, under: { breaker: probing } });
     expect(wait).toMatchObject({ cause: 'BREAKER', until: undefined });
   });
 
   it('lists a pause before an open breaker', () => {
-    expect(causes(waits({ standing: second, under: { breaker, pause } }))).toEqual([
+    expect(causes(waits({ situation: second, under: { breaker, pause } }))).toEqual([
       'PAUSED',
       'BREAKER',
       'TURN',
@@ -67,7 +67,7 @@ describe('a queued host', () => {
   });
 
   it('warns that it will be skipped if it is stale', () => {
-    const all = waits({ standing: second, subject: { isStale: true, lastSightedAt: now - 300_000 } });
+    const all = waits({ situation: second, subject: { isStale: true, lastSightedAt: now - 300_000 } });
     expect(causes(all)).toEqual(['TURN', 'SIGHTING']);
     expect(messages(all)).toMatch(/last sighted 5m ago.*SKIPPED_STALE/);
   });
@@ -84,31 +84,31 @@ describe('a running host', () => {
   } as const;
   const lastError = { code: 'UNAVAILABLE', reason: '', message: 'UNAVAILABLE: connection dropped' };
   const running = (progress: Extract<HostSituation, { state: 'RUNNING' }>['progress'], under = {}) =>
-    waits({ standing: { state: 'RUNNING', progress }, under });
+    waits({ situation: { state: 'RUNNING', progress }, under });
 
   it('reports the pending RPC, its attempt and age, and the previous error', () => {
     const [wait] = running({ step: 'CONFIGURE', wait: call, lastError });
     expect(wait).toMatchObject({ cause: 'NODE', until: now + 7_000 });
     expect(wait?.message).toMatch(
-      /^The node has to answer Configure, called 3s ago, attempt 2 of 5\. Before that it failed: UNAVAILABLE: connection dropped\. What to do: See that the agent runs/,
+      /^The node has not yet replied to Configure, called 3s ago, attempt 2 of 5\. Previous error: UNAVAILABLE: connection dropped\. What to do: Check that the agent is running/,
     );
   });
 
   it('waits for the next attempt', () => {
     const wait = { kind: 'RETRY', attempt: 3, tries: 5, since: now, until: now + 1_500 } as const;
-    const [said] = running({ step: 'GET_INVENTORY', wait, lastError });
-    expect(said).toMatchObject({ cause: 'NODE', until: now + 1_500 });
-    expect(said?.message).toMatch(/^GET_INVENTORY is tried again, attempt 3 of 5\. Before that/);
+    const [result] = running({ step: 'GET_INVENTORY', wait, lastError });
+    expect(result).toMatchObject({ cause: 'NODE', until: now + 1_500 });
+    expect(result?.message).toMatch(/^GET_INVENTORY will be retried, attempt 3 of 5\. Previous error/);
   });
 
   it('waits for GetRunStatus after a lost reply', () => {
     const [wait] = running({ step: 'RESTART', wait: { ...call, rpc: 'GetRunStatus' }, lastError });
-    expect(wait?.message).toMatch(/asked what became of RESTART, the reply to which was lost/);
+    expect(wait?.message).toMatch(/reply to RESTART was lost.*GetRunStatus/);
   });
 
   it('gets the advice for the reason that the node returned', () => {
-    const stubborn = { code: 'UNAUTHENTICATED', reason: 'PROOF_INVALID', message: 'proof does not match' };
-    expect(messages(running({ step: 'GET_JWT', wait: call, lastError: stubborn }))).toContain(
+    const rejection = { code: 'UNAUTHENTICATED', reason: 'PROOF_INVALID', message: 'proof does not match' };
+    expect(messages(running({ step: 'GET_JWT', wait: call, lastError: rejection }))).toContain(
       adviceByReason.PROOF_INVALID,
     );
   });
@@ -121,7 +121,7 @@ describe('a running host', () => {
     });
     expect(wait).toMatchObject({ cause: 'HELPER_SLOT', until: undefined });
     expect(wait?.message).toBe(
-      'All 4 places for helpers are taken; 9 runs wait for one, this one for 1m30s. What to do: Raise ' +
+      'No helper slot is free (helper_concurrency 4); 9 runs are waiting, this one for 1m30s. What to do: Increase ' +
         'helper_concurrency, or make the helper faster',
     );
   });
@@ -154,9 +154,9 @@ describe('a running host', () => {
 
 it('reports an identity conflict in any state', () => {
   const conflict = { at: now - 60_000, address: '192.0.2.1:1', newcomerAddress: '192.0.2.2:1' };
-  for (const standing of [{ state: 'RELEASED' }, { state: 'QUEUED', place: 1 }] as const) {
-    expect(messages(waits({ standing, past: { conflict } }))).toMatch(
-      /Two machines speak in its name: 192\.0\.2\.1:1 and 192\.0\.2\.2:1/,
+  for (const situation of [{ state: 'RELEASED' }, { state: 'QUEUED', place: 1 }] as const) {
+    expect(messages(waits({ situation, past: { conflict } }))).toMatch(
+      /Two machines report this identity: 192\.0\.2\.1:1 and 192\.0\.2\.2:1/,
     );
   }
 });

@@ -1,0 +1,99 @@
+// Formats the first sentence of `slipway why`: the most important fact about a host.
+
+import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { Confirmation, type Host, type Run } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { fromDuration } from '../../shared/grpc/time.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { describeRunMessage, describeRunResult } from '../describe/outcomes.js';
+import { nameOf } from '../text/enum-name.js';
+import { formatClock, formatDistance, formatSpan } from '../text/time.js';
+import type { View } from '../text/view.js';
+
+/** Returns whether the host is queued or running. The headline then describes that state instead of the last run. */
+export function isActive({ state }: Host): boolean {
+  return state === HostState.QUEUED || state === HostState.RUNNING;
+}
+
+/** Returns the headline without final punctuation. */
+export function headline(host: Host, lastRun: Run | undefined, view: View): string {
+  const name = printable(host.identity);
+  if (isActive(host)) return `${name} ${describeActivity(host, view)}`;
+  if (lastRun === undefined) return `${name} has no recorded runs`;
+  return `${name} ${describeLastRun(host, lastRun, view)}`;
+}
+
+function describeActivity({ state, stateSince, step, queuePlace }: Host, view: View): string {
+  const duration = stateSince === undefined ? '' : ` for ${formatDistance(stateSince, view)}`;
+  if (state === HostState.RUNNING) {
+    return `has been running${duration}${step === Step.UNSPECIFIED ? '' : ` and is${atStep(step)}`}`;
+  }
+  return `has been queued${duration}${queuePlace > 0 ? ` and is at position ${queuePlace}` : ''}`;
+}
+
+function describeLastRun(host: Host, run: Run, view: View): string {
+  if (run.confirmation === Confirmation.ACTIVATION_FAILED) {
+    return `failed to activate its configuration and was rolled back${atTime(run.confirmationAt, view)}`;
+  }
+  const when = atTime(endOf(run), view);
+  // A node can confirm a run that failed or was interrupted after Configure.
+  if (run.outcome === Outcome.PROVISIONED || run.confirmation === Confirmation.CONFIRMED) {
+    return `was provisioned${when} ${describeConfirmation(host, run)}`;
+  }
+  const message = describeRunMessage(run);
+  const detail = message === '' ? '' : `: ${message}`;
+  switch (run.outcome) {
+    case Outcome.FAILED:
+      return `failed${atStep(run.lastStep)}: ${describeRunResult(run)}`;
+    case Outcome.UPGRADE_FAILED:
+      return `could not be upgraded: ${describeRunResult(run)}`;
+    case Outcome.UPGRADED:
+      return `was upgraded${when}${detail}`;
+    case Outcome.DEFERRED:
+      return `was deferred by the ${run.lastStep === Step.HELPER ? 'helper' : 'node'}${when}${detail}`;
+    case Outcome.SHUT_DOWN:
+      return `was shut down by the helper${when}${detail}`;
+    case Outcome.SKIPPED_STALE:
+      return `was skipped as stale${when}${detail}`;
+    case Outcome.SUPERSEDED:
+      return `had its run superseded${when}${detail}`;
+    case Outcome.CANCELLED:
+      return `had its run cancelled${when}${detail}`;
+    case Outcome.UNSPECIFIED:
+      return `had its run interrupted${atStep(run.lastStep)} because the provisioner exited`;
+    default:
+      return `finished its run${when} with an outcome unknown to this version${detail}`;
+  }
+}
+
+function describeConfirmation({ state }: Host, run: Run): string {
+  // Without a rollback, a provisioned host only backs off if it is looping.
+  if (state === HostState.BACKING_OFF) return 'but keeps returning to provisioning mode';
+  switch (run.confirmation) {
+    case Confirmation.CONFIRMED: {
+      const endedAt = endOf(run);
+      if (endedAt === undefined || run.confirmationAt === undefined) return 'and confirmed';
+      const delayMs = run.confirmationAt.getTime() - endedAt.getTime();
+      return delayMs > 0 ? `and confirmed ${formatSpan(delayMs)} later` : 'and confirmed immediately';
+    }
+    case Confirmation.PENDING:
+      return 'and has not confirmed yet';
+    case Confirmation.MISSED:
+      return 'but did not confirm in time';
+    default:
+      return 'but no confirmation was recorded';
+  }
+}
+
+/** Falls back to the start of the run if its duration is unknown. */
+function endOf({ startedAt, duration }: Run): Date | undefined {
+  return startedAt && new Date(startedAt.getTime() + (duration === undefined ? 0 : fromDuration(duration)));
+}
+
+function atTime(date: Date | undefined, view: View): string {
+  return date === undefined ? '' : ` at ${formatClock(date, view)}`;
+}
+
+function atStep(step: Step): string {
+  const name = nameOf(Step, step).toLowerCase().replaceAll('_', '-');
+  return name === '' ? '' : ` at the ${name} step`;
+}
