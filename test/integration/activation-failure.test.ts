@@ -22,9 +22,9 @@ async function setUp() {
   const node = nodes.add('n1.example.net');
   const app = await site.start([discovery.address]);
   await discovery.watched(1);
-  const logged = (prefix: string) => site.line(({ msg }) => msg.startsWith(prefix));
+  const logged = (name: string) => site.line(({ event }) => event === name);
   discovery.send(sighting(nodes, node));
-  await logged('run finished');
+  await logged('run_finished');
   /** Reboots the node and returns the STARTUP event that reports the rollback of its last run. */
   const rollBack = () => {
     node.bootNumber += 1;
@@ -43,7 +43,7 @@ it('shows the failure, retries on request and resets the count after a confirmat
   const { identity, runId } = node;
   const call = contractClient(app);
   discovery.send(rollBack());
-  expect(await logged('activation failed')).toMatchObject({
+  expect(await logged('activation_failed')).toMatchObject({
     level: 'warn',
     identity,
     run_id: runId,
@@ -64,10 +64,10 @@ it('shows the failure, retries on request and resets the count after a confirmat
 
   site.lines.length = 0;
   await call('ProvisionHost', { identity });
-  await logged('run finished');
+  await logged('run_finished');
   node.bootNumber += 1;
   discovery.send(provisionedEvent(nodes, node));
-  await logged('node came up');
+  await logged('node_confirmed');
   expect(await call('GetHost', { identity })).toMatchObject({
     host: { failures_in_a_row: 0 },
     runs: [{ confirmation: 'CONFIRMATION_CONFIRMED' }, rolledBack],
@@ -81,7 +81,7 @@ it('learns of a failure from the snapshot after a restart, and does not emit it 
   discovery.greet = () => [startup, synced()];
 
   const second = await site.start([discovery.address]);
-  await logged('activation failed');
+  await logged('activation_failed');
   expect(await contractClient(second)('GetHost', { identity: node.identity })).toMatchObject({
     host: { state: 'HOST_STATE_BACKING_OFF' },
   });
@@ -89,7 +89,7 @@ it('learns of a failure from the snapshot after a restart, and does not emit it 
 
   site.lines.length = 0;
   const third = await site.start([discovery.address]);
-  await logged('run finished');
+  await logged('run_finished');
   expect(await metric(third, 'activation_failures_total')).toBe(0);
   expect(await contractClient(third)('GetHost', { identity: node.identity })).toMatchObject({
     runs: [{ earlier: false }, { earlier: true, ...rolledBack }],

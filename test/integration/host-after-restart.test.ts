@@ -3,10 +3,16 @@
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { contractClient } from './provisioner-client.js';
-import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import {
+  type LogLine,
+  provisionedEvent,
+  Site,
+  sighting,
+  startDiscovery,
+  startNodes,
+} from './provisioner-support.js';
 
-const ended = (name: string) => (line: { msg: string; identity?: unknown }) =>
-  line.msg.startsWith('run finished') && line.identity === name;
+const ended = (name: string) => (line: LogLine) => line.event === 'run_finished' && line.identity === name;
 
 it('GetHost loads the runs from before a restart from the event log', async () => {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
@@ -18,7 +24,7 @@ it('GetHost loads the runs from before a restart from the event log', async () =
   for (const node of [up, bad]) await site.line(ended(node.identity));
   up.bootNumber += 1;
   discovery.send(provisionedEvent(nodes, up));
-  await site.line(({ msg }) => msg.startsWith('node came up'));
+  await site.line(({ event }) => event === 'node_confirmed');
   const before = await contractClient(first)('GetHost', { identity: bad.identity });
   expect(before.runs).toMatchObject([{ earlier: false, reason: 'NOT_PROVISIONING' }]);
   await first.stop();

@@ -141,7 +141,7 @@ const cases: Record<string, { readonly misbehave: Misbehaviour; readonly reason:
 
 /** Waits for the node's run to finish and returns that log line. */
 function endOf(site: Site, { identity }: { readonly identity: string }) {
-  return site.line((line) => line.identity === identity && String(line.msg).startsWith('run finished'));
+  return site.line((line) => line.identity === identity && line.event === 'run_finished');
 }
 
 async function expectIdle(app: ProvisionerApp, nodes: FakeNodes): Promise<void> {

@@ -32,7 +32,11 @@ describe('a provisioner', () => {
       );
       node.bootNumber += 1;
       discovery.send(provisionedEvent(nodes, node));
-      await site.line(({ msg, identity }) => msg.startsWith('node came up') && identity === node.identity);
+      const { msg } = await site.line(
+        ({ event, identity }) => event === 'node_confirmed' && identity === node.identity,
+      );
+      // Operators' scripts match this text.
+      expect(msg).toMatch(/^node came up/);
       expect(node.calls).toEqual(['Identify', 'GetInventory', 'Configure', 'Restart']);
       expect(JSON.parse(node.configurationJson)).toEqual({ 'plugin.choria.server.provision': 'false' });
     }
@@ -42,7 +46,7 @@ describe('a provisioner', () => {
     expect(await metric(app, 'rpc_duration_seconds_count', 'Configure')).toBe(3);
     expect(await metric(app, 'helper_duration_seconds_count')).toBe(3);
     const ofRuns = site.lines.filter(({ level, run_id }) => level === 'info' && run_id !== undefined);
-    const ends = ofRuns.filter(({ msg }) => msg.startsWith('run finished'));
+    const ends = ofRuns.filter(({ event }) => event === 'run_finished');
     expect(ends).toHaveLength(3);
     // Each run logs one more line, for its confirmation.
     expect(ofRuns).toHaveLength(6);

@@ -30,7 +30,7 @@ describe('ProvisionHost and ReprovisionHost', () => {
     });
     await site.line(({ msg }) => msg === 'run finished: PROVISIONED');
     // The node has no discovery service, so the provisioner polls it for confirmation.
-    await site.line(({ msg }) => msg.startsWith('node came up'));
+    await site.line(({ event }) => event === 'node_confirmed');
     expect(node?.phase).toBe('CONFIGURED');
     await expect(call('ProvisionHost', { identity })).rejects.toMatchObject({
       code: status.FAILED_PRECONDITION,
@@ -52,12 +52,8 @@ describe('ProvisionHost and ReprovisionHost', () => {
     // The host is held. It runs again only because the node is back in provisioning mode.
     await call('ProvisionHost', { identity });
     await expect.poll(() => metric(app, 'runs_total', 'PROVISIONED')).toBe(2);
-    const messages = site.lines.filter(({ by }) => by === '127.0.0.1').map(({ msg }) => msg);
-    expect(messages).toEqual([
-      expect.stringMatching(/\bprovision/),
-      expect.stringMatching(/provision/),
-      expect.stringMatching(/\bprovision/),
-    ]);
+    const events = site.lines.filter(({ by }) => by === '127.0.0.1').map(({ event }) => event);
+    expect(events).toEqual(['provision_requested', 'reprovision_requested', 'provision_requested']);
   });
 
   it('reject invalid requests with a reason code or field violation', async () => {
@@ -153,7 +149,7 @@ describe('ReleaseHost', () => {
       code: status.NOT_FOUND,
       reason: 'HOST_NOT_FOUND',
     });
-    await site.line(({ by, identity }) => by === '127.0.0.1' && identity === late.identity);
+    await site.line(({ event, identity }) => event === 'release_requested' && identity === late.identity);
   });
 
   it('releases a held host, so that its next sighting admits it', async () => {
@@ -200,7 +196,7 @@ echo '{"Configuration": {"a": "b"}, "key": "s3cret key", "ca": "CA", "extra": 1,
     expect(JSON.stringify(site.lines)).not.toContain('s3cret');
     expect(await metric(app, 'helper_duration_seconds_count')).toBe(0);
     expect(await metric(app, 'runs_total')).toBe(0);
-    await site.line(({ by }) => by === '127.0.0.1');
+    await site.line(({ event, by }) => event === 'helper_tested' && by === '127.0.0.1');
   });
 
   it('returns the reason, exit code and stderr of a failing helper', async () => {

@@ -39,11 +39,11 @@ describe('GetStatus', () => {
     discovery.greet = snapshotOf(nodes, good, bad);
     const app = await site.start([discovery.address, '127.0.0.1:1'], { workers: 7 });
     for (const node of [good, bad]) {
-      await site.line(({ msg, identity }) => msg.startsWith('run finished') && identity === node.identity);
+      await site.line(({ event, identity }) => event === 'run_finished' && identity === node.identity);
     }
     good.bootNumber += 1;
     discovery.send(provisionedEvent(nodes, good));
-    await site.line(({ msg }) => msg.startsWith('node came up'));
+    await site.line(({ event }) => event === 'node_confirmed');
     await eventually(() => expect(site.lines.some(({ msg }) => msg.startsWith('cannot watch'))).toBe(true));
 
     const response = await contractClient(app)('GetStatus');
@@ -277,7 +277,7 @@ describe('GetHost', () => {
 
     answer();
     await next.called('Restart');
-    await site.line(({ msg, identity }) => msg.startsWith('run finished') && identity === next.identity);
+    await site.line(({ event, identity }) => event === 'run_finished' && identity === next.identity);
     const held = await call('GetHost', { identity: busy.identity });
     expect(held.host).toMatchObject({
       state: 'HOST_STATE_HELD',
@@ -299,7 +299,7 @@ describe('GetHost', () => {
     expect(secondsFromNow(held.waits[1].until)).toBeGreaterThan(60);
     busy.bootNumber += 1;
     discovery.send(provisionedEvent(nodes, busy));
-    await site.line(({ msg }) => msg.startsWith('node came up'));
+    await site.line(({ event }) => event === 'node_confirmed');
     const { runs: confirmed } = await call('GetHost', { identity: busy.identity });
     expect(confirmed).toMatchObject([{ confirmation: 'CONFIRMATION_CONFIRMED' }]);
     expect(secondsFromNow(confirmed[0].confirmation_at)).toBeLessThan(1);

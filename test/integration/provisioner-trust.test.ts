@@ -63,7 +63,7 @@ async function channelOf(role: string | undefined): Promise<ChannelCredentials> 
 }
 
 function endOf(site: Site, { identity }: FakeNode) {
-  return site.line((line) => line.identity === identity && String(line.msg).startsWith('run finished'));
+  return site.line((line) => line.identity === identity && line.event === 'run_finished');
 }
 
 /** Replaces a file atomically, as rotation tools do. */
@@ -165,9 +165,9 @@ describe('credential rotation during provisioning', () => {
     await site.line(({ msg }) => msg.startsWith('server tokens cannot be signed'));
     tls.put(await issue('provisioner'), [authority]);
     replace(file('tokens'), 'new\nold\n');
-    await site.line(({ msg }) => msg.includes('token_file') && msg.includes('has changed'));
+    await site.line(({ event }) => event === 'token_file_reloaded');
     replace(file('signing.jwt'), await organisation.signingToken(next, { expiresAt: now + 172_800 }));
-    await site.line(({ msg }) => msg === 'server tokens can be signed again');
+    await site.line(({ event }) => event === 'signing_restored');
 
     for (const node of fleet.slice(30)) discovery.send(sighting(nodes, node));
     for (const node of fleet.slice(0, 30)) {
@@ -198,9 +198,7 @@ describe('credential rotation during provisioning', () => {
       discovery.send(sighting(nodes, each));
     }
     for (const { identity } of [node, other]) {
-      const line = await site.line(
-        (line) => line.identity === identity && line.msg.startsWith('waiting for signing'),
-      );
+      const line = await site.line((line) => line.identity === identity && line.event === 'signing_awaited');
       expect(line.msg).toContain(file('signing.jwt'));
     }
     const seed = randomBytes(32).toString('hex');

@@ -89,7 +89,7 @@ describe('the watch of a discovery service', () => {
     await node.called('Restart');
     expect(await metric(app, 'sightings_total', 'INVALID')).toBe(4);
     expect(await metric(app, 'discovery_connected')).toBe(1);
-    expect(site.lines.filter(({ msg }) => msg.includes('skipped an invalid event'))).toHaveLength(1);
+    expect(site.lines.filter(({ event }) => event === 'discovery_event_skipped')).toHaveLength(1);
   });
 
   it('determines readiness', async () => {

@@ -19,7 +19,7 @@ async function setUp(): Promise<Fixture> {
   discovery.greet = snapshotOf(nodes, good, bad);
   const app = await site.start([discovery.address]);
   for (const node of [good, bad]) {
-    await site.line(({ msg, identity }) => msg.startsWith('run finished') && identity === node.identity);
+    await site.line(({ event, identity }) => event === 'run_finished' && identity === node.identity);
   }
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: app.addresses.api ?? '' };
   return { site, run: (...words) => slipway(words, { env }) };
@@ -70,9 +70,7 @@ describe('slipway and a provisioner', () => {
     const { run, site } = await setUp();
     expect(await run('provision', 'good.example.net')).toMatchObject({ code: 0 });
     const again = () =>
-      site.lines.filter(
-        ({ msg, identity }) => msg.startsWith('run finished') && identity === 'good.example.net',
-      );
+      site.lines.filter(({ event, identity }) => event === 'run_finished' && identity === 'good.example.net');
     await site.line(() => again().length >= 2);
     expect(await run('release', 'good.example.net')).toMatchObject({
       code: 0,
