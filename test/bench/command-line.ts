@@ -1,14 +1,14 @@
-// The command line of a program that measures: what it says, or the end of the program.
+// Command-line error handling shared by the benchmarks and the soak test.
 
-/** The command line cannot be used; the message has a line for each problem. */
+/** Invalid command line. The message has one line per problem. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
 /**
- * Ends the program where there is nothing to do: with 0 after help was asked for, with 2 where it cannot be used.
+ * Parses the process's arguments. Exits with 0 after printing help, or with 2 on a usage error.
  *
- * @param parse gives undefined where help is asked for; throws UsageError
+ * @param parse returns undefined for --help; throws UsageError
  */
 export function optionsOrExit<T>(parse: (args: readonly string[]) => T | undefined, usage: string): T {
   try {
@@ -18,15 +18,12 @@ export function optionsOrExit<T>(parse: (args: readonly string[]) => T | undefin
     process.exit(0);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    process.stderr.write(`${error.message}\n(--help tells more)\n`);
+    process.stderr.write(`${error.message}\nRun with --help for usage.\n`);
     process.exit(2);
   }
 }
 
-/**
- * @param error of parseArgs, whose advice on dashes and quotes is for programs with other arguments
- * @returns what is wrong, in a line
- */
+/** Shortens a `parseArgs` error to one line. Its advice on dashes and quotes does not apply to these programs. */
 export function usageErrorOf(error: unknown): UsageError {
   const message = error instanceof Error ? error.message : String(error);
   const ambiguous = /^Option '(--[^\s']+)' argument is ambiguous/.exec(message);

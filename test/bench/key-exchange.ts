@@ -1,5 +1,5 @@
-// How two processes of this machine agree on keys, which is much of what a TLS connection costs: the system's OpenSSL
-// configuration may prefer a group that takes ten times as long as another.
+// Detects the TLS key exchange group that local processes negotiate. It dominates the cost of a handshake, and the
+// system's OpenSSL configuration may prefer a group that is ten times slower than another.
 
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -8,7 +8,7 @@ import { issueCertificate } from '../../shared/trust/issue-certificate.js';
 
 const dayMs = 86_400_000;
 
-/** @returns the name of the group, such as X25519; `unknown` where Node.js has no word for it */
+/** Returns the group's name, such as X25519, or `unknown` if Node.js does not report one. */
 export async function keyExchange(): Promise<string> {
   const issued = await issueCertificate({
     commonName: 'bench',
@@ -21,8 +21,8 @@ export async function keyExchange(): Promise<string> {
   const { port } = server.address() as AddressInfo;
   const socket = connect({ host: '127.0.0.1', port, ca: issued.certificatePem, servername: 'bench' });
   await once(socket, 'secureConnect');
-  const agreed = socket.getEphemeralKeyInfo();
+  const keyInfo = socket.getEphemeralKeyInfo();
   socket.destroy();
   server.close();
-  return agreed !== null && 'name' in agreed ? String(agreed.name) : 'unknown';
+  return keyInfo !== null && 'name' in keyInfo ? String(keyInfo.name) : 'unknown';
 }

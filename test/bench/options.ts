@@ -1,4 +1,4 @@
-// The benchmarks' command line.
+// Parses and validates the options of `npm run bench`.
 
 import { parseArgs } from 'node:util';
 import { parseWeights } from '../../services/mock-node/personas/weights.js';
@@ -7,7 +7,7 @@ import { areValidGroups } from '../../shared/tls/groups.js';
 import { UsageError, usageErrorOf } from './command-line.js';
 import { type HelperKind, helperKinds } from './fleet/helper.js';
 
-export const measureNames = [
+export const benchmarkNames = [
   'bare',
   'provision',
   'helper',
@@ -18,115 +18,124 @@ export const measureNames = [
   'overload',
 ] as const;
 
-export type MeasureName = (typeof measureNames)[number];
+export type BenchmarkName = (typeof benchmarkNames)[number];
 
-/** What a fleet is like, on both sides that are compared. */
+/** Fleet parameters, shared by both sides of a comparison. */
 export interface FleetOptions {
   readonly nodes: number;
-  /** All nodes start within it: milliseconds. */
+  /** Time window in which all nodes start. */
   readonly withinMs: number;
-  /** How often nodes report: milliseconds. Within the usual hour they only say that they are there, stop, and came up. */
+  /** Report interval. With the default of one hour, nodes send only STARTUP, SHUTDOWN and PROVISIONED reports. */
   readonly paceMs: number;
-  /** Nodes that are worked on at once. */
+  /** Number of nodes provisioned concurrently. */
   readonly workers: number;
   readonly helper: HelperKind;
   readonly tls: boolean;
-  /** As `tls.groups` of the services has them; empty: the system's. */
+  /** The services' `tls.groups` setting. If empty, the system default applies. */
   readonly groups: readonly string[];
   readonly features: { readonly jwt: boolean; readonly ed25519: boolean };
 }
 
 export interface BenchOptions {
-  readonly measure: MeasureName;
+  readonly measure: BenchmarkName;
   readonly fleet: FleetOptions;
-  /** As the mock node's flag has it; undefined: all nodes are healthy. */
+  /** Value of the mock node's --personas flag. If undefined, all nodes are healthy. */
   readonly personas: string | undefined;
-  /** How often each side is measured. */
+  /** Number of measurements per side. */
   readonly rounds: number;
-  /** How long a service is away, and how long a fleet is looked at once it is known: milliseconds. */
+  /** For overload: the duration of each outage and of the steady phase. */
   readonly outageMs: number;
   readonly steadyMs: number;
-  /** How long after the last host was held growth looks at memory again: milliseconds. */
+  /** For growth: the idle time between the end of the last hold and the next memory reading. */
   readonly restMs: number;
-  /** And at that of the last fleet once more, where this is longer. */
+  /** For growth: the idle time before one more reading for the last fleet. Ignored unless it exceeds `restMs`. */
   readonly longRestMs: number;
-  /** Nodes that growth has the services bring into service before each fleet that it measures. */
+  /** For growth: the number of warm-up nodes provisioned before each measured fleet. */
   readonly warmNodes: number;
-  /** Of fleets or crowds, one after the other; empty: those that the measure has by default. */
+  /** Numbers of nodes or subscribers to measure in sequence. If empty, the benchmark's defaults apply. */
   readonly sizes: readonly number[];
-  /** One JSON object on standard output, all else on standard error. */
+  /** Print one JSON object to stdout and everything else to stderr. */
   readonly json: boolean;
-  /** The folder with configuration, logs and data stays. */
+  /** Keep the directory with configuration, logs and data. */
   readonly keep: boolean;
 }
 
-export const usage = `usage: npm run bench -- MEASURE [options]
+export const usage = `usage: npm run bench -- BENCHMARK [options]
 
-  bare         grpc-js alone makes the calls of a run on each node of a swarm
-  provision    discovery and provisioner on such a swarm, alternating with bare
-  helper       helpers as the provisioner runs them, alternating with the same programs alone,
-               and with 600 MiB held by whoever asks
-  watch        events to 1, 10, 100 and 500 subscribers, a tenth of which never read; then subscribers
-  subscribers  provision without and with 100 subscribers, a tenth of which never read, in turns
-  registry     reports that discovery takes, and its memory, with 1000, 10000 and 50000 nodes
-  growth       provision alone with 1000, 5000, 20000 and 50000 nodes
-  overload     nodes that all report at once, and again after discovery and provisioner were away
+Benchmarks:
+  bare         Baseline: make the calls of a run on each swarm node with grpc-js alone
+  provision    Provision a swarm with discovery and the provisioner, alternating with bare
+  helper       Compare helpers run by the provisioner's code with the same programs run directly,
+               and with 600 MiB of extra memory in the calling process
+  watch        Stream events to 1, 10, 100 and 500 subscribers (10% stalled), then run the subscribers benchmark
+  subscribers  Compare provisioning with and without 100 subscribers (10% stalled)
+  registry     Measure discovery's report throughput and memory with 1000, 10000 and 50000 nodes
+  growth       Measure CPU per node and memory while provisioning 1000, 5000, 20000 and 50000 nodes
+  overload     Make all nodes report at once, then test recovery from an outage of each service
 
-  --nodes N            nodes of the swarm (3000)
-  --within DURATION    all of them start within it (1s; growth: the largest fleet within 1m, all at its rate)
-  --workers N          nodes that are worked on at once (64)
-  --helper KIND        ${helperKinds.join(', ')}
-                       (exec-sh; growth: persistent-python)
-  --tls MODE           required or insecure (required)
-  --groups LIST        by which TLS agrees on keys, as tls.groups, such as X25519 (the system's)
-  --features LIST      none, or of jwt and ed25519, with commas between them (none)
-  --personas LIST      as the mock node's flag, for provision, which is then measured without bare
-  --rounds N           how often each side is measured; the median counts (3)
-  --outage DURATION    how long discovery, and then the provisioner, is away, for overload (30s)
-  --steady DURATION    how long overload looks at a fleet that is known (30s)
-  --rest DURATION      how long after the last host was held growth looks at memory again (2m)
-  --long-rest DURATION and at that of the last fleet once more (not at all)
-  --pace DURATION      report_interval in growth; discovery keeps a node for three times as long (1h)
-  --warm N             other nodes that come before each fleet of growth, so that its cost is that of warm code (none)
-  --sizes LIST         numbers of nodes or subscribers, with commas, for watch, subscribers, registry and growth
-  --json               prints one JSON object on standard output, and all else on standard error
-  --keep               keeps the folder with configuration, logs and data
-  --help               prints this
+Options:
+  --nodes N             Number of nodes (default: 3000)
+  --within DURATION     Time window in which all nodes start (default: 1s). For growth, the window of the
+                        largest fleet (default: 1m); smaller fleets start at the same rate
+  --workers N           Number of nodes provisioned concurrently (default: 64)
+  --helper KIND         ${helperKinds.join(', ')}
+                        (default: exec-sh; for growth: persistent-python)
+  --tls MODE            required or insecure (default: required)
+  --groups LIST         TLS key exchange groups as in tls.groups, such as X25519 (default: the system's)
+  --features LIST       none, or a comma-separated list of jwt and ed25519 (default: none)
+  --personas LIST       provision: persona weights as in the mock node's --personas; skips bare
+  --rounds N            Measurements per side; the median is reported (default: 3)
+  --outage DURATION     overload: duration of each service's outage (default: 30s)
+  --steady DURATION     overload: duration of the steady phase (default: 30s)
+  --rest DURATION       growth: idle time after the last hold before memory is read again (default: 2m)
+  --long-rest DURATION  growth: longer idle time for one more reading of the last fleet (default: none)
+  --pace DURATION       growth: report_interval; a lease lasts three times as long (default: 1h)
+  --warm N              growth: nodes provisioned before each fleet to warm up the JIT compiler (default: none)
+  --sizes LIST          watch, subscribers, registry, growth: comma-separated numbers of nodes or subscribers
+  --json                Print one JSON object to stdout and everything else to stderr
+  --keep                Keep the directory with configuration, logs and data
+  --help                Show this help
 `;
 
-/** Where nothing else is said: as docs/performance.md advises for a fleet of that size. */
+/** Defaults by fleet size. The helper modes follow the advice in docs/performance.md. */
 const smallFleet = { within: '1s', helper: 'exec-sh' } as const;
 const largeFleet = { within: '1m', helper: 'persistent-python' } as const;
 
 /**
- * @param args the arguments after the program's name
- * @returns undefined where --help was asked for
- * @throws UsageError
+ * Parses the arguments that follow the program name.
+ *
+ * @returns undefined for --help
+ * @throws UsageError listing every problem
  */
 export function parseBenchOptions(args: readonly string[]): BenchOptions | undefined {
   const { values, positionals } = read(args);
   if (values.help) return undefined;
   const problems: string[] = [];
-  const take = <T>(what: string, value: T | undefined, expected: string, otherwise: T): T => {
+  const required = <T>(what: string, value: T | undefined, expected: string, fallback: T): T => {
     if (value === undefined) problems.push(`${what}: expected ${expected}`);
-    return value ?? otherwise;
+    return value ?? fallback;
   };
-  const number = (flag: 'nodes' | 'workers' | 'rounds' | 'warm', most: number, otherwise: number) => {
+  const number = (flag: 'nodes' | 'workers' | 'rounds' | 'warm', max: number, fallback: number) => {
     const text = values[flag];
-    if (text === undefined) return otherwise;
-    return take(`--${flag} ${text}`, countOf(text, most), `a whole number from 1 to ${most}`, otherwise);
+    if (text === undefined) return fallback;
+    return required(`--${flag} ${text}`, parseCount(text, max), `a whole number from 1 to ${max}`, fallback);
   };
-  const span = (flag: 'within' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace', otherwise = '30s') => {
-    const text = values[flag] ?? otherwise;
-    return take(`--${flag} ${text}`, spanOf(text), 'a duration such as 1s', 0);
+  const duration = (
+    flag: 'within' | 'outage' | 'steady' | 'rest' | 'long-rest' | 'pace',
+    fallback = '30s',
+  ) => {
+    const text = values[flag] ?? fallback;
+    return required(`--${flag} ${text}`, parseDuration(text), 'a duration such as 1s', 0);
   };
 
-  const measure = measureNames.find((name) => name === positionals[0]);
+  const measure = benchmarkNames.find((name) => name === positionals[0]);
   if (positionals.length > 1)
-    problems.push(`${positionals.slice(1).join(' ')}: only one measure is expected`);
+    problems.push(`${positionals.slice(1).join(' ')}: only one benchmark is expected`);
   const features = values.features === 'none' ? [] : values.features.split(',');
   if (features.some((name) => name !== 'jwt' && name !== 'ed25519')) {
-    problems.push(`--features ${values.features}: expected none, or of jwt and ed25519`);
+    problems.push(
+      `--features ${values.features}: expected none or a comma-separated list of jwt and ed25519`,
+    );
   }
   if (values.tls !== 'required' && values.tls !== 'insecure') {
     problems.push(`--tls ${values.tls}: expected required or insecure`);
@@ -135,45 +144,45 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
   if (!areValidGroups(groups))
     problems.push(`--groups ${values.groups}: expected groups such as X25519,P-256`);
   const sizes =
-    values.sizes === undefined ? [] : values.sizes.split(',').map((text) => countOf(text, 200_000));
+    values.sizes === undefined ? [] : values.sizes.split(',').map((text) => parseCount(text, 200_000));
   if (sizes.includes(undefined))
-    problems.push(`--sizes ${values.sizes}: expected numbers from 1 to 200000, with commas between them`);
-  if (measure !== undefined) problems.push(...without(measure, values));
-  if (values.personas !== undefined) problems.push(...problemOfPersonas(values.personas));
-  const usual = measure === 'growth' ? largeFleet : smallFleet;
-  const helper = helperKinds.find((kind) => kind === (values.helper ?? usual.helper));
+    problems.push(`--sizes ${values.sizes}: expected comma-separated numbers from 1 to 200000`);
+  if (measure !== undefined) problems.push(...unsupportedFlags(measure, values));
+  if (values.personas !== undefined) problems.push(...validatePersonas(values.personas));
+  const defaults = measure === 'growth' ? largeFleet : smallFleet;
+  const helper = helperKinds.find((kind) => kind === (values.helper ?? defaults.helper));
   const options: BenchOptions = {
-    measure: take(positionals[0] ?? 'the measure', measure, `one of ${measureNames.join(', ')}`, 'bare'),
+    measure: required(positionals[0] ?? 'benchmark', measure, `one of ${benchmarkNames.join(', ')}`, 'bare'),
     fleet: {
       nodes: number('nodes', 200_000, 3_000),
-      withinMs: span('within', usual.within),
-      paceMs: span('pace', '1h'),
+      withinMs: duration('within', defaults.within),
+      paceMs: duration('pace', '1h'),
       workers: number('workers', 10_000, 64),
-      helper: take(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
+      helper: required(`--helper ${values.helper}`, helper, `one of ${helperKinds.join(', ')}`, 'exec-sh'),
       tls: values.tls === 'required',
       groups,
-      // The one turns the other on, as in the provisioner.
+      // ed25519 implies jwt, as in the provisioner.
       features: { jwt: features.length > 0, ed25519: features.includes('ed25519') },
     },
     personas: values.personas,
     rounds: number('rounds', 100, 3),
-    outageMs: span('outage'),
-    steadyMs: span('steady'),
-    restMs: span('rest', '2m'),
-    longRestMs: span('long-rest', '0s'),
+    outageMs: duration('outage'),
+    steadyMs: duration('steady'),
+    restMs: duration('rest', '2m'),
+    longRestMs: duration('long-rest', '0s'),
     warmNodes: number('warm', 50_000, 0),
     sizes: sizes.flatMap((size) => size ?? []),
     json: values.json,
     keep: values.keep,
   };
-  if (spanOf(values.pace ?? '') !== undefined && options.fleet.paceMs < 1_000)
+  if (parseDuration(values.pace ?? '') !== undefined && options.fleet.paceMs < 1_000)
     problems.push(`--pace ${values.pace}: expected at least 1s`);
   if (problems.length > 0) throw new UsageError(problems.join('\n'));
   return options;
 }
 
-/** What some measures alone go by: what the others would go without looking at is said. */
-const measuresOf: Readonly<Record<string, readonly MeasureName[]>> = {
+/** Flags that apply only to some benchmarks. The other benchmarks reject them instead of ignoring them. */
+const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload'],
   rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers'],
   sizes: ['watch', 'subscribers', 'registry', 'growth'],
@@ -186,15 +195,15 @@ const measuresOf: Readonly<Record<string, readonly MeasureName[]>> = {
   personas: ['provision'],
 };
 
-function without(measure: MeasureName, values: Readonly<Record<string, unknown>>): string[] {
-  return Object.entries(measuresOf).flatMap(([flag, measures]) =>
-    values[flag] === undefined || measures.includes(measure)
+function unsupportedFlags(measure: BenchmarkName, values: Readonly<Record<string, unknown>>): string[] {
+  return Object.entries(benchmarksByFlag).flatMap(([flag, benchmarks]) =>
+    values[flag] === undefined || benchmarks.includes(measure)
       ? []
-      : [`--${flag}: ${measure} has no such option; it is for ${measures.join(', ')}`],
+      : [`--${flag}: ${measure} does not support this option; it applies to ${benchmarks.join(', ')}`],
   );
 }
 
-function problemOfPersonas(text: string): string[] {
+function validatePersonas(text: string): string[] {
   try {
     parseWeights(text);
     return [];
@@ -235,12 +244,12 @@ function read(args: readonly string[]) {
   }
 }
 
-function countOf(text: string, most: number): number | undefined {
+function parseCount(text: string, max: number): number | undefined {
   const count = /^\d{1,9}$/.test(text) ? Number(text) : 0;
-  return count >= 1 && count <= most ? count : undefined;
+  return count >= 1 && count <= max ? count : undefined;
 }
 
-function spanOf(text: string): number | undefined {
+function parseDuration(text: string): number | undefined {
   try {
     return Math.max(0, durationMs(text));
   } catch {

@@ -1,16 +1,16 @@
-// The figures as a table for people: a row for each figure, a column for each side of each round, or for each size.
+// Formats a benchmark result as a table: one row per figure, and one column per size or per side of each round.
 
 interface Column {
-  readonly head: string;
+  readonly heading: string;
   readonly figures: Readonly<Record<string, string>>;
 }
 
-/** Each measure has figures of its own: they are found in its result by their names. */
-export function tableOf(result: object): string {
+/** Formats any benchmark's result, taking the columns from its `rounds` and `sizes` properties. */
+export function formatTable(result: object): string {
   const columns = columnsOf(result);
   const names = [...new Set(columns.flatMap(({ figures }) => Object.keys(figures)))];
   const rows = [
-    ['', ...columns.map(({ head }) => head)],
+    ['', ...columns.map(({ heading }) => heading)],
     ...names.map((name) => [name, ...columns.map(({ figures }) => figures[name] ?? '')]),
   ];
   const widths = rows.reduce<number[]>(
@@ -27,22 +27,22 @@ export function tableOf(result: object): string {
 
 function columnsOf(result: object): Column[] {
   const rounds: readonly object[] = 'rounds' in result && Array.isArray(result.rounds) ? result.rounds : [];
-  const ofRounds = rounds.flatMap((round, index) =>
+  const roundColumns = rounds.flatMap((round, index) =>
     Object.entries(round)
       .filter(([, figures]) => typeof figures === 'object')
-      .map(([name, figures]) => ({ head: `${name} ${index + 1}`, figures: flat(figures) })),
+      .map(([name, figures]) => ({ heading: `${name} ${index + 1}`, figures: flatten(figures) })),
   );
   const sizes: readonly object[] = 'sizes' in result && Array.isArray(result.sizes) ? result.sizes : [];
-  return [...ofRounds, ...sizes.map((figures) => ({ head: '', figures: flat(figures) }))];
+  return [...roundColumns, ...sizes.map((figures) => ({ heading: '', figures: flatten(figures) }))];
 }
 
-/** @returns the figures of an object and of those in it, by their paths */
-function flat(figures: object, path = ''): Record<string, string> {
+/** Flattens nested objects into one object keyed by dotted paths. */
+function flatten(figures: object, path = ''): Record<string, string> {
   return Object.assign(
     {},
     ...Object.entries(figures).map(([name, value]) => {
       const at = path === '' ? name : `${path}.${name}`;
-      return typeof value === 'object' && value !== null ? flat(value, at) : { [at]: String(value) };
+      return typeof value === 'object' && value !== null ? flatten(value, at) : { [at]: String(value) };
     }),
   );
 }

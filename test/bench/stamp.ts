@@ -1,21 +1,21 @@
-// What a figure was measured with: without it, none can be compared with another.
+// Records the commit and machine that produced a result, so that results can be compared.
 
 import { execFileSync } from 'node:child_process';
 import { availableParallelism, cpus, loadavg } from 'node:os';
 import { projectRoot } from '../../cli/launch/project.js';
 import { keyExchange } from './key-exchange.js';
 
-const quietLoad = 0.2;
+const maxIdleLoad = 0.2;
 
 export interface Stamp {
-  /** Of the code; `+` after it where files have changed since. */
+  /** Short commit hash, followed by `+` if there are uncommitted changes. */
   readonly commit: string;
   readonly node: string;
   readonly cores: number;
   readonly processor: string;
-  /** Of TLS connections: {@link keyExchange}. */
+  /** The negotiated TLS group; see {@link keyExchange}. */
   readonly keyExchange: string;
-  /** Of the last minute, before anything was measured: above {@link quietLoad}, others use the machine. */
+  /** One-minute load average before the benchmark. Above {@link maxIdleLoad}, the machine counts as busy. */
   readonly load: number;
   readonly time: string;
 }
@@ -32,10 +32,10 @@ export async function newStamp(): Promise<Stamp> {
   };
 }
 
-/** For below a table. */
-export function lineOf({ commit, node, cores, keyExchange, load }: Stamp): string {
-  const others = load > quietLoad ? ': others used the machine, so that nodes a second may be too few' : '';
-  return `${commit}, Node.js ${node}, ${cores} cores, keys by ${keyExchange}, load ${load}${others}`;
+/** Formats the stamp as a table footer. */
+export function formatStamp({ commit, node, cores, keyExchange, load }: Stamp): string {
+  const warning = load > maxIdleLoad ? ' (the machine was busy, so throughput may be understated)' : '';
+  return `${commit}, Node.js ${node}, ${cores} cores, key exchange ${keyExchange}, load ${load}${warning}`;
 }
 
 function commit(): string {

@@ -1,26 +1,26 @@
-// Bare alone: the limit of which the others are a ratio.
+// The `bare` benchmark: grpc-js alone makes the calls of a run. It is the baseline for `provision`.
 
 import type { BenchOptions } from '../options.js';
 import { runBare } from '../sides/bare/bare.js';
 import type { SideFigures } from '../sides/side.js';
 import { median } from '../statistics.js';
 
-export interface BareMeasure {
-  /** To the last restart accepted: the median. */
+export interface BareResult {
+  /** Median throughput up to the last accepted Restart. */
   readonly nodesPerMinute: number;
   readonly rounds: readonly { readonly bare: SideFigures }[];
 }
 
 export async function measureBare(
   { fleet, rounds, keep }: BenchOptions,
-  folder: () => string,
-  say: (text: string) => void,
-): Promise<BareMeasure> {
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<BareResult> {
   const done: { readonly bare: SideFigures }[] = [];
   for (let round = 1; round <= rounds; round++) {
-    const bare = await runBare(folder(), fleet, keep);
+    const bare = await runBare(newDirectory(), fleet, keep);
     done.push({ bare });
-    say(`round ${round} of ${rounds}: ${bare.nodesPerSecond.restarted} nodes/s`);
+    progress(`round ${round} of ${rounds}: ${bare.nodesPerSecond.restarted} nodes/s`);
   }
   return {
     nodesPerMinute: Math.round(60 * median(done.map(({ bare }) => bare.nodesPerSecond.restarted))),

@@ -1,6 +1,6 @@
-// What can be measured, by the names of the command line.
+// Maps command-line names to benchmarks.
 
-import type { BenchOptions, MeasureName } from '../options.js';
+import type { BenchmarkName, BenchOptions } from '../options.js';
 import { measureBare } from './bare.js';
 import { measureGrowth } from './growth.js';
 import { measureHelper } from './helper.js';
@@ -10,14 +10,19 @@ import { measureRegistry } from './registry.js';
 import { measureSubscribers } from './subscribers.js';
 import { measureWatch } from './watch.js';
 
-/** @param folder gives a new folder below that of this bench. @param say tells people how far it is */
-export type Measure = (
+/**
+ * Runs a benchmark and returns its result.
+ *
+ * @param newDirectory returns an unused path under the benchmark's temporary directory
+ * @param progress prints a progress message
+ */
+export type Benchmark = (
   options: BenchOptions,
-  folder: () => string,
-  say: (text: string) => void,
+  newDirectory: () => string,
+  progress: (text: string) => void,
 ) => Promise<object>;
 
-export const measurements: Readonly<Record<MeasureName, Measure>> = {
+export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   bare: measureBare,
   provision: measureProvision,
   helper: measureHelper,

@@ -1,25 +1,28 @@
-// Whether a node costs more in a large fleet than in a small one.
+// Compares CPU time per node between the largest fleet and each smaller one.
 
 import { median, rounded } from '../statistics.js';
 
 interface Measured {
   readonly nodes: number;
-  /** Processor time by part, milliseconds for each node. */
+  /** CPU time per node, by component. */
   readonly cpuMsPerNode: Readonly<Record<string, number>>;
 }
 
 export interface RatioOfCpu {
-  /** Processor time for a node of the largest fleet, by that for a node of this one: by part, and of both `services`. */
+  /** The largest fleet's CPU time per node ÷ this fleet's, by component. `services` covers both services. */
   readonly ratioOfCpu: Readonly<Record<string, number>>;
 }
 
-/** Of a largest size that was measured several times, the median counts. */
+/** Adds `ratioOfCpu` to each fleet. If the largest size was measured more than once, uses the median. */
 export function withRatios<T extends Measured>(fleets: readonly T[]): (T & RatioOfCpu)[] {
-  const most = Math.max(...fleets.map(({ nodes }) => nodes));
-  const largest = fleets.filter(({ nodes }) => nodes === most).map(costsOf);
-  const ofLargest = (part: string) => median(largest.map((costs) => costs[part] ?? Number.NaN));
+  const maxNodes = Math.max(...fleets.map(({ nodes }) => nodes));
+  const largest = fleets.filter(({ nodes }) => nodes === maxNodes).map(costsOf);
+  const largestCpuMs = (part: string) => median(largest.map((costs) => costs[part] ?? Number.NaN));
   return fleets.map((fleet) => {
-    const ratios = Object.entries(costsOf(fleet)).map(([part, ms]) => [part, rounded(ofLargest(part) / ms)]);
+    const ratios = Object.entries(costsOf(fleet)).map(([part, ms]) => [
+      part,
+      rounded(largestCpuMs(part) / ms),
+    ]);
     return { ...fleet, ratioOfCpu: Object.fromEntries(ratios) };
   });
 }

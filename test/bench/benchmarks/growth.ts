@@ -1,103 +1,105 @@
-// What a node costs, and what memory goes up to and comes down to, as fleets grow.
+// The `growth` benchmark: CPU time per node, peak memory and idle memory for fleets of increasing size.
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 import type { BenchOptions, FleetOptions } from '../options.js';
-import type { Cost, Costs } from '../process/usage.js';
+import type { Usage, UsageMeter } from '../process/usage.js';
 import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';
 import { rounded } from '../statistics.js';
 import { type RatioOfCpu, withRatios } from './growth-ratios.js';
 
-export interface Grown
-  extends Rested,
+export interface GrowthResult
+  extends IdleMemory,
     Pick<ProvisionFigures, 'cpuMsPerNode' | 'peakMiB' | 'peakOwnMiB' | 'latencyMs'> {
   readonly nodes: number;
-  /** All of them started within it: seconds. */
+  /** Time window in which all nodes started, in seconds. */
   readonly within: number;
-  /** From the first run until all were confirmed. */
+  /** Time from the first run to the last confirmation. */
   readonly seconds: number;
   readonly nodesPerSecond: number;
   readonly failedAttempts: ProvisionFigures['runs']['failedAttempts'];
   readonly mostRunsPerNode: number;
-  /** Of the services before there was any node: MiB. */
+  /** RSS of the services before any node started. */
   readonly startMiB: Readonly<Record<string, number>>;
 }
 
-interface Rested {
-  /** After the rest that follows the last hold: MiB. */
+interface IdleMemory {
+  /** RSS and anonymous memory `restMs` after the last hold expired. */
   readonly afterMiB: Readonly<Record<string, number>>;
   readonly afterOwnMiB: Readonly<Record<string, number>>;
-  /** After the long rest, where there was one: MiB. */
+  /** RSS after `longRestMs`, if requested. */
   readonly longAfterMiB?: Readonly<Record<string, number>>;
 }
 
-const usualSizes = [1_000, 5_000, 20_000, 50_000];
+const defaultSizes = [1_000, 5_000, 20_000, 50_000];
 
-/** Hosts are held for a minute after their run. */
-const holdsOverMs = 180_000;
+/** Timeout for all holds to expire. A host is held for one minute after its run. */
+const holdExpiryTimeoutMs = 180_000;
 
 /**
- * The largest fleet starts within the time that is given, and the others as many nodes a second as that one. Services that
- * wait for nodes take more for each, and a small fleet that came slowly would hide what a large one costs more.
+ * Returns one fleet per size, all with the same arrival rate. The largest starts within `fleet.withinMs`.
+ *
+ * Services that wait for nodes use more CPU per node, so a small fleet that arrived slowly would hide the extra cost of
+ * a large one.
  */
 export function fleetsOf({ fleet, sizes }: Pick<BenchOptions, 'fleet' | 'sizes'>): readonly FleetOptions[] {
-  const all = sizes.length > 0 ? sizes : usualSizes;
+  const all = sizes.length > 0 ? sizes : defaultSizes;
   const msPerNode = fleet.withinMs / Math.max(...all);
   return all.map((nodes) => ({ ...fleet, nodes, withinMs: Math.round(nodes * msPerNode) }));
 }
 
 export async function measureGrowth(
-  { fleet: given, sizes, restMs, longRestMs, warmNodes, keep }: BenchOptions,
-  folder: () => string,
-  say: (text: string) => void,
-): Promise<{ readonly sizes: readonly (Grown & RatioOfCpu)[] }> {
-  const grown: Grown[] = [];
-  const fleets = fleetsOf({ fleet: given, sizes });
+  { fleet: baseFleet, sizes, restMs, longRestMs, warmNodes, keep }: BenchOptions,
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<{ readonly sizes: readonly (GrowthResult & RatioOfCpu)[] }> {
+  const results: GrowthResult[] = [];
+  const fleets = fleetsOf({ fleet: baseFleet, sizes });
   for (const [index, fleet] of fleets.entries()) {
-    say(
-      warmNodes > 0 ? `${warmNodes} nodes to warm the services, then ${fleet.nodes}` : `${fleet.nodes} nodes`,
+    progress(
+      warmNodes > 0 ? `${warmNodes} warm-up nodes, then ${fleet.nodes} nodes` : `${fleet.nodes} nodes`,
     );
     const rests = { restMs, longRestMs: index === fleets.length - 1 ? longRestMs : 0 };
-    let rested: Rested = { afterMiB: {}, afterOwnMiB: {} };
-    const afterNodes = async (stack: Stack, costs: Costs) => {
-      rested = await rest(stack, costs, rests, say);
+    let idleMemory: IdleMemory = { afterMiB: {}, afterOwnMiB: {} };
+    const afterNodes = async (stack: Stack, costs: UsageMeter) => {
+      idleMemory = await measureIdleMemory(stack, costs, rests, progress);
     };
-    const options = { fleet, discoveryKeeps: 'AS_USUAL', keep, warmNodes, afterNodes } as const;
-    const figures = await withProvisioned(folder(), options, async (provisioned) =>
-      figuresOf(fleet, provisioned, rested),
+    const options = { fleet, discoveryRetention: 'DEFAULT', keep, warmNodes, afterNodes } as const;
+    const figures = await withProvisioned(newDirectory(), options, async (provisioned) =>
+      figuresOf(fleet, provisioned, idleMemory),
     );
-    grown.push(figures);
-    say(
+    results.push(figures);
+    progress(
       `${fleet.nodes} nodes: ${figures.nodesPerSecond} nodes/s, ${JSON.stringify(figures.cpuMsPerNode)} ms per node`,
     );
   }
-  return { sizes: withRatios(grown) };
+  return { sizes: withRatios(results) };
 }
 
-async function rest(
+async function measureIdleMemory(
   stack: Stack,
-  costs: Costs,
+  costs: UsageMeter,
   { restMs, longRestMs }: Pick<BenchOptions, 'restMs' | 'longRestMs'>,
-  say: (text: string) => void,
-): Promise<Rested> {
+  progress: (text: string) => void,
+): Promise<IdleMemory> {
   const restS = Math.max(restMs, longRestMs) / 1000;
-  say(`all are confirmed; the last host is held for a minute, and then the services rest for ${restS} s`);
+  progress(`all nodes confirmed; waiting one minute for the last hold to expire, then ${restS} s idle`);
   const noneHeld = async () => (await stack.metrics('provisioner'))?.sum('slipway_provisioner_hosts') === 0;
-  await until(noneHeld, { what: 'no host held', timeoutMs: holdsOverMs, everyMs: 1_000 });
+  await until(noneHeld, { what: 'all holds to expire', timeoutMs: holdExpiryTimeoutMs, everyMs: 1_000 });
   await wait(restMs);
   const after = costs.now;
-  const rested = { afterMiB: memoryOf(after, 'residentMiB'), afterOwnMiB: memoryOf(after, 'ownMiB') };
-  if (longRestMs <= restMs) return rested;
+  const idleMemory = { afterMiB: memoryOf(after, 'residentMiB'), afterOwnMiB: memoryOf(after, 'anonMiB') };
+  if (longRestMs <= restMs) return idleMemory;
   await wait(longRestMs - restMs);
-  return { ...rested, longAfterMiB: memoryOf(costs.now, 'residentMiB') };
+  return { ...idleMemory, longAfterMiB: memoryOf(costs.now, 'residentMiB') };
 }
 
 function figuresOf(
   { nodes, withinMs }: FleetOptions,
   { figures, atStart }: Provisioned,
-  rested: Rested,
-): Grown {
+  idleMemory: IdleMemory,
+): GrowthResult {
   const { seconds, nodesPerSecond, cpuMsPerNode, peakMiB, peakOwnMiB, latencyMs, runs } = figures;
   return {
     nodes,
@@ -108,13 +110,13 @@ function figuresOf(
     peakMiB,
     startMiB: memoryOf(atStart, 'residentMiB'),
     peakOwnMiB,
-    ...rested,
+    ...idleMemory,
     latencyMs,
     failedAttempts: runs.failedAttempts,
     mostRunsPerNode: runs.mostPerNode,
   };
 }
 
-function memoryOf(costs: Readonly<Record<string, Cost>>, what: 'residentMiB' | 'ownMiB') {
-  return Object.fromEntries(Object.entries(costs).map(([part, cost]) => [part, rounded(cost[what])]));
+function memoryOf(costs: Readonly<Record<string, Usage>>, field: 'residentMiB' | 'anonMiB') {
+  return Object.fromEntries(Object.entries(costs).map(([part, cost]) => [part, rounded(cost[field])]));
 }

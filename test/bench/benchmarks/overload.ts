@@ -1,5 +1,5 @@
-// A fleet that reports at once, each node over connections of its own, and comes back after outages of either service:
-// whether discovery paces it, and answers everybody else meanwhile.
+// The `overload` benchmark: a whole fleet reports at once, one connection per report, and then each service has an
+// outage. Shows whether discovery paces the fleet and stays responsive to other clients.
 
 import { Stack } from '../../../cli/launch/stack.js';
 import { helperSettings } from '../fleet/helper.js';
@@ -7,14 +7,14 @@ import { dispose } from '../fleet/stack.js';
 import type { BenchOptions } from '../options.js';
 import { ReportingFleet } from '../overload/fleet.js';
 import { Observer } from '../overload/observer.js';
-import type { Course, Phase } from '../overload/phase.js';
+import type { Phase, TimeSeries } from '../overload/phase.js';
 import { type Verdict, verdictOf } from '../overload/verdict.js';
 
-export interface Overloaded {
-  /** The phases, and what they come to. */
+export interface OverloadResult {
+  /** The figures of each phase and the overall verdict. */
   readonly rounds: readonly [Readonly<Record<PhaseName, Phase>> & { readonly verdict: Verdict }];
-  /** Numbers for each five seconds. */
-  readonly courses: Readonly<Record<PhaseName, Course>>;
+  /** Report counts of each phase in five-second buckets. */
+  readonly courses: Readonly<Record<PhaseName, TimeSeries>>;
 }
 
 const phaseNames = [
@@ -29,24 +29,24 @@ const phaseNames = [
 type PhaseName = (typeof phaseNames)[number];
 
 /**
- * How long a fleet may take to be known, and each node of it more: milliseconds. One that was told to come in ten minutes
- * before an outage comes then, and later where its time passes slowly.
+ * Timeout for the whole fleet to register: a base plus an allowance per node. A node that was given a ten-minute report
+ * interval before an outage waits that long, or longer if the fleet's clock runs slow.
  */
-const patienceMs = 900_000;
-const patienceOfEachMs = 20;
+const baseTimeoutMs = 900_000;
+const timeoutPerNodeMs = 20;
 
 export async function measureOverload(
   { fleet: { nodes, tls, groups, helper }, outageMs, steadyMs, keep }: BenchOptions,
-  folder: () => string,
-  say: (text: string) => void,
-): Promise<Overloaded> {
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<OverloadResult> {
   const stack = await Stack.prepare({
-    directory: folder(),
+    directory: newDirectory(),
     nodes,
     ...helperSettings(helper),
     tls: tls ? 'required' : 'insecure',
     groups,
-    // Whoever dials a node waits in vain: one host runs for ever, and all others stay in the queue.
+    // These nodes never answer calls, so one run blocks the only worker and all other hosts stay queued.
     provisioner: {
       ...helperSettings(helper),
       workers: 1,
@@ -55,9 +55,9 @@ export async function measureOverload(
       queue_limit: 2 * nodes,
     },
   });
-  const longestMs = patienceMs + nodes * patienceOfEachMs;
+  const maxMs = baseTimeoutMs + nodes * timeoutPerNodeMs;
   const phases: Partial<Record<PhaseName, Phase>> = {};
-  const courses: Partial<Record<PhaseName, Course>> = {};
+  const courses: Partial<Record<PhaseName, TimeSeries>> = {};
   let fleet: ReportingFleet | undefined;
   let observer: Observer | undefined;
   try {
@@ -65,32 +65,32 @@ export async function measureOverload(
     await stack.start('provisioner');
     fleet = await ReportingFleet.prepare(stack, { nodes, tls, groups });
     observer = await Observer.start({ stack, fleet, tls, discoveryPid: () => discoveryPid });
-    const looking = observer;
-    const look = async (name: PhaseName, ...how: Parameters<Observer['phase']>) => {
-      const { phase, course } = await looking.phase(...how);
+    const activeObserver = observer;
+    const observe = async (name: PhaseName, ...args: Parameters<Observer['phase']>) => {
+      const { phase, series } = await activeObserver.phase(...args);
       phases[name] = phase;
-      courses[name] = course;
-      say(`${name}: ${JSON.stringify(phase)}`);
-      for (const [what, counts] of Object.entries(course)) say(`  ${what} in 5 s: ${counts.join(' ')}`);
+      courses[name] = series;
+      progress(`${name}: ${JSON.stringify(phase)}`);
+      for (const [kind, counts] of Object.entries(series)) progress(`  ${kind} per 5 s: ${counts.join(' ')}`);
     };
-    const known = () => looking.known();
-    const hosts = () => looking.hosts();
+    const known = () => activeObserver.known();
+    const hosts = () => activeObserver.hosts();
 
     fleet.begin();
-    await look('arrival', known, nodes, longestMs);
-    await look('steady', known, undefined, steadyMs);
+    await observe('arrival', known, nodes, maxMs);
+    await observe('steady', known, undefined, steadyMs);
     await stack.end('discovery', 'SIGKILL');
-    await look('discoveryAway', async () => 0, undefined, outageMs);
+    await observe('discoveryAway', async () => 0, undefined, outageMs);
     discoveryPid = (await stack.start('discovery')).pid;
-    await look('discoveryBack', known, nodes, longestMs);
+    await observe('discoveryBack', known, nodes, maxMs);
     await stack.end('provisioner', 'SIGKILL');
-    await look('provisionerAway', hosts, undefined, outageMs);
+    await observe('provisionerAway', hosts, undefined, outageMs);
     await stack.start('provisioner');
-    await look('provisionerBack', hosts, nodes, longestMs);
+    await observe('provisionerBack', hosts, nodes, maxMs);
     const all = phases as Record<PhaseName, Phase>;
     return {
       rounds: [{ ...all, verdict: verdictOf(all, nodes) }],
-      courses: courses as Record<PhaseName, Course>,
+      courses: courses as Record<PhaseName, TimeSeries>,
     };
   } finally {
     observer?.kill();

@@ -1,5 +1,5 @@
-// Provision as a ratio of bare: rounds of both, in turns, so that a machine whose pace changes is as fair to one as to
-// the other.
+// The `provision` benchmark: compares the services with `bare`. The two sides alternate, so that changes in machine
+// speed affect both equally.
 
 import { personasOf } from '../../../services/mock-node/personas/assignment.js';
 import { parseWeights } from '../../../services/mock-node/personas/weights.js';
@@ -15,45 +15,46 @@ export interface Round {
   readonly ratios?: Ratios;
 }
 
-/** Provision ÷ bare. */
+/** Performance of `provision` ÷ that of `bare`. Higher is better. */
 export interface Ratios {
-  /** Nodes a second, from the first start to the last node in service; of bare, to the last restart accepted. */
+  /** Throughput up to the last confirmation for `provision`, and up to the last accepted Restart for `bare`. */
   readonly ratio: number;
-  /** Nodes a second, from the first start to the last restart accepted, on both sides: while there is a queue. */
+  /** Throughput up to the last accepted Restart on both sides, that is, while nodes are queued. */
   readonly ratioWhileQueued: number;
-  /** Nodes by processor time, the swarm's with it: what the first comes to where all cores are busy. */
+  /** Nodes per CPU second, including the swarm's CPU time. `ratio` approaches this when all cores are busy. */
   readonly ratioOfAllCpu: number;
-  /** The same without the swarm's: what the pair takes, and grpc-js in its place. */
+  /** Nodes per CPU second, excluding the swarm's CPU time. */
   readonly ratioOfCpu: number;
 }
 
-export interface ProvisionMeasure extends Partial<Ratios> {
-  /** Of provision, to the last node confirmed: the median. */
+export interface ProvisionResult extends Partial<Ratios> {
+  /** Median throughput of `provision` up to the last confirmation. */
   readonly nodesPerMinute: number;
   readonly rounds: readonly Round[];
 }
 
 export async function measureProvision(
   { fleet, personas, rounds, keep }: BenchOptions,
-  folder: () => string,
-  say: (text: string) => void,
-): Promise<ProvisionMeasure> {
-  const confirmed = personas === undefined ? fleet.nodes : settling(fleet.nodes, personas);
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<ProvisionResult> {
+  const confirmed = personas === undefined ? fleet.nodes : countConfirmable(fleet.nodes, personas);
   const done: Round[] = [];
-  const provision = () => runProvision(folder(), { fleet, confirmed, personas, keep });
-  const bare = () => (personas === undefined ? runBare(folder(), fleet, keep) : Promise.resolve(undefined));
+  const provision = () => runProvision(newDirectory(), { fleet, confirmed, personas, keep });
+  const bare = () =>
+    personas === undefined ? runBare(newDirectory(), fleet, keep) : Promise.resolve(undefined);
   for (let round = 1; round <= rounds; round++) {
-    // Whoever comes second finds a warmer machine.
+    // Alternate the order, because the second side runs on a warmer machine.
     const first = round % 2 === 1 ? await bare() : undefined;
     const provisioned = await provision();
-    const beside = first ?? (await bare());
-    const ratios = beside === undefined ? undefined : ratiosOf(provisioned, beside);
+    const baseline = first ?? (await bare());
+    const ratios = baseline === undefined ? undefined : ratiosOf(provisioned, baseline);
     done.push({
-      ...(beside && { bare: beside }),
+      ...(baseline && { bare: baseline }),
       provision: provisioned,
       ...(ratios && { ratios }),
     });
-    say(`round ${round} of ${rounds}: ${lineOf(provisioned, beside, ratios)}`);
+    progress(`round ${round} of ${rounds}: ${formatProgress(provisioned, baseline, ratios)}`);
   }
   return { ...medians(done), rounds: done };
 }
@@ -63,44 +64,48 @@ function ratiosOf(provision: SideFigures, bare: SideFigures): Ratios {
     ratio: rounded(bare.seconds.restarted / provision.seconds.inService),
     ratioWhileQueued: rounded(bare.seconds.restarted / provision.seconds.restarted),
     ratioOfAllCpu: rounded(cpuOf(bare) / cpuOf(provision)),
-    ratioOfCpu: rounded(ownCpuOf(bare) / ownCpuOf(provision)),
+    ratioOfCpu: rounded(cpuWithoutSwarm(bare) / cpuWithoutSwarm(provision)),
   };
 }
 
-/** Milliseconds for each node. */
+/** Returns the CPU time per node of all components, in milliseconds. */
 function cpuOf({ cpuMsPerNode }: SideFigures): number {
   return Object.values(cpuMsPerNode).reduce((sum, each) => sum + each, 0);
 }
 
-/** The swarm's is no side's own. */
-function ownCpuOf(side: SideFigures): number {
+function cpuWithoutSwarm(side: SideFigures): number {
   return cpuOf(side) - (side.cpuMsPerNode.swarm ?? 0);
 }
 
-function medians(rounds: readonly Round[]): Omit<ProvisionMeasure, 'rounds'> {
+function medians(rounds: readonly Round[]): Omit<ProvisionResult, 'rounds'> {
   const nodesPerMinute = Math.round(
     60 * median(rounds.map(({ provision }) => provision.nodesPerSecond.inService)),
   );
   const ratios = rounds.flatMap((round) => round.ratios ?? []);
   if (ratios.length === 0) return { nodesPerMinute };
-  const of = (name: keyof Ratios) => rounded(median(ratios.map((each) => each[name])));
+  const medianOf = (name: keyof Ratios) => rounded(median(ratios.map((each) => each[name])));
   return {
-    ratio: of('ratio'),
-    ratioWhileQueued: of('ratioWhileQueued'),
-    ratioOfAllCpu: of('ratioOfAllCpu'),
-    ratioOfCpu: of('ratioOfCpu'),
+    ratio: medianOf('ratio'),
+    ratioWhileQueued: medianOf('ratioWhileQueued'),
+    ratioOfAllCpu: medianOf('ratioOfAllCpu'),
+    ratioOfCpu: medianOf('ratioOfCpu'),
     nodesPerMinute,
   };
 }
 
-function lineOf(provision: SideFigures, bare: SideFigures | undefined, ratios: Ratios | undefined): string {
+function formatProgress(
+  provision: SideFigures,
+  bare: SideFigures | undefined,
+  ratios: Ratios | undefined,
+): string {
   const own = `${provision.nodesPerSecond.inService} nodes/s`;
   if (bare === undefined || ratios === undefined) return own;
   return `${own}, bare ${bare.nodesPerSecond.restarted}, ratio ${ratios.ratio}`;
 }
 
-/** @returns how many nodes of a swarm with these personas are confirmed whatever befalls them */
-function settling(nodes: number, weights: string): number {
-  const certain = new Set(['healthy', 'slow', 'flapping']);
-  return personasOf(nodes, parseWeights(weights)).filter(({ persona }) => certain.has(persona.name)).length;
+/** Counts the nodes whose persona guarantees that they are eventually confirmed. */
+function countConfirmable(nodes: number, weights: string): number {
+  const confirmable = new Set(['healthy', 'slow', 'flapping']);
+  return personasOf(nodes, parseWeights(weights)).filter(({ persona }) => confirmable.has(persona.name))
+    .length;
 }

@@ -1,5 +1,5 @@
-// What subscribers cost a provisioner that provisions a fleet as fast as it can, and how soon they hear: rounds without
-// and with them, in turns.
+// The `subscribers` benchmark: provisions a fleet at full speed with (`watched`) and without (`alone`) event
+// subscribers, and measures their CPU overhead and delivery lag.
 
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
@@ -15,65 +15,65 @@ interface Sides {
   readonly watched: number;
 }
 
-/** Figures of provisioning, alone and watched, are medians of rounds. */
-export interface Beside {
+/** The result for one subscriber count. Figures are medians across rounds unless noted. */
+export interface SubscribersResult {
   readonly nodes: number;
   readonly subscribers: number;
   readonly stalled: number;
   readonly nodesPerSecond: Sides;
-  /** Of the provisioner: milliseconds for each node. */
+  /** The provisioner's CPU time per node. */
   readonly cpuMsPerNode: Sides;
-  /** The latter, watched ÷ alone. */
+  /** `cpuMsPerNode`, watched ÷ alone. */
   readonly ratioOfCpu: { readonly median: number; readonly least: number; readonly most: number };
-  /** The same of the swarm, whose work is the same on both sides: as far as it is not 1, the machine changed its pace. */
+  /** The same ratio for the swarm. Its work is identical on both sides, so any deviation from 1 is machine noise. */
   readonly ratioOfSwarmCpu: number;
-  /** Of the provisioner, at the most. */
+  /** The provisioner's peak RSS. */
   readonly peakMiB: Sides;
-  /** From an event to when a reader had it: milliseconds. */
+  /** Time from an event until a reader received it. */
   readonly lagMs: { readonly p50: number; readonly p99: number; readonly max: number };
-  /** Of a round: each reader had all of them. */
+  /** Events per round. Every reader received all of them. */
   readonly events: number;
-  /** Subscribers that still watched at the end, with those that never read: the fewest of a round. */
+  /** Subscribers still connected at the end, including stalled ones. The minimum across rounds. */
   readonly left: number;
 }
 
-const usualSizes = [100];
+const defaultSizes = [100];
 
-/** How long after the last node was confirmed each reader has had all events. */
-const patienceMs = 60_000;
+/** Timeout for every reader to receive all events after the last confirmation. */
+const deliveryTimeoutMs = 60_000;
 
 export async function measureSubscribers(
   { fleet, sizes, rounds, keep }: BenchOptions,
-  folder: () => string,
-  say: (text: string) => void,
-): Promise<{ readonly sizes: readonly Beside[] }> {
-  const measured: Beside[] = [];
-  for (const subscribers of sizes.length > 0 ? sizes : usualSizes) {
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<{ readonly sizes: readonly SubscribersResult[] }> {
+  const measured: SubscribersResult[] = [];
+  for (const subscribers of sizes.length > 0 ? sizes : defaultSizes) {
     const stalled = Math.floor(subscribers / 10);
     const done: Round[] = [];
     for (let round = 1; round <= rounds; round++) {
-      const alone = () => runProvision(folder(), { fleet, keep });
-      // Whoever comes second finds a warmer machine.
+      const alone = () => runProvision(newDirectory(), { fleet, keep });
+      // Alternate the order, because the second side runs on a warmer machine.
       const first = round % 2 === 1 ? await alone() : undefined;
-      const watched = await watch(folder(), { fleet, keep }, subscribers - stalled, stalled);
-      const beside = { alone: first ?? (await alone()), watched };
-      done.push(beside);
-      say(`${subscribers} subscribers, round ${round} of ${rounds}: ${lineOf(beside)}`);
+      const watched = await watch(newDirectory(), { fleet, keep }, subscribers - stalled, stalled);
+      const sides = { alone: first ?? (await alone()), watched };
+      done.push(sides);
+      progress(`${subscribers} subscribers, round ${round} of ${rounds}: ${formatProgress(sides)}`);
     }
     measured.push({ nodes: fleet.nodes, subscribers, stalled, ...figuresOf(done) });
   }
   return { sizes: measured };
 }
 
-interface Watched extends SideFigures {
-  readonly noted: LagReport;
+interface WatchedFigures extends SideFigures {
+  readonly stats: LagReport;
   readonly events: number;
   readonly left: number;
 }
 
 interface Round {
   readonly alone: SideFigures;
-  readonly watched: Watched;
+  readonly watched: WatchedFigures;
 }
 
 async function watch(
@@ -81,48 +81,48 @@ async function watch(
   options: Pick<BenchOptions, 'fleet' | 'keep'>,
   readers: number,
   stalled: number,
-): Promise<Watched> {
-  let crowd: Program | undefined;
+): Promise<WatchedFigures> {
+  let pool: Program | undefined;
   const beforeNodes = async ({ ports, trust }: Stack) => {
-    const words = [`127.0.0.1:${ports.provisioner}`, String(readers), String(stalled)];
+    const args = [`127.0.0.1:${ports.provisioner}`, String(readers), String(stalled)];
     const certificates = options.fleet.tls && trust !== undefined ? [trust.certificates] : [];
-    crowd = new Program('fleets/subscribers/subscriber-pool.ts', [...words, ...certificates]);
-    await crowd.line();
+    pool = new Program('fleets/subscribers/subscriber-pool.ts', [...args, ...certificates]);
+    await pool.line();
   };
   try {
     return await withProvisioned(directory, { ...options, beforeNodes }, async (provisioned) => {
-      if (crowd === undefined) throw new Error('nobody watches');
-      return await watchedBy(crowd, provisioned);
+      if (pool === undefined) throw new Error('the subscriber process was not started');
+      return await awaitDelivery(pool, provisioned);
     });
   } finally {
-    crowd?.kill();
+    pool?.kill();
   }
 }
 
-async function watchedBy(crowd: Program, { figures, stack }: Provisioned): Promise<Watched> {
+async function awaitDelivery(pool: Program, { figures, stack }: Provisioned): Promise<WatchedFigures> {
   const { events } = figures.runs;
-  const noted = await until(() => hadAll(crowd, events), {
-    what: `${events} events told to each reader`,
-    timeoutMs: patienceMs,
+  const stats = await until(() => statsIfComplete(pool, events), {
+    what: `every reader to receive ${events} events`,
+    timeoutMs: deliveryTimeoutMs,
   });
   const left = (await stack.metrics('provisioner'))?.sum('slipway_provisioner_events_subscribers') ?? 0;
-  return { ...figures, noted, events, left };
+  return { ...figures, stats, events, left };
 }
 
-async function hadAll(crowd: Program, events: number): Promise<LagReport | undefined> {
-  crowd.say('');
-  const noted = await crowd.json<LagReport>();
-  return Math.min(...noted.counts) >= events ? noted : undefined;
+async function statsIfComplete(pool: Program, events: number): Promise<LagReport | undefined> {
+  pool.send('');
+  const stats = await pool.json<LagReport>();
+  return Math.min(...stats.counts) >= events ? stats : undefined;
 }
 
-function figuresOf(rounds: readonly Round[]): Omit<Beside, 'nodes' | 'subscribers' | 'stalled'> {
+function figuresOf(rounds: readonly Round[]): Omit<SubscribersResult, 'nodes' | 'subscribers' | 'stalled'> {
   const of = (figure: (round: Round) => number) => rounded(median(rounds.map(figure)));
   const sides = (figure: (side: SideFigures) => number | undefined): Sides => ({
     alone: of(({ alone }) => figure(alone) ?? Number.NaN),
     watched: of(({ watched }) => figure(watched) ?? Number.NaN),
   });
   const ratios = rounds.map((round) => ratioOf(round));
-  const lag = (figure: 'p50' | 'p99' | 'max') => of(({ watched }) => watched.noted[figure]);
+  const lag = (figure: 'p50' | 'p99' | 'max') => of(({ watched }) => watched.stats[figure]);
   return {
     nodesPerSecond: sides(({ nodesPerSecond }) => nodesPerSecond.inService),
     cpuMsPerNode: sides(({ cpuMsPerNode }) => cpuMsPerNode.provisioner),
@@ -147,12 +147,12 @@ function cpuOf({ cpuMsPerNode }: SideFigures, part = 'provisioner'): number {
   return cpuMsPerNode[part] ?? Number.NaN;
 }
 
-function lineOf(round: Round): string {
+function formatProgress(round: Round): string {
   const { alone, watched } = round;
-  const { p50, p99 } = watched.noted;
+  const { p50, p99 } = watched.stats;
   return (
     `${watched.nodesPerSecond.inService} nodes/s, ${cpuOf(watched)} ms of CPU per node (alone ` +
     `${alone.nodesPerSecond.inService}, ${cpuOf(alone)}), ratio ${rounded(ratioOf(round))} ` +
-    `(of the swarm ${rounded(ratioOf(round, 'swarm'))}), lag p50 ${p50}, p99 ${p99} ms`
+    `(swarm ${rounded(ratioOf(round, 'swarm'))}), lag p50 ${p50}, p99 ${p99} ms`
   );
 }

@@ -1,5 +1,5 @@
-// What it takes to tell many subscribers, a tenth of which never read: how soon they hear at the pace of a large fleet, and
-// how many events a second they can all be told; and what they cost beside a fleet.
+// The `watch` benchmark: delivery lag and maximum throughput of the event stream for many subscribers, a tenth of which
+// stop reading.
 
 import { mkdirSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -7,81 +7,81 @@ import { freePorts } from '../../../cli/launch/ports.js';
 import type { LagReport } from '../../fleets/subscribers/subscriber-pool.js';
 import type { BenchOptions } from '../options.js';
 import { Program } from '../process/program.js';
-import { type Cost, Costs } from '../process/usage.js';
+import { type Usage, UsageMeter } from '../process/usage.js';
 import { rounded } from '../statistics.js';
-import { type Beside, measureSubscribers } from './subscribers.js';
+import { measureSubscribers, type SubscribersResult } from './subscribers.js';
 
-export interface Watched {
+export interface WatchResult {
   readonly subscribers: number;
   readonly stalled: number;
-  /** From an event to when a reader had it, at {@link steadyRate} events a second: milliseconds. */
+  /** Time from an event until a reader received it, at {@link steadyRate} events per second. */
   readonly lagMs: { readonly p50: number; readonly p99: number };
-  /** From the first of many events, published as fast as they are written, to when each reader had the last. */
+  /** Throughput when publishing as fast as the log can write, measured until every reader has the last event. */
   readonly eventsPerSecond: number;
   readonly deliveriesPerSecond: number;
-  /** Of the process with the log, in that time: microseconds for each event and reader. */
+  /** The event source's CPU time per event and reader during the throughput test. */
   readonly cpuMicrosPerDelivery: number;
-  /** Of the process with the log, before anybody watches, and at the most. */
+  /** The event source's RSS before any subscriber connects, and its peak RSS. */
   readonly idleMiB: number;
   readonly peakMiB: number;
 }
 
-const usualSizes = [1, 10, 100, 500];
+const defaultSizes = [1, 10, 100, 500];
 
-/** Events of about 110 nodes a second. */
+/** Events per second for the lag test, equivalent to about 110 nodes per second. */
 const steadyRate = 1_000;
 const steadyEvents = 5_000;
 
-/** About as many deliveries whatever the crowd, within bounds. */
+/** The throughput test aims for this many deliveries at any subscriber count, within the event limits below. */
 const deliveries = 2_000_000;
-const fewestEvents = 5_000;
-const mostEvents = 200_000;
+const minEvents = 5_000;
+const maxEvents = 200_000;
 
-const patienceMs = 300_000;
+const deliveryTimeoutMs = 300_000;
 
-/** Where no sizes are given it ends with what subscribers cost beside a fleet. */
+/** Also runs the `subscribers` benchmark unless --sizes is given. */
 export async function measureWatch(
   options: BenchOptions,
-  folder: () => string,
-  say: (text: string) => void,
-): Promise<{ readonly sizes: readonly (Watched | Beside)[] }> {
+  newDirectory: () => string,
+  progress: (text: string) => void,
+): Promise<{ readonly sizes: readonly (WatchResult | SubscribersResult)[] }> {
   const { sizes } = options;
-  const measured: Watched[] = [];
-  for (const subscribers of sizes.length > 0 ? sizes : usualSizes) {
-    const watched = await watch(subscribers, folder());
-    measured.push(watched);
-    say(
-      `${subscribers} subscribers: ${watched.eventsPerSecond} events/s, lag ${JSON.stringify(watched.lagMs)} ms`,
+  const measured: WatchResult[] = [];
+  for (const subscribers of sizes.length > 0 ? sizes : defaultSizes) {
+    const result = await watch(subscribers, newDirectory());
+    measured.push(result);
+    progress(
+      `${subscribers} subscribers: ${result.eventsPerSecond} events/s, lag ${JSON.stringify(result.lagMs)} ms`,
     );
   }
   if (sizes.length > 0) return { sizes: measured };
-  return { sizes: [...measured, ...(await measureSubscribers(options, folder, say)).sizes] };
+  return { sizes: [...measured, ...(await measureSubscribers(options, newDirectory, progress)).sizes] };
 }
 
-async function watch(subscribers: number, folder: string): Promise<Watched> {
+async function watch(subscribers: number, directory: string): Promise<WatchResult> {
   const stalled = Math.floor(subscribers / 10);
   const readers = subscribers - stalled;
-  mkdirSync(folder, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   const { port } = await freePorts(['port']);
-  const source = new Program('bench/programs/event-source.ts', [folder, String(port)]);
-  let crowd: Program | undefined;
+  const source = new Program('bench/programs/event-source.ts', [directory, String(port)]);
+  let pool: Program | undefined;
   try {
     await source.line();
-    const idleMiB = (new Costs({ source: () => [source.pid] }).now.source as Cost).residentMiB;
+    const idleMiB = (new UsageMeter({ source: () => [source.pid] }).now.source as Usage).residentMiB;
     const address = `127.0.0.1:${port}`;
     const started = new Program('fleets/subscribers/subscriber-pool.ts', [
       address,
       String(readers),
       String(stalled),
     ]);
-    crowd = started;
+    pool = started;
     await started.line();
     await publish(source, started, steadyRate, steadyEvents);
-    const { p50, p99 } = await notes(started);
-    const costs = new Costs({ source: () => [source.pid] });
-    const events = Math.min(mostEvents, Math.max(fewestEvents, Math.round(deliveries / subscribers)));
+    const { p50, p99 } = await readStats(started);
+    const costs = new UsageMeter({ source: () => [source.pid] });
+    const events = Math.min(maxEvents, Math.max(minEvents, Math.round(deliveries / subscribers)));
     const seconds = await publish(source, started, 0, events);
-    const { cpuMs, peakMiB } = costs.now.source as Cost;
+    const { cpuMs, peakMiB } = costs.now.source as Usage;
     return {
       subscribers,
       stalled,
@@ -93,24 +93,25 @@ async function watch(subscribers: number, folder: string): Promise<Watched> {
       peakMiB: rounded(peakMiB),
     };
   } finally {
-    crowd?.kill();
+    pool?.kill();
     source.kill();
   }
 }
 
-/** @returns seconds from the first event to when each reader had the last */
-async function publish(source: Program, crowd: Program, rate: number, count: number): Promise<number> {
+/** Publishes events and returns the seconds until every reader has received the last one. */
+async function publish(source: Program, pool: Program, rate: number, count: number): Promise<number> {
   const began = performance.now();
-  source.say(`${rate} ${count}`);
+  source.send(`${rate} ${count}`);
   const last = Number(await source.line());
-  while (Math.min(...(await notes(crowd)).counts) < last) {
-    if (performance.now() - began > patienceMs) throw new Error(`not all were told of ${last} events`);
+  while (Math.min(...(await readStats(pool)).counts) < last) {
+    if (performance.now() - began > deliveryTimeoutMs)
+      throw new Error(`timed out waiting for every reader to receive ${last} events`);
     await wait(20);
   }
   return (performance.now() - began) / 1000;
 }
 
-function notes(crowd: Program): Promise<LagReport> {
-  crowd.say('');
-  return crowd.json<LagReport>();
+function readStats(pool: Program): Promise<LagReport> {
+  pool.send('');
+  return pool.json<LagReport>();
 }

@@ -1,4 +1,4 @@
-// The helpers that benchmarks run: the same reply in three languages, as a process per node or as processes that stay.
+// Commands and sample input for the benchmark helpers, which return the same reply in three languages and two modes.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,14 +20,14 @@ export type HelperKind = (typeof helperKinds)[number];
 
 const programs = { sh: ['sh', 'sh'], python: ['python3', 'py'], node: [process.execPath, 'js'] } as const;
 
-/** @returns program and arguments */
+/** Returns the helper's program and arguments. */
 export function commandOf(kind: HelperKind): [program: string, ...args: string[]] {
   const [mode, language] = kind.split('-') as ['exec' | 'persistent', keyof typeof programs];
   const [program, suffix] = programs[language];
   return [program, join(projectRoot(), 'test/bench/helpers', `${mode}.${suffix}`)];
 }
 
-/** @returns the provisioner's settings for it */
+/** Returns the provisioner settings that select this helper. */
 export function helperSettings(kind: HelperKind): { readonly helper: string; readonly helper_mode: string } {
   return { helper: commandOf(kind).map(quoteWord).join(' '), helper_mode: modeOf(kind) };
 }
@@ -36,7 +36,7 @@ export function modeOf(kind: HelperKind): 'exec' | 'persistent' {
   return kind.startsWith('exec') ? 'exec' : 'persistent';
 }
 
-/** As the provisioner writes it, of a node of the swarm. */
+/** Helper input for a swarm node, in the provisioner's format. */
 export const sampleInput = `${JSON.stringify({
   identity: 'node-00001.swarm.local',
   csr: null,
@@ -63,14 +63,14 @@ export const sampleInput = `${JSON.stringify({
   jwt: null,
 })}\n`;
 
-/** Runs a helper once. @returns the configuration that it gives, as Configure carries it */
+/** Runs a helper once and returns its configuration as the JSON string that Configure takes. */
 export async function configurationOf(kind: HelperKind): Promise<string> {
   const [program, ...args] = commandOf(kind);
   const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
-  // One that does not read closes its end early.
+  // Ignore EPIPE from a helper that exits without reading its input.
   child.stdin.on('error', () => {});
   child.stdin.end(sampleInput);
   const [reply, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
-  if (code !== 0) throw new Error(`the helper ${args.join(' ')} ended with ${code}`);
+  if (code !== 0) throw new Error(`helper ${args.join(' ')} exited with code ${code}`);
   return JSON.stringify(JSON.parse(reply).configuration);
 }

@@ -1,4 +1,4 @@
-// The stack that is measured: configuration and trust as for any, but for discovery's pace and the swarm's disk.
+// Prepares the stack under test: a normal configuration with relaxed report pacing and larger event buffers.
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,21 +6,21 @@ import { Stack } from '../../../cli/launch/stack.js';
 import type { FleetOptions } from '../options.js';
 import { helperSettings } from './helper.js';
 
-/** Discovery takes all reports of a fleet that starts at once. */
+/** High enough for discovery to accept every report when a whole fleet starts at once. */
 const reportsPerSecond = 100_000;
 
-/** Events of one node, with room: of discovery, and of the provisioner. */
+/** Events per node, with headroom, in discovery and in the provisioner. */
 const nodeEvents = 8;
 const provisioningEvents = 40;
 
-/** Discovery's events: as many as are kept by default, or all of the fleet's, so that they can be read afterwards. */
-export type KeptEvents = 'AS_USUAL' | 'ALL';
+/** Size of discovery's event buffer: the default, or large enough to read all of the fleet's events afterwards. */
+export type EventRetention = 'DEFAULT' | 'ALL';
 
-/** Writes configuration and makes certificates in the folder; starts nothing. */
+/** Writes the configuration and certificates to the directory. Does not start the services. */
 export function prepareStack(
   directory: string,
   fleet: FleetOptions,
-  kept: KeptEvents = 'ALL',
+  retention: EventRetention = 'ALL',
 ): Promise<Stack> {
   const { nodes, workers, tls, groups, features, helper, paceMs } = fleet;
   const pace = { report_interval: `${paceMs}ms`, max_reports_per_second: reportsPerSecond };
@@ -31,26 +31,26 @@ export function prepareStack(
     tls: tls ? 'required' : 'insecure',
     groups,
     features,
-    discovery: kept === 'ALL' ? { ...pace, event_ring: Math.max(100_000, nodeEvents * nodes) } : pace,
+    discovery: retention === 'ALL' ? { ...pace, event_ring: Math.max(100_000, nodeEvents * nodes) } : pace,
     provisioner: {
       ...helperSettings(helper),
       workers,
-      // A node is not lost because one process plays thousands of them and others want its core.
+      // One process simulates thousands of nodes on a shared core, so Identify can be slow.
       identify_timeout: '10s',
       events: { max_count: Math.max(1_000_000, provisioningEvents * nodes) },
     },
   });
 }
 
-/** Kills all that runs, and removes the folder. */
+/** Kills the stack's processes and removes its directory unless `keep` is set. */
 export function dispose(stack: Stack, keep: boolean): void {
   stack.killAll();
   if (keep) process.stderr.write(`kept: ${stack.directory}\n`);
   else rmSync(stack.directory, { recursive: true, force: true, maxRetries: 10 });
 }
 
-/** @returns a folder below the one of this bench, by a number that rises */
-export function folders(root: string): () => string {
+/** Returns a function that yields a new numbered path under `root` on each call. */
+export function directorySequence(root: string): () => string {
   let last = 0;
   return () => join(root, String(++last));
 }

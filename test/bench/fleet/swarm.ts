@@ -1,5 +1,5 @@
-// The swarm, the same for all that are compared. One process plays all nodes, and one certificate serves them; what they
-// write stays in its memory: the figures are not to be the disk's.
+// Starts the swarm that every benchmark side uses. One process simulates all nodes with one shared certificate and
+// in-memory disks, so that disk speed does not affect the results.
 
 import { join } from 'node:path';
 import { type Samples, scrape } from '../../../cli/launch/scrape.js';
@@ -9,18 +9,18 @@ import type { FleetOptions } from '../options.js';
 
 export interface RunningSwarm {
   readonly pid: number;
-  /** @throws ServiceEndedError where it has ended */
+  /** @throws ServiceEndedError if the swarm has exited */
   metrics(): Promise<Samples | undefined>;
   kill(): Promise<void>;
 }
 
 export interface SwarmOptions {
-  /** As the mock node's flags have them. */
+  /** Values of the mock node's --personas and --identity flags. */
   readonly personas?: string | undefined;
   readonly identity?: string;
 }
 
-/** Starts the nodes, which report to the stack's discovery, or to what listens in its place. */
+/** Starts the nodes. They report to the stack's discovery port, on which the bare registry may listen instead. */
 export async function startSwarm(
   stack: Stack,
   { nodes, withinMs, tls }: FleetOptions,

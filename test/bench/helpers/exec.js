@@ -1,4 +1,4 @@
-// Reads what it is told of a node, and gives it the configuration of every node.
+// Exec-mode benchmark helper: reads one request and prints a fixed configuration.
 
 import { json } from 'node:stream/consumers';
 import { reply } from './reply.js';

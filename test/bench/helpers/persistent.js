@@ -1,4 +1,4 @@
-// The same as exec.js, for one node after another: a line of input, a line of output.
+// Persistent-mode version of exec.js: prints one reply line per request line.
 
 import { createInterface } from 'node:readline';
 import { reply } from './reply.js';

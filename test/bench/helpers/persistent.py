@@ -1,4 +1,4 @@
-"""The same as exec.py, for one node after another: a line of input, a line of output."""
+"""Persistent-mode version of exec.py: prints one reply line per request line."""
 
 import json
 import sys

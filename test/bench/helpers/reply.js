@@ -1,8 +1,8 @@
-// What helpers of the benchmarks reply: facts are read, as a site's own helper would, and change nothing.
+// Builds the benchmark helpers' fixed reply. Parses the facts only to do as much work as a real helper.
 
 export function reply({ identity, inventory }) {
   const { facts } = JSON.parse(inventory);
-  if (facts.fqdn !== identity) throw new Error(`the facts are of ${facts.fqdn}`);
+  if (facts.fqdn !== identity) throw new Error(`fqdn fact ${facts.fqdn} does not match identity ${identity}`);
   return {
     configuration: {
       'plugin.choria.server.provision': 'false',

@@ -1,4 +1,4 @@
-"""What helpers of the benchmarks reply: facts are read, as a site's own helper would, and change nothing."""
+"""Builds the benchmark helpers' fixed reply. Parses the facts only to do as much work as a real helper."""
 
 import json
 

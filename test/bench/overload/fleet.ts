@@ -1,26 +1,26 @@
-// A fleet whose nodes only report, played by as many processes as the files allow that one may have open.
+// A fleet of nodes that only send reports, spread over several processes to stay within the open file limit.
 
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/launch/stack.js';
 import type { FleetOptions } from '../options.js';
 import { Program } from '../process/program.js';
 import type { FleetPlan } from '../programs/reporting-fleet.js';
-import type { Tally } from './report-counter.js';
+import type { ReportCounts } from './report-counter.js';
 
-/** Each may have a connection open. */
+/** Each node may have one connection open. */
 const nodesPerProcess = 12_500;
 
 export class ReportingFleet {
   readonly #programs: readonly Program[];
-  readonly #tallies: Tally[] = [];
-  /** What each process said last. */
-  readonly #last: Tally[] = [];
+  readonly #samples: ReportCounts[] = [];
+  /** The latest counts from each process. */
+  readonly #last: ReportCounts[] = [];
 
   private constructor(programs: readonly Program[]) {
     this.#programs = programs;
   }
 
-  /** The nodes are there when this resolves, and have not begun. */
+  /** Starts the processes. The nodes do not report until {@link begin} is called. */
   static async prepare(
     stack: Stack,
     { nodes, tls, groups }: Pick<FleetOptions, 'nodes' | 'tls' | 'groups'>,
@@ -46,27 +46,27 @@ export class ReportingFleet {
     return new ReportingFleet(programs);
   }
 
-  /** All nodes report as soon as they can. */
+  /** Makes all nodes report as soon as possible. */
   begin(): void {
     for (const [index, program] of this.#programs.entries()) {
-      program.say('BEGIN');
+      program.send('BEGIN');
       void this.#follow(program, index);
     }
   }
 
-  /** Counts anew which nodes were heard. */
+  /** Resets {@link acceptedNodes}. */
   mark(): void {
-    for (const program of this.#programs) program.say('MARK');
+    for (const program of this.#programs) program.send('MARK');
   }
 
-  /** Nodes that had a report taken since the mark. */
-  get heard(): number {
-    return this.#last.reduce((sum, { heard }) => sum + heard, 0);
+  /** Number of nodes with an accepted report since the last {@link mark}. */
+  get acceptedNodes(): number {
+    return this.#last.reduce((sum, { acceptedNodes }) => sum + acceptedNodes, 0);
   }
 
-  /** @returns what each process said since this was last called, once a second */
-  take(): Tally[] {
-    return this.#tallies.splice(0);
+  /** Returns the per-second counts received from all processes since the previous call. */
+  take(): ReportCounts[] {
+    return this.#samples.splice(0);
   }
 
   kill(): void {
@@ -76,12 +76,12 @@ export class ReportingFleet {
   async #follow(program: Program, index: number): Promise<void> {
     try {
       for (;;) {
-        const tally = await program.json<Tally>();
-        this.#last[index] = tally;
-        this.#tallies.push(tally);
+        const counts = await program.json<ReportCounts>();
+        this.#last[index] = counts;
+        this.#samples.push(counts);
       }
     } catch {
-      // It was killed: nobody asks for more.
+      // The process was killed.
     }
   }
 }

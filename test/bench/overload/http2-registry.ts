@@ -1,5 +1,5 @@
-// Reports as the mock node makes them, each over a connection of its own, by node:tls and node:http2 alone: that takes half
-// of what grpc-js takes. Machines have processors of their own; here thousands share those that discovery runs on.
+// A registry client built directly on node:http2 and node:tls, with one connection per report. It uses half the CPU of
+// grpc-js, which matters because thousands of simulated nodes share discovery's cores.
 
 import {
   type ClientHttp2Stream,
@@ -18,21 +18,21 @@ import { fromServiceError, RpcError } from '../../../shared/grpc/errors.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import { parseHostPort } from '../../../shared/net/addresses.js';
 
-/** As the mock node has it: milliseconds. */
+/** Same as the mock node's report timeout. */
 const timeoutMs = 5_000;
 
 const { path, requestSerialize, responseDeserialize } = NodeRegistryServiceService.report;
 
-export class LeanRegistry {
+export class Http2Registry {
   readonly #host: string;
   readonly #port: number;
   readonly #secureContext: SecureContext | undefined;
   readonly #clock: Clock;
 
   /**
-   * @param address host:port of discovery's listener for nodes
-   * @param caPem of discovery's CA; undefined where nothing is encrypted
-   * @param clock the nodes'
+   * @param address host:port of discovery's node listener
+   * @param caPem discovery's CA certificate, or undefined without TLS
+   * @param clock the nodes' clock
    */
   constructor(address: string, caPem: string | undefined, clock: Clock) {
     const { host, port } = parseHostPort(address);
@@ -42,12 +42,12 @@ export class LeanRegistry {
     this.#clock = clock;
   }
 
-  /** @returns takes the reports of one boot */
-  as(speaker: ReportCredentials): Registry {
-    return { report: (report, signal) => this.#report(report, speaker, signal) };
+  /** Returns a registry that sends reports with one boot's credentials. */
+  forBoot(credentials: ReportCredentials): Registry {
+    return { report: (report, signal) => this.#report(report, credentials, signal) };
   }
 
-  #report(report: Report, speaker: ReportCredentials, signal: AbortSignal): Promise<number> {
+  #report(report: Report, credentials: ReportCredentials, signal: AbortSignal): Promise<number> {
     return new Promise((resolve, reject) => {
       let connected = false;
       const session = connectHttp2(`http://${this.#host}:${this.#port}`, {
@@ -63,7 +63,7 @@ export class LeanRegistry {
         end(() => reject(new RpcError(code, message, { neverConnected: !connected })));
       const aborted = () => end(() => reject(signal.reason));
       const timer = this.#clock.setTimer(timeoutMs, () =>
-        fail(status.DEADLINE_EXCEEDED, 'no answer in time'),
+        fail(status.DEADLINE_EXCEEDED, 'the report timed out'),
       );
       signal.addEventListener('abort', aborted, { once: true });
       session.on('connect', () => {
@@ -76,14 +76,14 @@ export class LeanRegistry {
         [constants.HTTP2_HEADER_PATH]: path,
         [constants.HTTP2_HEADER_CONTENT_TYPE]: 'application/grpc',
         [constants.HTTP2_HEADER_TE]: 'trailers',
-        ...(speaker.token && { authorization: `Bearer ${speaker.token.reveal()}` }),
+        ...(credentials.token && { authorization: `Bearer ${credentials.token.reveal()}` }),
       });
       call.on('error', ({ message }) => fail(status.UNAVAILABLE, message));
-      answerOf(call, (code, message, headers) => {
+      readResponse(call, (code, message, headers) => {
         if (code === status.OK) end(() => resolve(fromDuration(responseDeserialize(message).nextReportIn)));
-        else end(() => reject(refusal(code, headers)));
+        else end(() => reject(toRpcError(code, headers)));
       });
-      call.end(framed(requestSerialize(reportRequest(report, speaker))));
+      call.end(framed(requestSerialize(reportRequest(report, credentials))));
     });
   }
 
@@ -99,22 +99,22 @@ export class LeanRegistry {
   }
 }
 
-/** Tells the code and the message once both are there; a code may come with the first headers or with the last. */
-function answerOf(
+/** Calls `onStatus` when the gRPC status arrives, which may be in the response headers or in the trailers. */
+function readResponse(
   call: ClientHttp2Stream,
-  told: (code: number, message: Buffer, headers: IncomingHttpHeaders) => void,
+  onStatus: (code: number, message: Buffer, headers: IncomingHttpHeaders) => void,
 ): void {
   const parts: Buffer[] = [];
   call.on('data', (part: Buffer) => parts.push(part));
-  const look = (headers: IncomingHttpHeaders) => {
+  const onHeaders = (headers: IncomingHttpHeaders) => {
     if (headers['grpc-status'] === undefined) return;
-    told(Number(headers['grpc-status']), Buffer.concat(parts).subarray(prefixBytes), headers);
+    onStatus(Number(headers['grpc-status']), Buffer.concat(parts).subarray(prefixBytes), headers);
   };
-  call.on('response', look);
-  call.on('trailers', look);
+  call.on('response', onHeaders);
+  call.on('trailers', onHeaders);
 }
 
-/** Whether it is compressed, and its length. */
+/** Size of the gRPC message prefix: a compression flag and a 32-bit length. */
 const prefixBytes = 5;
 
 function framed(message: Buffer): Buffer {
@@ -123,7 +123,7 @@ function framed(message: Buffer): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-function refusal(code: number, headers: IncomingHttpHeaders): RpcError {
+function toRpcError(code: number, headers: IncomingHttpHeaders): RpcError {
   const metadata = new Metadata();
   const details = headers['grpc-status-details-bin'];
   if (typeof details === 'string') metadata.set('grpc-status-details-bin', Buffer.from(details, 'base64'));

@@ -1,4 +1,4 @@
-// Watches the nodes of a discovery that may go and come back, as a provisioner does.
+// Watches discovery's node events and reconnects after errors, like a provisioner.
 
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import {
@@ -7,14 +7,14 @@ import {
   type WatchNodesResponse,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 
-export interface Watched {
-  /** Nodes whose lease expired. */
+export interface WatchStatus {
+  /** Number of expired leases. */
   readonly expired: number;
-  /** The watch has had its snapshot. */
+  /** Whether the watch has received its snapshot. */
   readonly synced: boolean;
 }
 
-const againMs = 250;
+const reconnectDelayMs = 250;
 
 export class NodeWatch {
   readonly #client: NodeDiscoveryServiceClient;
@@ -26,8 +26,8 @@ export class NodeWatch {
     this.#watch();
   }
 
-  /** @returns what was told since this was last called */
-  take(): Watched {
+  /** Returns the sync state and the number of expiries since the previous call. */
+  take(): WatchStatus {
     const watched = { expired: this.#expired, synced: this.#synced };
     this.#expired = 0;
     return watched;
@@ -44,7 +44,7 @@ export class NodeWatch {
     });
     stream.on('error', () => {
       this.#synced = false;
-      setTimeout(() => this.#watch(), againMs);
+      setTimeout(() => this.#watch(), reconnectDelayMs);
     });
   }
 }

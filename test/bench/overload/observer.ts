@@ -1,25 +1,25 @@
-// Looks at a stack under load from the beginning of a phase to its end.
+// Observes a stack under load, one phase at a time.
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { Program } from '../process/program.js';
-import { type Cost, Costs } from '../process/usage.js';
-import type { ProbePlan, Seen } from '../programs/probes.js';
+import { type Usage, UsageMeter } from '../process/usage.js';
+import type { ProbePlan, ProbeResults } from '../programs/probes.js';
 import type { ReportingFleet } from './fleet.js';
-import { type Course, courseOf, type Phase, phaseOf } from './phase.js';
+import { type Phase, phaseOf, type TimeSeries, timeSeriesOf } from './phase.js';
 
 export interface ObserverOptions {
   readonly stack: Stack;
   readonly fleet: ReportingFleet;
   readonly tls: boolean;
-  /** Of discovery as it runs now. */
+  /** Returns discovery's current PID, which changes on restart. */
   readonly discoveryPid: () => number;
 }
 
-const lookEveryMs = 500;
+const pollIntervalMs = 500;
 
-/** However soon a phase is over, each probe is made in it, and answered: milliseconds. */
-const leastProbedMs = 2_000;
+/** Minimum probing time per phase, so that every probe completes at least once even in a short phase. */
+const minProbeMs = 2_000;
 
 export class Observer {
   readonly #options: ObserverOptions;
@@ -44,44 +44,51 @@ export class Observer {
   }
 
   /**
-   * Looks until a number is reached, or the time is over.
+   * Observes the stack until `count` returns `target` or `maxMs` has elapsed.
    *
-   * @param count what is counted: {@link known}, for instance
-   * @param wanted how many there are to be; undefined: looks for all of the time
+   * @param count the value to poll, such as {@link known}
+   * @param target if undefined, the phase lasts for all of `maxMs`
    */
   async phase(
     count: () => Promise<number>,
-    wanted: number | undefined,
-    longestMs: number,
-  ): Promise<{ readonly phase: Phase; readonly course: Course }> {
+    target: number | undefined,
+    maxMs: number,
+  ): Promise<{ readonly phase: Phase; readonly series: TimeSeries }> {
     const { fleet, discoveryPid } = this.#options;
-    await this.#seen();
+    await this.#probeResults();
     fleet.take();
     fleet.mark();
-    const costs = new Costs({ discovery: () => [discoveryPid()] });
+    const costs = new UsageMeter({ discovery: () => [discoveryPid()] });
     const began = performance.now();
-    const over = () => performance.now() - began;
+    const elapsedMs = () => performance.now() - began;
     let known = await count();
-    while (over() < longestMs && (wanted === undefined || known !== wanted)) {
-      await wait(lookEveryMs);
+    while (elapsedMs() < maxMs && (target === undefined || known !== target)) {
+      await wait(pollIntervalMs);
       known = await count();
     }
-    const seconds = over() / 1000;
-    const cost = costs.now.discovery as Cost;
-    const tallies = fleet.take();
-    const { heard } = fleet;
-    await wait(Math.max(leastProbedMs - over(), 0));
-    const phase = phaseOf({ seconds, known, heard, tallies, seen: await this.#seen(), cost });
-    return { phase, course: courseOf(tallies) };
+    const seconds = elapsedMs() / 1000;
+    const usage = costs.now.discovery as Usage;
+    const samples = fleet.take();
+    const heard = fleet.acceptedNodes;
+    await wait(Math.max(minProbeMs - elapsedMs(), 0));
+    const phase = phaseOf({
+      seconds,
+      known,
+      heard,
+      samples,
+      probeResults: await this.#probeResults(),
+      usage,
+    });
+    return { phase, series: timeSeriesOf(samples) };
   }
 
-  /** @returns nodes that discovery knows; 0 where it does not answer */
+  /** Returns the number of nodes in provisioning mode in discovery, or 0 if discovery does not respond. */
   async known(): Promise<number> {
     const samples = await this.#options.stack.metrics('discovery');
     return samples?.sum('slipway_discovery_nodes', { state: 'PROVISIONING' }) ?? 0;
   }
 
-  /** @returns hosts that the provisioner knows; 0 where it does not answer */
+  /** Returns the number of hosts in the provisioner, or 0 if the provisioner does not respond. */
   async hosts(): Promise<number> {
     const samples = await this.#options.stack.metrics('provisioner');
     return samples?.sum('slipway_provisioner_hosts') ?? 0;
@@ -91,8 +98,8 @@ export class Observer {
     this.#probes.kill();
   }
 
-  #seen(): Promise<Seen> {
-    this.#probes.say('');
-    return this.#probes.json<Seen>();
+  #probeResults(): Promise<ProbeResults> {
+    this.#probes.send('');
+    return this.#probes.json<ProbeResults>();
   }
 }

@@ -1,25 +1,25 @@
-// What happened in one part of an overload, in figures.
+// Computes the figures for one phase of the overload benchmark.
 
-import type { Cost } from '../process/usage.js';
-import type { Seen } from '../programs/probes.js';
+import type { Usage } from '../process/usage.js';
+import type { ProbeResults } from '../programs/probes.js';
 import { rounded } from '../statistics.js';
-import type { Tally } from './report-counter.js';
+import type { ReportCounts } from './report-counter.js';
 
-/** How finely what happened over time is told: seconds. */
+/** Bucket width of a {@link TimeSeries}. */
 const stepSeconds = 5;
 
-/** What happened over time, a number for each {@link stepSeconds}. */
-export interface Course {
+/** Reports started, accepted and failed per bucket of {@link stepSeconds}. */
+export interface TimeSeries {
   readonly begun: readonly number[];
   readonly taken: readonly number[];
   readonly failed: readonly number[];
 }
 
 export interface Phase {
-  /** Until all nodes were known, or until the patience was over. */
+  /** Time until all nodes were known or the phase timed out. */
   readonly seconds: number;
   readonly known: number;
-  /** Nodes that had a report taken since it began. */
+  /** Number of nodes with an accepted report in this phase. */
   readonly heard: number;
   readonly expired: number;
   readonly synced: boolean;
@@ -27,71 +27,71 @@ export interface Phase {
     readonly begun: number;
     readonly taken: number;
     readonly failed: Readonly<Record<string, number>>;
-    /** Of them all in one step of the course: the most, and the {@link Peaks}. */
+    /** Reports started per second in the busiest bucket, and in each of the two {@link Peaks}. */
     readonly perSecondMost: number;
     readonly perSecondFirst: number;
     readonly perSecondAgain: number;
     readonly mostUnderWay: number;
-    /** The longest time after which a node was asked to report again. */
+    /** The longest report interval that discovery assigned. */
     readonly longestPaceSeconds: number;
   };
   readonly discovery: { readonly cores: number; readonly peakMiB: number; readonly lagMs: number };
-  /** How late the processes were that play the nodes. */
+  /** Maximum event-loop lag of the processes that simulate the nodes. */
   readonly fleetLagMs: number;
-  /** How fast the nodes' time passed: 1 as for everybody else, less where those processes were late. */
+  /** Speed of the nodes' clock relative to real time. Below 1 if those processes lagged. */
   readonly fleetPace: number;
-  readonly probes: Seen['times'];
+  readonly probes: ProbeResults['times'];
 }
 
 export interface Observed {
   readonly seconds: number;
   readonly known: number;
   readonly heard: number;
-  readonly tallies: readonly Tally[];
-  readonly seen: Seen;
-  readonly cost: Cost;
+  readonly samples: readonly ReportCounts[];
+  readonly probeResults: ProbeResults;
+  readonly usage: Usage;
 }
 
 export function phaseOf(observed: Observed): Phase {
-  const { seconds, known, heard, tallies, seen, cost } = observed;
-  const steps = courseOf(tallies).begun.map((count) => count / stepSeconds);
+  const { seconds, known, heard, samples, probeResults, usage } = observed;
+  const steps = timeSeriesOf(samples).begun.map((count) => count / stepSeconds);
   const peaks = peaksOf(steps);
   return {
     seconds: rounded(seconds),
     known,
     heard,
-    expired: seen.watched.expired,
-    synced: seen.watched.synced,
+    expired: probeResults.watched.expired,
+    synced: probeResults.watched.synced,
     reports: {
-      begun: sumOf(tallies, ({ begun }) => begun),
-      taken: sumOf(tallies, ({ taken }) => taken),
-      failed: failedOf(tallies),
+      begun: sumOf(samples, ({ begun }) => begun),
+      taken: sumOf(samples, ({ taken }) => taken),
+      failed: failedOf(samples),
       perSecondMost: Math.round(Math.max(0, ...steps)),
       perSecondFirst: Math.round(peaks.first),
       perSecondAgain: Math.round(peaks.again),
-      mostUnderWay: Math.max(0, ...bySecond(tallies, ({ mostUnderWay }) => mostUnderWay)),
-      longestPaceSeconds: Math.round(mostOf(tallies, ({ longestPaceMs }) => longestPaceMs) / 1000),
+      mostUnderWay: Math.max(0, ...bySecond(samples, ({ maxInFlight }) => maxInFlight)),
+      longestPaceSeconds: Math.round(maxOf(samples, ({ longestPaceMs }) => longestPaceMs) / 1000),
     },
     discovery: {
-      cores: rounded(cost.cpuMs / 1000 / seconds),
-      peakMiB: rounded(cost.peakMiB),
-      lagMs: seen.loopLagMs,
+      cores: rounded(usage.cpuMs / 1000 / seconds),
+      peakMiB: rounded(usage.peakMiB),
+      lagMs: probeResults.loopLagMs,
     },
-    fleetLagMs: mostOf(tallies, ({ lagMs }) => lagMs),
+    fleetLagMs: maxOf(samples, ({ lagMs }) => lagMs),
     fleetPace: rounded(
-      sumOf(tallies, ({ passed }) => passed.nodesMs) /
+      sumOf(samples, ({ elapsed }) => elapsed.nodesMs) /
         Math.max(
-          sumOf(tallies, ({ passed }) => passed.realMs),
+          sumOf(samples, ({ elapsed }) => elapsed.realMs),
           1,
         ),
     ),
-    probes: seen.times,
+    probes: probeResults.times,
   };
 }
 
-export function courseOf(tallies: readonly Tally[]): Course {
-  const steps = (of: (tally: Tally) => number) => {
-    const seconds = bySecond(tallies, of);
+export function timeSeriesOf(samples: readonly ReportCounts[]): TimeSeries {
+  const steps = (of: (counts: ReportCounts) => number) => {
+    const seconds = bySecond(samples, of);
     return Array.from({ length: Math.ceil(seconds.length / stepSeconds) }, (_, step) =>
       seconds.slice(step * stepSeconds, (step + 1) * stepSeconds).reduce((sum, count) => sum + count, 0),
     );
@@ -103,10 +103,10 @@ export function courseOf(tallies: readonly Tally[]): Course {
   };
 }
 
-/** For so long in a row nodes come half as fast as before where it has become calm: steps. One alone is chance. */
+/** Traffic counts as calm after this many consecutive buckets at half the peak or less. One low bucket may be noise. */
 const calmSteps = 3;
 
-/** The most until it became calm for the first time, and the most from then on: a storm that comes again. */
+/** The peak rate before traffic first calmed down, and the peak after that, which reveals a repeated storm. */
 export interface Peaks {
   readonly first: number;
   readonly again: number;
@@ -121,29 +121,29 @@ export function peaksOf(steps: readonly number[]): Peaks {
   return { first, again: calm === -1 ? 0 : Math.max(...steps.slice(calm)) };
 }
 
-/** Of all processes together, a number for each second from the first on. */
-function bySecond(tallies: readonly Tally[], of: (tally: Tally) => number): number[] {
-  const first = Math.min(...tallies.map(({ at }) => at));
+/** Sums a value over all processes for each second, starting at the first sample. */
+function bySecond(samples: readonly ReportCounts[], of: (counts: ReportCounts) => number): number[] {
+  const first = Math.min(...samples.map(({ at }) => at));
   const seconds: number[] = [];
-  for (const tally of tallies) {
-    const second = Math.floor((tally.at - first) / 1000);
-    seconds[second] = (seconds[second] ?? 0) + of(tally);
+  for (const counts of samples) {
+    const second = Math.floor((counts.at - first) / 1000);
+    seconds[second] = (seconds[second] ?? 0) + of(counts);
   }
   return Array.from(seconds, (count) => count ?? 0);
 }
 
-function sumOf(tallies: readonly Tally[], of: (tally: Tally) => number): number {
-  return tallies.reduce((sum, tally) => sum + of(tally), 0);
+function sumOf(samples: readonly ReportCounts[], of: (counts: ReportCounts) => number): number {
+  return samples.reduce((sum, counts) => sum + of(counts), 0);
 }
 
-function mostOf(tallies: readonly Tally[], of: (tally: Tally) => number): number {
-  return tallies.reduce((most, tally) => Math.max(most, of(tally)), 0);
+function maxOf(samples: readonly ReportCounts[], of: (counts: ReportCounts) => number): number {
+  return samples.reduce((most, counts) => Math.max(most, of(counts)), 0);
 }
 
-function failedOf(tallies: readonly Tally[]): Record<string, number> {
+function failedOf(samples: readonly ReportCounts[]): Record<string, number> {
   const failed: Record<string, number> = {};
-  for (const tally of tallies) {
-    for (const [why, count] of Object.entries(tally.failed)) failed[why] = (failed[why] ?? 0) + count;
+  for (const counts of samples) {
+    for (const [cause, count] of Object.entries(counts.failed)) failed[cause] = (failed[cause] ?? 0) + count;
   }
   return failed;
 }

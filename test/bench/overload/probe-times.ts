@@ -1,20 +1,20 @@
-// How long one kind of call takes that is made again and again.
+// Collects latency statistics for one repeated probe call.
 
-import { rank } from '../statistics.js';
+import { percentile } from '../statistics.js';
 
 export interface Times {
   readonly count: number;
   readonly failed: number;
-  /** Answered, but not within {@link answerMs}. */
+  /** Successful calls that took longer than {@link maxLatencyMs}. */
   readonly late: number;
-  /** Milliseconds, of those that were answered; 0 of none. */
+  /** Latency of successful calls in milliseconds, or 0 if there were none. */
   readonly p50: number;
   readonly p99: number;
   readonly max: number;
 }
 
-/** Whoever asks is to have an answer within it: milliseconds. */
-export const answerMs = 1_000;
+/** Latency target for every probe. */
+export const maxLatencyMs = 1_000;
 
 export class ProbeTimes {
   readonly #call: () => Promise<unknown>;
@@ -25,7 +25,7 @@ export class ProbeTimes {
     this.#call = call;
   }
 
-  /** Makes the call, whatever became of the last one. */
+  /** Starts a call without waiting for the previous one. */
   probe(): void {
     const began = performance.now();
     this.#call().then(
@@ -34,13 +34,13 @@ export class ProbeTimes {
     );
   }
 
-  /** @returns what was seen since this was last called */
+  /** Returns the statistics since the previous call. */
   take(): Times {
     const [times, failed] = [this.#times, this.#failed];
     this.#times = [];
     this.#failed = 0;
-    const at = (share: number) => rank(times, share) || 0;
-    const late = times.filter((ms) => ms > answerMs).length;
+    const at = (share: number) => percentile(times, share) || 0;
+    const late = times.filter((ms) => ms > maxLatencyMs).length;
     return { count: times.length + failed, failed, late, p50: at(0.5), p99: at(0.99), max: at(1) };
   }
 }

@@ -1,107 +1,108 @@
-// What became of the reports of many nodes, second by second.
+// Counts the reports of many nodes and their results.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import { RpcError, statusName } from '../../../shared/grpc/errors.js';
-import type { Passed } from './fleet-clock.js';
+import type { Elapsed } from './fleet-clock.js';
 
-/** What happened since the one before it. */
-export interface Tally {
-  /** Unix milliseconds. */
+/** Counts for the interval since the previous sample. */
+export interface ReportCounts {
+  /** Unix time in milliseconds. */
   readonly at: number;
   readonly begun: number;
   readonly taken: number;
-  /** Reports that did not get through, by what kept them: {@link failureOf}. */
+  /** Failed reports by cause; see {@link failureOf}. */
   readonly failed: Readonly<Record<string, number>>;
-  /** Reports that are under way, each on a connection of its own, and the most of them. */
-  readonly underWay: number;
-  readonly mostUnderWay: number;
-  /** The longest time after which a node was asked to report again: milliseconds. */
+  /** Current and peak number of reports in flight. Each has its own connection. */
+  readonly inFlight: number;
+  readonly maxInFlight: number;
+  /** The longest report interval that discovery assigned. */
   readonly longestPaceMs: number;
-  /** Nodes that had a report taken since the last mark. */
-  readonly heard: number;
-  /** How late this process was at the most: milliseconds. */
+  /** Number of nodes with an accepted report since the last MARK command. */
+  readonly acceptedNodes: number;
+  /** Maximum event-loop lag of this process. */
   readonly lagMs: number;
-  readonly passed: Passed;
+  readonly elapsed: Elapsed;
 }
 
-export class ReportTally {
+export class ReportCounter {
   readonly #lag = monitorEventLoopDelay({ resolution: 10 });
-  readonly #heard = new Set<number>();
+  readonly #acceptedNodes = new Set<number>();
   #failed: Record<string, number> = {};
   #begun = 0;
   #taken = 0;
-  #underWay = 0;
-  #mostUnderWay = 0;
+  #inFlight = 0;
+  #maxInFlight = 0;
   #longestPaceMs = 0;
 
   constructor() {
     this.#lag.enable();
   }
 
-  /** @returns the same registry, with its reports counted as those of the node with this number */
+  /** Wraps a registry so that its reports are counted for the node with the given index. */
   counting(registry: Registry, node: number): Registry {
     return {
       report: async (report, signal) => {
         this.#begun++;
-        this.#underWay++;
-        this.#mostUnderWay = Math.max(this.#mostUnderWay, this.#underWay);
+        this.#inFlight++;
+        this.#maxInFlight = Math.max(this.#maxInFlight, this.#inFlight);
         try {
           const paceMs = await registry.report(report, signal);
           this.#taken++;
           this.#longestPaceMs = Math.max(this.#longestPaceMs, paceMs);
-          this.#heard.add(node);
+          this.#acceptedNodes.add(node);
           return paceMs;
         } catch (error) {
-          const why = failureOf(error);
-          this.#failed[why] = (this.#failed[why] ?? 0) + 1;
+          const cause = failureOf(error);
+          this.#failed[cause] = (this.#failed[cause] ?? 0) + 1;
           throw error;
         } finally {
-          this.#underWay--;
+          this.#inFlight--;
         }
       },
     };
   }
 
-  forgetHeard(): void {
-    this.#heard.clear();
+  resetAcceptedNodes(): void {
+    this.#acceptedNodes.clear();
   }
 
-  /** @returns what happened since this was last called */
-  take(passed: Passed): Tally {
-    const tally = {
+  /** Returns the counts since the previous call and resets them. */
+  take(elapsed: Elapsed): ReportCounts {
+    const counts = {
       at: Date.now(),
       begun: this.#begun,
       taken: this.#taken,
       failed: this.#failed,
-      underWay: this.#underWay,
-      mostUnderWay: this.#mostUnderWay,
+      inFlight: this.#inFlight,
+      maxInFlight: this.#maxInFlight,
       longestPaceMs: this.#longestPaceMs,
-      heard: this.#heard.size,
+      acceptedNodes: this.#acceptedNodes.size,
       lagMs: Math.round(this.#lag.max / 1e6),
-      passed,
+      elapsed,
     };
     this.#begun = 0;
     this.#taken = 0;
     this.#failed = {};
     this.#longestPaceMs = 0;
-    this.#mostUnderWay = this.#underWay;
+    this.#maxInFlight = this.#inFlight;
     this.#lag.reset();
-    return tally;
+    return counts;
   }
 }
 
-/** Words of the system's errors that are about this machine, and not about discovery. */
-const ownLimits = /EMFILE|ENFILE|EADDRNOTAVAIL|ENOBUFS|ENOMEM/;
+/** System errors that indicate a resource limit of this machine rather than a problem in discovery. */
+const localLimitErrors = /EMFILE|ENFILE|EADDRNOTAVAIL|ENOBUFS|ENOMEM/;
 
 /**
- * @returns discovery's reason; or `REFUSED`, nobody listened; `CLOSED`, it was closed before it was answered; `LATE` and
- *   `UNANSWERED`, nothing was connected or answered in time; `MACHINE`, a limit of this machine
+ * Classifies a failed report. Returns discovery's error reason if there is one. Otherwise returns `REFUSED` (connection
+ * refused), `CLOSED` (closed before the reply), `LATE` (connect timeout), `UNANSWERED` (reply timeout), `MACHINE`
+ * (local resource limit), the gRPC status name, or `OTHER`.
  */
 function failureOf(error: unknown): string {
   if (!(error instanceof RpcError)) return 'OTHER';
   if (error.reason !== '') return error.reason;
-  if (ownLimits.test(error.message)) return 'MACHINE';
+  if (localLimitErrors.test(error.message)) return 'MACHINE';
   const code = statusName(error.code);
   if (code === 'DEADLINE_EXCEEDED') return error.neverConnected ? 'LATE' : 'UNANSWERED';
   if (code !== 'UNAVAILABLE') return code;

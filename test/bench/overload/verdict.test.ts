@@ -5,12 +5,12 @@ import { verdictOf } from './verdict.js';
 
 const answered: Times = { count: 10, failed: 0, late: 0, p50: 5, p99: 20, max: 30 };
 
-function phase(over: { steps?: readonly number[]; times?: Partial<Times>; known?: number } = {}): Phase {
-  const { first, again } = peaksOf(over.steps ?? [100, 10]);
-  const times = { ...answered, ...over.times };
+function phase(overrides: { steps?: readonly number[]; times?: Partial<Times>; known?: number } = {}): Phase {
+  const { first, again } = peaksOf(overrides.steps ?? [100, 10]);
+  const times = { ...answered, ...overrides.times };
   return {
     seconds: 10,
-    known: over.known ?? 100,
+    known: overrides.known ?? 100,
     heard: 100,
     expired: 1,
     synced: true,
@@ -32,11 +32,11 @@ test.each([
   [[50, 80, 40, 30], { first: 80, again: 40 }],
   [[50, 20, 80, 30], { first: 80, again: 30 }],
   [[50, 20, 10, 20, 80], { first: 50, again: 80 }],
-])('of %j the peaks are %j', (steps, peaks) => {
+])('finds the peaks of %j: %j', (steps, peaks) => {
   expect(peaksOf(steps)).toEqual(peaks);
 });
 
-test('all is well where each call was answered, all nodes were known and no storm came again', () => {
+test('passes if all probes succeeded, all nodes were known and no storm recurred', () => {
   const phases = {
     arrival: phase(),
     steady: phase({ steps: [20, 10, 20] }),
@@ -53,23 +53,20 @@ test('all is well where each call was answered, all nodes were known and no stor
   });
 });
 
-test('a storm that comes again and is higher is one', () => {
+test('detects a second, higher peak', () => {
   expect(verdictOf({ discoveryBack: phase({ steps: [50, 20, 20, 20, 80] }) }, 100).peaksFall).toBe(false);
 });
 
-test.each([{ count: 0, max: 0 }, { failed: 1 }, { max: 1001 }])(
-  '%j is not answered within a second',
-  (times) => {
-    expect(verdictOf({ arrival: phase({ times }) }, 100).answeredWithinASecond).toBe(false);
-  },
-);
+test.each([{ count: 0, max: 0 }, { failed: 1 }, { max: 1001 }])('fails the latency check for %j', (times) => {
+  expect(verdictOf({ arrival: phase({ times }) }, 100).answeredWithinASecond).toBe(false);
+});
 
-test('a service that is away is not asked, and the other is', () => {
+test('ignores failed probes only for the service that is down', () => {
   const failing = phase({ times: { failed: 1 } });
   expect(verdictOf({ discoveryAway: failing }, 100).unanswered).toBe(1);
   expect(verdictOf({ provisionerAway: failing }, 100).unanswered).toBe(4);
 });
 
-test('a node that is missing at the end of a phase is told', () => {
+test('reports a node that is missing at the end of a phase', () => {
   expect(verdictOf({ arrival: phase({ known: 99 }) }, 100).allKnown).toBe(false);
 });

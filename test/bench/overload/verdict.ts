@@ -1,37 +1,37 @@
-// What the phases of an overload come to.
+// Summarises the phases of the overload benchmark.
 
 import type { ProbeName } from '../programs/probes.js';
 import type { Phase } from './phase.js';
-import { answerMs } from './probe-times.js';
+import { maxLatencyMs } from './probe-times.js';
 
 export interface Verdict {
-  /** The slowest answer of each service in all phases in which it was there, and how many calls got none: milliseconds. */
+  /** Each service's slowest probe and the number of failed probes, excluding that service's own outage. */
   readonly slowestDiscoveryMs: number;
   readonly slowestProvisionerMs: number;
   readonly unanswered: number;
-  /** Every one of them was answered within a second, and there were some in each phase. */
+  /** Every probe ran in each phase and always succeeded within one second. */
   readonly answeredWithinASecond: boolean;
-  /** All nodes were known, or waited in the queue, at the end of each phase that waits for it. */
+  /** All nodes were registered or queued at the end of every phase except the outages. */
   readonly allKnown: boolean;
   readonly expired: number;
-  /** No storm came again: where nodes come all at once, no peak was as high as the first. */
+  /** In each storm phase, every later peak was lower than the first. */
   readonly peaksFall: boolean;
 }
 
-const asked: Readonly<Record<'discovery' | 'provisioner', readonly ProbeName[]>> = {
+const probesByService: Readonly<Record<'discovery' | 'provisioner', readonly ProbeName[]>> = {
   discovery: ['health', 'listNodes', 'readyz', 'metrics'],
   provisioner: ['getStatus'],
 };
 
 /**
- * Those in which nodes come all at once. In others they come at their pace, in waves as even as they were taken; and the longer
- * discovery is away, the more of them have noticed and try.
+ * Phases in which all nodes report at once. Peaks in other phases are expected: paced reports repeat the pattern in
+ * which they were accepted, and retries increase during an outage as more nodes notice it.
  */
-const storms: readonly string[] = ['arrival', 'discoveryBack'];
+const stormPhases: readonly string[] = ['arrival', 'discoveryBack'];
 
-/** @param phases by their names: a service is away in `discoveryAway` and `provisionerAway` */
+/** @param phases by name; `discoveryAway` and `provisionerAway` are the outages */
 export function verdictOf(phases: Readonly<Record<string, Phase>>, nodes: number): Verdict {
-  const slowest = (service: keyof typeof asked) =>
+  const slowest = (service: keyof typeof probesByService) =>
     Math.max(0, ...timesOf(phases, service).map(({ max }) => max));
   const times = [...timesOf(phases, 'discovery'), ...timesOf(phases, 'provisioner')];
   const unanswered = times.reduce((sum, { failed }) => sum + failed, 0);
@@ -42,19 +42,19 @@ export function verdictOf(phases: Readonly<Record<string, Phase>>, nodes: number
     slowestProvisionerMs,
     unanswered,
     answeredWithinASecond: times.every(
-      ({ count, failed, max }) => count > 0 && failed === 0 && max <= answerMs,
+      ({ count, failed, max }) => count > 0 && failed === 0 && max <= maxLatencyMs,
     ),
     allKnown: Object.entries(phases).every(([name, { known }]) => name.endsWith('Away') || known === nodes),
     expired: all.reduce((sum, { expired }) => sum + expired, 0),
-    peaksFall: storms.every((name) => {
+    peaksFall: stormPhases.every((name) => {
       const { reports } = phases[name] ?? {};
       return reports === undefined || reports.perSecondAgain < reports.perSecondFirst;
     }),
   };
 }
 
-function timesOf(phases: Readonly<Record<string, Phase>>, service: keyof typeof asked) {
+function timesOf(phases: Readonly<Record<string, Phase>>, service: keyof typeof probesByService) {
   return Object.entries(phases)
     .filter(([name]) => name !== `${service}Away`)
-    .flatMap(([, { probes }]) => asked[service].map((name) => probes[name]));
+    .flatMap(([, { probes }]) => probesByService[service].map((name) => probes[name]));
 }

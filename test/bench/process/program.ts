@@ -1,4 +1,4 @@
-// A program of test/bench/programs in a process of its own, which is spoken to in lines.
+// Runs a TypeScript test program as a child process and exchanges lines with it over stdin and stdout.
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -10,11 +10,11 @@ export class Program {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #lines: AsyncIterator<string>;
 
-  /** @param file below test/. @param words what it is told on its command line */
-  constructor(file: string, words: readonly string[]) {
+  /** @param file path relative to test/ */
+  constructor(file: string, args: readonly string[]) {
     this.#name = file;
     const path = fileURLToPath(new URL(`../../${file}`, import.meta.url));
-    this.#child = spawn(process.execPath, ['--import', 'tsx', path, ...words], {
+    this.#child = spawn(process.execPath, ['--import', 'tsx', path, ...args], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
@@ -24,10 +24,10 @@ export class Program {
     return this.#child.pid ?? -1;
   }
 
-  /** @throws Error where it has ended */
+  /** Reads the next line of output. Throws if the program has exited. */
   async line(): Promise<string> {
     const { value, done } = await this.#lines.next();
-    if (done === true) throw new Error(`${this.#name} has ended`);
+    if (done === true) throw new Error(`${this.#name} exited unexpectedly`);
     return value;
   }
 
@@ -35,7 +35,7 @@ export class Program {
     return JSON.parse(await this.line()) as T;
   }
 
-  say(line: string): void {
+  send(line: string): void {
     this.#child.stdin.write(`${line}\n`);
   }
 

@@ -1,64 +1,68 @@
-// What processes have cost, as /proc tells it: processor time and memory.
+// Reads the CPU time and memory use of processes from /proc, and finds and kills child processes.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { until } from '../../../cli/launch/until.js';
 import { rounded } from '../statistics.js';
 
-/** Linux counts processor time in hundredths of a second, whatever the machine. */
+/** Linux reports CPU time in hundredths of a second (USER_HZ). */
 const tickMs = 10;
 
-/** Several processes that are one part of what is measured; looked up each time, for they come and go. */
-export type Parts = Readonly<Record<string, () => readonly number[]>>;
+/**
+ * The PIDs of each measured component, by name. They are looked up on every reading because processes start and exit.
+ */
+export type Components = Readonly<Record<string, () => readonly number[]>>;
 
-export interface Cost {
-  /** Of all its processes, and of those that they started and that have ended: milliseconds. */
+export interface Usage {
+  /** CPU time of the component's processes, including children that have exited. */
   readonly cpuMs: number;
-  /** The most that each ever held, together: MiB. */
+  /** Sum of the processes' peak RSS (VmHWM). */
   readonly peakMiB: number;
-  /** What they hold now: MiB. */
+  /** Current RSS (VmRSS). */
   readonly residentMiB: number;
-  /** Of that, what is theirs alone, and not of files, which the system drops and reads again as it likes: MiB. */
-  readonly ownMiB: number;
+  /** Current anonymous memory (RssAnon), which excludes reclaimable file pages. */
+  readonly anonMiB: number;
 }
 
-/** Counts from its making on what each part costs. */
-export class Costs {
-  readonly #parts: Parts;
+/** Measures each component's memory, and its CPU time since this meter was created. */
+export class UsageMeter {
+  readonly #parts: Components;
   readonly #before: ReadonlyMap<string, number>;
 
-  constructor(parts: Parts) {
+  constructor(parts: Components) {
     this.#parts = parts;
     this.#before = new Map(Object.entries(parts).map(([name, pids]) => [name, cpuMsOf(pids())]));
   }
 
-  /** @returns what each part has cost until now */
-  get now(): Readonly<Record<string, Cost>> {
+  /** Reads the current usage of each component. */
+  get now(): Readonly<Record<string, Usage>> {
     const costs = Object.entries(this.#parts).map(([name, pidsOf]) => {
       const pids = pidsOf();
       const cpuMs = cpuMsOf(pids) - (this.#before.get(name) ?? 0);
-      const [peakMiB, residentMiB, ownMiB] = [
+      const [peakMiB, residentMiB, anonMiB] = [
         mibOf(pids, 'VmHWM'),
         mibOf(pids, 'VmRSS'),
         mibOf(pids, 'RssAnon'),
       ];
-      return [name, { cpuMs, peakMiB, residentMiB, ownMiB }] as const;
+      return [name, { cpuMs, peakMiB, residentMiB, anonMiB }] as const;
     });
     return Object.fromEntries(costs);
   }
 }
 
-/** Looks every second at what is each part's own memory, of which the system remembers no peak. */
+/**
+ * Tracks each component's peak anonymous memory. Samples once a second because the kernel does not record this peak.
+ */
 export class AnonMemoryPeaks implements Disposable {
   readonly #peaks = new Map<string, number>();
-  readonly #parts: Parts;
+  readonly #parts: Components;
   readonly #timer: NodeJS.Timeout;
 
-  constructor(parts: Parts) {
+  constructor(parts: Components) {
     this.#parts = parts;
     this.#timer = setInterval(() => this.#sample(), 1_000);
   }
 
-  /** @returns the most that was seen of each part: MiB */
+  /** The highest sample of each component so far, in MiB. */
   get now(): Readonly<Record<string, number>> {
     this.#sample();
     return Object.fromEntries(this.#peaks);
@@ -75,29 +79,29 @@ export class AnonMemoryPeaks implements Disposable {
   }
 }
 
-/** @returns the processes that one has started, and those that they have started, that have not ended */
+/** Returns the PIDs of all running descendants of a process. */
 export function descendantsOf(pid: number): number[] {
-  return namesIn(`/proc/${pid}/task`)
+  return listDirectory(`/proc/${pid}/task`)
     .flatMap((task) => read(`/proc/${pid}/task/${task}/children`).split(' '))
     .filter((text) => text !== '')
     .flatMap((text) => [Number(text), ...descendantsOf(Number(text))]);
 }
 
-/** Kills all that a process has started, and waits until none of it is left, for a while. */
+/** Kills all descendants of a process and waits up to 5 s for them to exit. */
 export async function killDescendantsOf(pid: number): Promise<void> {
-  const none = () => {
-    const left = descendantsOf(pid);
-    for (const each of left) kill(each);
-    return left.length === 0;
+  const killRemaining = () => {
+    const remaining = descendantsOf(pid);
+    for (const each of remaining) kill(each);
+    return remaining.length === 0;
   };
-  await until(none, { what: 'the end of all that was started', timeoutMs: 5_000 });
+  await until(killRemaining, { what: 'all child processes to exit', timeoutMs: 5_000 });
 }
 
 function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // It has ended since it was seen.
+    // The process has already exited.
   }
 }
 
@@ -105,10 +109,10 @@ function cpuMsOf(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + ticksOf(pid) * tickMs, 0);
 }
 
-/** Fields 14 to 17 of the line: its own time, and that of children that it has waited for. */
+/** Sums fields 14 to 17 of /proc/PID/stat: user and system time of the process and of its reaped children. */
 function ticksOf(pid: number): number {
   const line = read(`/proc/${pid}/stat`);
-  // The name before them may hold anything, but its bracket is the last one.
+  // The command name may contain any character, so parse from the last closing parenthesis.
   const fields = line.slice(line.lastIndexOf(')') + 2).split(' ');
   return fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
 }
@@ -121,7 +125,7 @@ function mibOf(pids: readonly number[], field: 'VmHWM' | 'VmRSS' | 'RssAnon'): n
   );
 }
 
-/** What has ended has nothing to read. */
+/** Returns an empty string if the process has exited. */
 function read(file: string): string {
   try {
     return readFileSync(file, 'utf8');
@@ -130,7 +134,7 @@ function read(file: string): string {
   }
 }
 
-function namesIn(folder: string): string[] {
+function listDirectory(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {

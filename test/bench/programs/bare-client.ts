@@ -1,5 +1,5 @@
-// grpc-js alone makes the calls of a run on each node that reports: bare-client.ts PLAN. What it is told of nodes comes
-// from a registry that does nothing else. It says READY, and in the end what it has done, as JSON.
+// Usage: bare-client.ts PLAN. Makes the calls of a run with grpc-js alone on each node that reports to the bare
+// registry. Prints READY with the PIDs of its child processes, and finally the result as JSON.
 
 import { useGroups } from '../../../shared/tls/groups.js';
 import type { HelperKind } from '../fleet/helper.js';
@@ -11,22 +11,22 @@ import type { RegistryPlan } from './bare-registry.js';
 export interface ClientPlan {
   readonly nodes: number;
   readonly workers: number;
-  /** Of TLS, as the provisioner's. */
+  /** TLS key exchange groups, as in the provisioner's `tls.groups`. */
   readonly groups: readonly string[];
   readonly registry: RegistryPlan;
   readonly calls: CallsPlan;
-  /** Is run once for each node; undefined: none is. */
+  /** The helper to run once per node, if any. */
   readonly helper: HelperKind | undefined;
 }
 
-/** Times are Unix milliseconds. */
-export interface Done {
+/** Times are Unix times in milliseconds. */
+export interface ClientResult {
   readonly firstDial: number;
-  /** The last node has accepted Restart. */
+  /** When the last node accepted Restart. */
   readonly lastRestart: number;
-  /** The last node has reported that it came up configured. */
+  /** When the last node reported PROVISIONED. */
   readonly lastInService: number;
-  /** From the first report of a node to when it came up configured: milliseconds, one for each. */
+  /** Time from STARTUP to PROVISIONED for each node. */
   readonly latenciesMs: readonly number[];
 }
 
@@ -56,6 +56,6 @@ async function start(plan: ClientPlan): Promise<void> {
   await Promise.all(Array.from({ length: plan.workers }, worker));
   const lastRestart = Date.now();
   const { lastInService, latenciesMs } = await registry.inService(plan.nodes);
-  const done: Done = { firstDial, lastRestart, lastInService, latenciesMs };
+  const done: ClientResult = { firstDial, lastRestart, lastInService, latenciesMs };
   process.stdout.write(`${JSON.stringify(done)}\n`);
 }

@@ -1,5 +1,5 @@
-// Takes the reports of a swarm and does nothing about them: bare-registry.ts PLAN. It says READY, and then a line for
-// each node that says that it is there (STARTUP NAME ADDRESS HASH) or that it came up configured (PROVISIONED NAME).
+// Usage: bare-registry.ts PLAN. Accepts node reports without validating or storing them. Prints READY, then "STARTUP
+// NAME ADDRESS HASH" or "PROVISIONED NAME" for each report of those types.
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -13,11 +13,11 @@ import { toDuration } from '../../../shared/grpc/time.js';
 
 export interface RegistryPlan {
   readonly port: number;
-  /** PEM files; undefined without TLS. */
+  /** Paths of PEM files, or undefined without TLS. */
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string } | undefined;
 }
 
-/** As discovery's, when it is paced for benchmarks. */
+/** Same as discovery's report interval in the benchmarks. */
 const paceMs = 3_600_000;
 
 if (process.argv.length > 2) start(JSON.parse(process.argv[2] ?? ''));
@@ -34,17 +34,17 @@ function start({ port, tls }: RegistryPlan): void {
     ) => {
       const { type, identity, host, port: at } = NodeReport.decode(request.report);
       if (type === ReportType.STARTUP)
-        say(`STARTUP ${identity} ${host}:${at} ${hashOf(request.certificate)}`);
-      if (type === ReportType.PROVISIONED) say(`PROVISIONED ${identity}`);
+        print(`STARTUP ${identity} ${host}:${at} ${hashOf(request.certificate)}`);
+      if (type === ReportType.PROVISIONED) print(`PROVISIONED ${identity}`);
       callback(null, response);
     },
   });
   server.bindAsync(`127.0.0.1:${port}`, credentialsFor(tls), (error) => {
     if (error !== null) throw error;
-    say('READY');
+    print('READY');
   });
 
-  /** The certificate of a swarm is one and the same. */
+  /** Caches the hash, because all nodes of a swarm share one certificate. */
   function hashOf(certificate: Buffer): string {
     const key = certificate.toString('latin1');
     const known = hashes.get(key) ?? createHash('sha256').update(certificate).digest('hex');
@@ -53,14 +53,14 @@ function start({ port, tls }: RegistryPlan): void {
   }
 }
 
-/** The chain is presented with its root, by which nodes know it. */
+/** The served chain includes the root certificate, because nodes pin it. */
 function credentialsFor(tls: RegistryPlan['tls']): ServerCredentials {
   if (tls === undefined) return ServerCredentials.createInsecure();
   const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((path) => readFileSync(path));
-  if (ca === undefined || cert === undefined || key === undefined) throw new Error('a file is missing');
+  if (ca === undefined || cert === undefined || key === undefined) throw new Error('a TLS file is missing');
   return ServerCredentials.createSsl(ca, [{ private_key: key, cert_chain: Buffer.concat([cert, ca]) }]);
 }
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }

@@ -1,5 +1,5 @@
-// Starts one program again and again: bare-spawner.ts PROGRAM ARGUMENTS. A line of input, {id, input}, starts it; a line
-// of output, {id, output}, says what it printed. It says READY first.
+// Usage: bare-spawner.ts PROGRAM ARGUMENTS. Prints READY, then spawns the program for each input line {id, input} and
+// prints its output as a line {id, output}.
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -18,7 +18,7 @@ function run({ id, input }: { readonly id: number; readonly input: string }): vo
   child.on('close', () => {
     process.stdout.write(`${JSON.stringify({ id, output: Buffer.concat(pieces).toString() })}\n`);
   });
-  // One that does not read closes its end early.
+  // Ignore EPIPE from a helper that exits without reading its input.
   child.stdin.on('error', () => {});
   child.stdin.end(input);
 }

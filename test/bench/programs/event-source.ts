@@ -1,6 +1,6 @@
-// The event log and the service over it, as the provisioner has them, with events made up: event-source.ts FOLDER PORT. It
-// says READY; on a line of input, "RATE COUNT", it publishes so many events, so many a second (0: as fast as they are
-// written), and says the number of the last once it is committed.
+// Usage: event-source.ts DIRECTORY PORT. Serves the provisioner's event log with synthetic events. Prints READY.
+// For each input line "RATE COUNT", publishes COUNT events at RATE per second (0: as fast as the log can write) and
+// prints the last sequence number once it is committed.
 
 import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -14,8 +14,8 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { sampleEvents } from '../../support/provisioning-events.js';
 
 const everyMs = 10;
-/** What waits to be written, while as many are published as are written. */
-const mostPendingBytes = 1 << 20;
+/** Publishing pauses while this many bytes are uncommitted. */
+const maxPendingBytes = 1 << 20;
 
 const [dataDir = '', port = '0'] = process.argv.slice(2);
 const log = silentLogger();
@@ -30,8 +30,8 @@ const events = new EventLog({
 const service = provisioningEventService({ events, clock: systemClock, log });
 await startServer({ listen: `127.0.0.1:${port}`, services: [service], log });
 const { HOST_QUEUED, RUN_STARTED, STEP_COMPLETED, RUN_FINISHED, NODE_CONFIRMED } = sampleEvents();
-/** Of one node: as many steps as a run takes. */
-const ofNode = [
+/** The events of a typical run. */
+const runEvents = [
   ...[HOST_QUEUED, RUN_STARTED, STEP_COMPLETED, STEP_COMPLETED, STEP_COMPLETED],
   ...[STEP_COMPLETED, STEP_COMPLETED, RUN_FINISHED, NODE_CONFIRMED],
 ];
@@ -49,8 +49,8 @@ async function publish(rate: number, count: number): Promise<void> {
   let published = 0;
   while (published < count) {
     const due = rate === 0 ? count : ((performance.now() - began) / 1000) * rate;
-    while (published < Math.min(due, count) && events.status.uncommittedBytes < mostPendingBytes) {
-      const event = ofNode[published % ofNode.length];
+    while (published < Math.min(due, count) && events.status.uncommittedBytes < maxPendingBytes) {
+      const event = runEvents[published % runEvents.length];
       if (event !== undefined) events.publish(event);
       published += 1;
     }

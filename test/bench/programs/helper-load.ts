@@ -1,5 +1,5 @@
-// Asks one helper again and again, as the provisioner does or without it: helper-load.ts PLAN. It says READY once it has
-// been asked a few times, and then, on a line of input, asks and says what came of it, as JSON.
+// Usage: helper-load.ts PLAN. Calls one helper repeatedly, through the provisioner's code or directly. Prints READY
+// after a warm-up, starts on the first input line and prints the result as JSON.
 
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
@@ -10,59 +10,64 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { commandOf, type HelperKind, modeOf, sampleInput } from '../fleet/helper.js';
 import { BareCoprocesses } from '../sides/bare/coprocesses.js';
 import { BareHelper } from '../sides/bare/helper.js';
-import { rank } from '../statistics.js';
+import { percentile } from '../statistics.js';
 
-export interface AsksPlan {
+export interface HelperLoadPlan {
   readonly side: 'alone' | 'product';
   readonly helper: HelperKind;
-  readonly asks: number;
-  /** Memory that whoever asks holds besides, as a provisioner of a large fleet does: MiB. */
+  readonly calls: number;
+  /** Extra memory for this process to hold, to simulate the provisioner of a large fleet. */
   readonly ballastMiB: number;
 }
 
-export interface Asked {
+export interface HelperLoadResult {
   readonly seconds: number;
-  /** From the turn of an ask, the wait for which does not count, to its answer: milliseconds. */
+  /** Call latency in milliseconds, excluding the wait for a free worker. */
   readonly p50: number;
   readonly p99: number;
-  /** What was held besides, to the end: MiB. */
+  /** The extra memory that was still held at the end. */
   readonly ballastMiB: number;
 }
 
-/** As many as the provisioner runs at once, by default. */
-const atOnce = 2 * availableParallelism();
-const warmUps = 4 * atOnce;
+/** The provisioner's default `helper_concurrency`. */
+const concurrency = 2 * availableParallelism();
+const warmUps = 4 * concurrency;
 
 if (process.argv.length > 2) await start(JSON.parse(process.argv[2] ?? ''));
 
-async function start({ side, helper, asks, ballastMiB }: AsksPlan): Promise<void> {
+async function start({ side, helper, calls, ballastMiB }: HelperLoadPlan): Promise<void> {
   process.stdin.on('end', () => process.exit());
-  // Memory that was never written to is none.
+  // Fill the buffer, because untouched pages are not resident.
   const ballast = Buffer.alloc(ballastMiB * 2 ** 20, 1);
-  const ask = side === 'product' ? product(helper) : await alone(helper);
-  await askTimes(ask, warmUps);
+  const call = side === 'product' ? product(helper) : await alone(helper);
+  await callRepeatedly(call, warmUps);
   process.stdout.write('READY\n');
   await once(process.stdin, 'data');
   const began = performance.now();
-  const tookMs = await askTimes(ask, asks);
+  const latenciesMs = await callRepeatedly(call, calls);
   const seconds = (performance.now() - began) / 1000;
   const held = ballast.length / 2 ** 20;
-  const asked: Asked = { seconds, p50: rank(tookMs, 0.5), p99: rank(tookMs, 0.99), ballastMiB: held };
-  process.stdout.write(`${JSON.stringify(asked)}\n`);
+  const result: HelperLoadResult = {
+    seconds,
+    p50: percentile(latenciesMs, 0.5),
+    p99: percentile(latenciesMs, 0.99),
+    ballastMiB: held,
+  };
+  process.stdout.write(`${JSON.stringify(result)}\n`);
 }
 
-async function askTimes(ask: () => Promise<unknown>, count: number): Promise<number[]> {
-  const tookMs: number[] = [];
-  let left = count;
+async function callRepeatedly(call: () => Promise<unknown>, count: number): Promise<number[]> {
+  const latenciesMs: number[] = [];
+  let remaining = count;
   const worker = async () => {
-    while (left-- > 0) {
+    while (remaining-- > 0) {
       const began = performance.now();
-      await ask();
-      tookMs.push(performance.now() - began);
+      await call();
+      latenciesMs.push(performance.now() - began);
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, worker));
-  return tookMs;
+  await Promise.all(Array.from({ length: concurrency }, worker));
+  return latenciesMs;
 }
 
 function product(kind: HelperKind): () => Promise<unknown> {
@@ -70,7 +75,7 @@ function product(kind: HelperKind): () => Promise<unknown> {
     command: commandOf(kind),
     mode: modeOf(kind),
     timeoutMs: 30_000,
-    concurrency: atOnce,
+    concurrency: concurrency,
     env: process.env,
     clock: systemClock,
     log: silentLogger(),
@@ -78,7 +83,7 @@ function product(kind: HelperKind): () => Promise<unknown> {
   const { identity: name, inventory } = JSON.parse(sampleInput);
   const { facts, machines, main_collective, data_plugins, ...same } = JSON.parse(inventory);
   const identity = parseIdentity(name);
-  if (identity === undefined) throw new Error(`${name} is no name`);
+  if (identity === undefined) throw new Error(`invalid identity: ${name}`);
   const input = {
     identity,
     inventory: {
@@ -94,7 +99,7 @@ function product(kind: HelperKind): () => Promise<unknown> {
 
 async function alone(kind: HelperKind): Promise<() => Promise<unknown>> {
   if (modeOf(kind) === 'persistent') {
-    const coprocesses = new BareCoprocesses(kind, atOnce);
+    const coprocesses = new BareCoprocesses(kind, concurrency);
     return () => coprocesses.run(sampleInput);
   }
   const helper = new BareHelper(kind);

@@ -1,5 +1,5 @@
-// Looks at discovery and provisioner again and again, as those do who run them: probes.ts PLAN. On a line of input it says
-// what it saw since the last one, as JSON.
+// Usage: probes.ts PLAN. Probes discovery and the provisioner continuously, like a monitoring system. Prints READY,
+// then answers each input line with the results since the previous line, as JSON.
 
 import { createInterface } from 'node:readline';
 import { Client, credentials } from '@grpc/grpc-js';
@@ -9,16 +9,16 @@ import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisione
 import { callUnary } from '../../../shared/grpc/client/call.js';
 import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import { NodeWatch, type Watched } from '../overload/node-watch.js';
+import { NodeWatch, type WatchStatus } from '../overload/node-watch.js';
 import { ProbeTimes, type Times } from '../overload/probe-times.js';
 import { operatorFiles } from '../sides/provision/connections.js';
 
 export interface ProbePlan {
-  /** host:port of discovery's listener for consumers, and of the provisioner's. */
+  /** host:port of discovery's consumer listener and of the provisioner. */
   readonly discovery: string;
   readonly provisioner: string;
   readonly discoveryMonitor: number;
-  /** A folder; undefined where nothing is encrypted. */
+  /** The certificate directory, or undefined without TLS. */
   readonly certificates: string | undefined;
 }
 
@@ -26,14 +26,14 @@ export const probeNames = ['health', 'listNodes', 'readyz', 'metrics', 'getStatu
 
 export type ProbeName = (typeof probeNames)[number];
 
-export interface Seen {
+export interface ProbeResults {
   readonly times: Readonly<Record<ProbeName, Times>>;
-  readonly watched: Watched;
-  /** How late discovery was at the most: milliseconds. */
+  readonly watched: WatchStatus;
+  /** Discovery's maximum event-loop lag. */
   readonly loopLagMs: number;
 }
 
-/** How often each probe is made, whatever became of the last one: milliseconds. */
+/** Interval of each probe. A probe does not wait for its previous call. */
 const everyMs = 200;
 
 const timeoutMs = 5_000;
@@ -54,7 +54,7 @@ async function start(plan: ProbePlan): Promise<void> {
   const probes: Readonly<Record<ProbeName, () => Promise<unknown>>> = {
     health: () => health(plan.discovery, credentialsOf('discovery')),
     listNodes: async () => {
-      // Anew each time: a channel that lost its service waits for seconds before it looks again.
+      // Use a new channel each time: after an outage, an existing channel backs off for seconds before reconnecting.
       const client = new NodeDiscoveryServiceClient(
         plan.discovery,
         credentialsOf('discovery'),
@@ -66,7 +66,7 @@ async function start(plan: ProbePlan): Promise<void> {
     readyz: () => get(plan.discoveryMonitor, '/readyz'),
     metrics: async () => {
       const samples = await scrape(plan.discoveryMonitor);
-      if (samples === undefined) throw new Error('no metrics');
+      if (samples === undefined) throw new Error('could not scrape discovery metrics');
       loopLagMs = Math.max(loopLagMs, samples.sum('nodejs_eventloop_lag_max_seconds') * 1000);
     },
     getStatus: async () => {
@@ -79,27 +79,30 @@ async function start(plan: ProbePlan): Promise<void> {
     },
   };
   const times = new Map(probeNames.map((name) => [name, new ProbeTimes(probes[name])]));
-  for (const [index, of] of [...times.values()].entries()) {
-    // One after the other: they are not to wait for each other.
-    setTimeout(() => setInterval(() => of.probe(), everyMs), (index * everyMs) / probeNames.length);
+  for (const [index, probe] of [...times.values()].entries()) {
+    // Stagger the probes so that they do not delay each other.
+    setTimeout(() => setInterval(() => probe.probe(), everyMs), (index * everyMs) / probeNames.length);
   }
   createInterface({ input: process.stdin })
     .on('close', () => process.exit())
     .on('line', () => {
-      const seen = {
-        times: Object.fromEntries([...times].map(([name, of]) => [name, of.take()])),
+      const results = {
+        times: Object.fromEntries([...times].map(([name, probe]) => [name, probe.take()])),
         watched: watch.take(),
         loopLagMs: Math.round(loopLagMs),
       };
       loopLagMs = 0;
-      process.stdout.write(`${JSON.stringify(seen)}\n`);
+      process.stdout.write(`${JSON.stringify(results)}\n`);
     });
   process.stdout.write('READY\n');
 }
 
-/** Over a connection of its own, as a supervisor asks. */
-async function health(address: string, by: ReturnType<typeof credentials.createInsecure>): Promise<void> {
-  const client = new Client(address, by, serviceChannelOptions);
+/** Runs a gRPC health check over a new connection, like a process supervisor. */
+async function health(
+  address: string,
+  channelCredentials: ReturnType<typeof credentials.createInsecure>,
+): Promise<void> {
+  const client = new Client(address, channelCredentials, serviceChannelOptions);
   const raw = (bytes: Buffer) => bytes;
   try {
     const reply = await callUnary<Buffer, Buffer | undefined>(
@@ -116,7 +119,7 @@ async function health(address: string, by: ReturnType<typeof credentials.createI
       Buffer.of(),
       { timeoutMs },
     );
-    // Field 1, SERVING.
+    // The encoded response with field 1 (status) set to SERVING.
     if (reply?.equals(Buffer.of(8, 1)) !== true) throw new Error('not serving');
   } finally {
     client.close();
@@ -129,5 +132,5 @@ async function get(port: number, path: string): Promise<void> {
     signal: AbortSignal.timeout(timeoutMs),
   });
   await response.text();
-  if (!response.ok) throw new Error(`${path} answered ${response.status}`);
+  if (!response.ok) throw new Error(`${path} returned HTTP ${response.status}`);
 }

@@ -1,5 +1,5 @@
-// Nodes that only report: report-storm.ts PLAN. It says READY, and on each line of input has each node report once, STARTUP
-// first and then ALIVE, and says how many seconds that took.
+// Usage: report-storm.ts PLAN. Prints READY. For each input line, sends one report per node (STARTUP the first time,
+// then ALIVE) and prints the elapsed seconds.
 
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
@@ -13,13 +13,13 @@ import { newBootId } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 
 export interface StormPlan {
-  /** host:port of discovery's listener for nodes. */
+  /** host:port of discovery's node listener. */
   readonly discovery: string;
   readonly nodes: number;
-  /** Of the whole storm: numbers go into it. */
+  /** Base identity, into which each node's number is inserted. */
   readonly name: string;
   readonly tls: boolean;
-  /** Undefined where nodes have no token. */
+  /** The provisioning token file, if the nodes use one. */
   readonly tokenFile: string | undefined;
 }
 
@@ -35,7 +35,7 @@ async function start({ discovery, nodes, name, tls, tokenFile }: StormPlan): Pro
   const token = await secrets.tokenFile?.current();
   const certificate = tls ? await newBootCertificate('storm', Date.now()) : undefined;
   const registry = registries.open({ certificate, token: token?.text, caSha256: token?.caSha256 ?? '' });
-  if (registry === undefined) throw new Error('the nodes do not know discovery');
+  if (registry === undefined) throw new Error('could not create a registry client for discovery');
   const reports = Array.from({ length: nodes }, (_, index) => firstReport(name, index));
 
   createInterface({ input: process.stdin })
@@ -45,9 +45,9 @@ async function start({ discovery, nodes, name, tls, tokenFile }: StormPlan): Pro
 
   async function round(): Promise<number> {
     const began = performance.now();
-    // No more at once than the channel takes: a list of promises for all would be the storm's own load.
+    // Use a fixed number of senders. One pending promise per node would slow down the load generator.
     let next = 0;
-    const speaker = async () => {
+    const sender = async () => {
       const forever = new AbortController();
       for (let index = next++; index < nodes; index = next++) {
         const report = reports[index];
@@ -56,17 +56,17 @@ async function start({ discovery, nodes, name, tls, tokenFile }: StormPlan): Pro
         reports[index] = { ...report, type: 'ALIVE', eventId: randomUUID(), sequence: report.sequence + 1 };
       }
     };
-    await Promise.all(Array.from({ length: 128 }, speaker));
+    await Promise.all(Array.from({ length: 128 }, sender));
     return (performance.now() - began) / 1000;
   }
 }
 
 function firstReport(name: string, index: number): Report {
   const identity = identityOf(name, index);
-  if (identity === undefined) throw new Error(`node ${index} has no name`);
-  const place = { host: loopbackHost(index), port: 7_430 };
+  if (identity === undefined) throw new Error(`invalid identity for node ${index}`);
+  const address = { host: loopbackHost(index), port: 7_430 };
   const report = {
-    ...place,
+    ...address,
     identity,
     type: 'STARTUP',
     bootId: newBootId(),

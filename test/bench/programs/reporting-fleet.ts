@@ -1,13 +1,12 @@
-// Nodes that only report, each over connections of its own: reporting-fleet.ts PLAN. It says READY, begins on a line of
-// input, and from then on says once a second what became of the reports. A line of input is answered by nothing: MARK
-// counts anew which nodes were heard.
+// Usage: reporting-fleet.ts PLAN. Simulates nodes that only report, with one connection per report. Prints READY.
+// After the input line BEGIN, prints report counts as JSON once a second. MARK resets the count of accepted nodes.
 
 import { randomUUID, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
 import { readNodeSecrets } from '../../../services/mock-node/boot/credential-files.js';
 import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.js';
@@ -18,40 +17,40 @@ import { type Clock, systemClock } from '../../../shared/async/clock.js';
 import { newBootId } from '../../../shared/model/identity.js';
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { useGroups } from '../../../shared/tls/groups.js';
-import { FleetTime } from '../overload/fleet-clock.js';
-import { LeanRegistry } from '../overload/http2-registry.js';
-import { ReportTally } from '../overload/report-counter.js';
+import { FleetClock } from '../overload/fleet-clock.js';
+import { Http2Registry } from '../overload/http2-registry.js';
+import { ReportCounter } from '../overload/report-counter.js';
 
 export interface FleetPlan {
-  /** host:port of discovery's listener for nodes. */
+  /** host:port of discovery's node listener. */
   readonly discovery: string;
-  /** The number of the first node among all that processes play, from 0, and how many this one plays. */
+  /** Zero-based index of this process's first node within the fleet, and its number of nodes. */
   readonly first: number;
   readonly nodes: number;
   readonly tls: boolean;
-  /** Of TLS, as discovery's. */
+  /** TLS key exchange groups, as in discovery's `tls.groups`. */
   readonly groups: readonly string[];
-  /** Undefined where nodes have no token. */
+  /** The provisioning token file, if the nodes use one. */
   readonly tokenFile: string | undefined;
-  /** Of the CA of discovery; undefined where nothing is encrypted. */
+  /** Discovery's CA certificate file, or undefined without TLS. */
   readonly caFile: string | undefined;
-  /** Where whoever dials a node waits in vain. Undefined where another process listens there. */
+  /** Port on which to accept connections to nodes without ever replying. Undefined if another process listens on it. */
   readonly listen: number | undefined;
   readonly port: number;
 }
 
-/** Nodes that begin before others have a turn: a real one has a machine of its own. */
-const beginAtOnce = 20;
+/** Number of nodes started before yielding to the event loop. */
+const startBatchSize = 20;
 
 const everyMs = 1_000;
 
-/** They get what everybody else leaves: where that is too little, their time passes more slowly. */
+/** Lowest CPU priority. If the process gets too little CPU time, the nodes' clock slows down. */
 const niceness = 19;
 
 if (process.argv.length > 2) await start(JSON.parse(process.argv[2] ?? ''));
 
 async function start(plan: FleetPlan): Promise<void> {
-  // Nodes have processors of their own: they are not to keep discovery from its core.
+  // Real nodes have their own CPUs, so simulated nodes must not take CPU time from discovery.
   setPriority(niceness);
   useGroups(plan.groups);
   const { nodes, tls, tokenFile, listen } = plan;
@@ -59,31 +58,31 @@ async function start(plan: FleetPlan): Promise<void> {
   const token = await secrets.tokenFile?.current();
   const certificate = tls ? await newBootCertificate('fleet', Date.now()) : undefined;
   if (listen !== undefined) silentServer(certificate).listen(listen, '0.0.0.0');
-  const time = new FleetTime();
-  const tally = new ReportTally();
+  const time = new FleetClock();
+  const counter = new ReportCounter();
   const ca = plan.caFile && readFileSync(plan.caFile, 'utf8');
-  const discovery = new LeanRegistry(plan.discovery, ca, time.clock);
+  const discovery = new Http2Registry(plan.discovery, ca, time.clock);
 
   createInterface({ input: process.stdin })
     .on('close', () => process.exit())
     .on('line', (line) => {
-      if (line === 'MARK') tally.forgetHeard();
+      if (line === 'MARK') counter.resetAcceptedNodes();
       else void begin();
     });
   process.stdout.write('READY\n');
 
   async function begin(): Promise<void> {
     void time.run();
-    setInterval(() => process.stdout.write(`${JSON.stringify(tally.take(time.take()))}\n`), everyMs);
+    setInterval(() => process.stdout.write(`${JSON.stringify(counter.take(time.take()))}\n`), everyMs);
     for (let index = 0; index < nodes; index++) {
-      const registry = discovery.as({ certificate, token: token?.text });
-      reporterOf(plan, plan.first + index, tally.counting(registry, index), time.clock).start();
-      if (index % beginAtOnce === 0) await turn();
+      const registry = discovery.forBoot({ certificate, token: token?.text });
+      reporterOf(plan, plan.first + index, counter.counting(registry, index), time.clock).start();
+      if (index % startBatchSize === 0) await yieldToEventLoop();
     }
   }
 }
 
-/** Takes connections, and says nothing. */
+/** Creates a server that accepts connections and never replies. */
 function silentServer(certificate: BootCertificate | undefined): Server {
   if (certificate === undefined) return createServer();
   const { der, key } = certificate;
@@ -96,7 +95,7 @@ function silentServer(certificate: BootCertificate | undefined): Server {
 
 function reporterOf({ port }: FleetPlan, index: number, registry: Registry, clock: Clock): Reporter {
   const identity = identityOf('node.swarm.local', index);
-  if (identity === undefined) throw new Error(`node ${index} has no name`);
+  if (identity === undefined) throw new Error(`invalid identity for node ${index}`);
   return new Reporter({
     registry,
     facts: { identity, bootId: newBootId(), version: '1.0.0', host: loopbackHost(index), port },

@@ -1,31 +1,31 @@
-// What is measured of either side, so that one is a ratio of the other.
+// The figures that both sides of a comparison report: `bare` (grpc-js alone) and `provision` (the services).
 
 import type { Samples } from '../../../cli/launch/scrape.js';
-import type { Cost } from '../process/usage.js';
-import { rank, rounded } from '../statistics.js';
+import type { Usage } from '../process/usage.js';
+import { percentile, rounded } from '../statistics.js';
 
-/** Unix milliseconds. */
+/** Unix times in milliseconds. */
 export interface Times {
-  /** The first node is dialled, or its run starts. */
+  /** When the first node was dialled or the first run started. */
   readonly first: number;
-  /** The last node has accepted Restart, or its run has ended. */
+  /** When the last node accepted Restart or the last run finished. */
   readonly lastRestart: number;
-  /** The last node has reported that it came up configured, or is confirmed. */
+  /** When the last node reported PROVISIONED or was confirmed. */
   readonly lastInService: number;
 }
 
 export interface SideFigures {
-  /** From the first start to the last restart that a node accepted, and to the last node in service. */
+  /** Time from `first` to `lastRestart` and to `lastInService`; see {@link Times}. */
   readonly seconds: { readonly restarted: number; readonly inService: number };
-  /** Nodes by these seconds. */
+  /** Throughput over each of those two periods. */
   readonly nodesPerSecond: { readonly restarted: number; readonly inService: number };
-  /** From a node's first report to when it is in service: milliseconds. */
+  /** Time from a node's first report until it is in service. */
   readonly latencyMs: { readonly p50: number; readonly p99: number };
-  /** Processor time by part, milliseconds for each node. */
+  /** CPU time per node, by component. */
   readonly cpuMsPerNode: Readonly<Record<string, number>>;
-  /** By part. */
+  /** Peak RSS by component. */
   readonly peakMiB: Readonly<Record<string, number>>;
-  /** Calls that nodes answered, each by the number of nodes; other codes than OK apart. */
+  /** Calls served per node. Successful calls are keyed by RPC and failed calls by status code. */
   readonly callsPerNode: Readonly<Record<string, number>>;
 }
 
@@ -34,12 +34,12 @@ export function figuresOf(
   { first, lastRestart, lastInService }: Times,
   measured: {
     readonly latenciesMs: readonly number[];
-    readonly costs: Readonly<Record<string, Cost>>;
+    readonly costs: Readonly<Record<string, Usage>>;
     readonly swarm: Samples | undefined;
   },
 ): SideFigures {
   const seconds = { restarted: (lastRestart - first) / 1000, inService: (lastInService - first) / 1000 };
-  const ofCosts = (figure: (cost: Cost) => number) =>
+  const perComponent = (figure: (cost: Usage) => number) =>
     Object.fromEntries(Object.entries(measured.costs).map(([part, cost]) => [part, rounded(figure(cost))]));
   return {
     seconds,
@@ -47,14 +47,14 @@ export function figuresOf(
       restarted: rounded(nodes / seconds.restarted),
       inService: rounded(nodes / seconds.inService),
     },
-    latencyMs: { p50: rank(measured.latenciesMs, 0.5), p99: rank(measured.latenciesMs, 0.99) },
-    cpuMsPerNode: ofCosts(({ cpuMs }) => cpuMs / nodes),
-    peakMiB: ofCosts(({ peakMiB }) => peakMiB),
-    callsPerNode: callsBy(measured.swarm, nodes),
+    latencyMs: { p50: percentile(measured.latenciesMs, 0.5), p99: percentile(measured.latenciesMs, 0.99) },
+    cpuMsPerNode: perComponent(({ cpuMs }) => cpuMs / nodes),
+    peakMiB: perComponent(({ peakMiB }) => peakMiB),
+    callsPerNode: callsPerNode(measured.swarm, nodes),
   };
 }
 
-function callsBy(swarm: Samples | undefined, nodes: number): Record<string, number> {
+function callsPerNode(swarm: Samples | undefined, nodes: number): Record<string, number> {
   const calls: Record<string, number> = {};
   for (const [code, count] of swarm?.sumBy('code', 'slipway_mock_node_calls_total') ?? []) {
     if (code !== 'OK') calls[code] = rounded(count / nodes);
@@ -65,7 +65,7 @@ function callsBy(swarm: Samples | undefined, nodes: number): Record<string, numb
   return calls;
 }
 
-/** How long a side may take with so many nodes: far longer than on any machine on which figures mean something. */
-export function patienceMs(nodes: number): number {
+/** Timeout for one round, far longer than any machine that is fit for benchmarking needs. */
+export function roundTimeoutMs(nodes: number): number {
   return 120_000 + 200 * nodes;
 }

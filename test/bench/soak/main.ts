@@ -1,5 +1,5 @@
-// npm run soak: hours of the pair on nodes that come and go. Exits with 0 where what it holds is flat, with 1 where it is
-// not or that is not known, and with 2 where the command line cannot be used.
+// Entry point of `npm run soak`: runs both services for hours under node churn to find leaks. Exits with 0 if all
+// figures are flat, 1 if not or if the result is inconclusive, and 2 on a usage error.
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,13 +7,13 @@ import { join, resolve } from 'node:path';
 import { optionsOrExit } from '../command-line.js';
 import { killDescendantsOf } from '../process/usage.js';
 import { newStamp } from '../stamp.js';
-import { memoryFolder } from './fleet/tmpfs.js';
+import { tmpfsDirectory } from './fleet/tmpfs.js';
 import { checkFile, parseSoakOptions, usage } from './options.js';
 import { planOf } from './plan.js';
 import type { Sample } from './samples/sample.js';
 import { soak } from './soak.js';
 import { rulesOf } from './verdict/rules.js';
-import { isFlat, tableOf, verdictsOf } from './verdict/verdicts.js';
+import { formatTable, isFlat, verdictsOf } from './verdict/verdicts.js';
 
 const options = optionsOrExit((args) => {
   const parsed = parseSoakOptions(args);
@@ -22,42 +22,46 @@ const options = optionsOrExit((args) => {
 }, usage);
 const plan = planOf(options);
 const root = mkdtempSync(join(tmpdir(), 'slipway-soak-'));
-const memory = mkdtempSync(join(memoryFolder() ?? root, 'slipway-soak-'));
-// What a process that is killed leaves in temporary folders goes with it.
-process.env.TMPDIR = memory;
+const nodeDisks = mkdtempSync(join(tmpfsDirectory() ?? root, 'slipway-soak-'));
+// Child processes inherit TMPDIR, so the temporary files of killed processes are removed with this directory.
+process.env.TMPDIR = nodeDisks;
 const directory = join(root, 'site');
 const file = options.file === undefined ? join(root, 'samples.jsonl') : resolve(options.file);
 mkdirSync(directory);
 process.exit(await main());
 
 async function main(): Promise<number> {
-  const say = (text: string) => void process.stderr.write(`${text}\n`);
-  say(`${JSON.stringify({ plan, stamp: await newStamp() })}\nsamples are written to ${file}`);
+  const print = (text: string) => void process.stderr.write(`${text}\n`);
+  print(`${JSON.stringify({ plan, stamp: await newStamp() })}\nwriting samples to ${file}`);
   const samples: Sample[] = [];
   const stop = stopOnSignals();
   let problem: unknown;
   try {
-    await soak(plan, { directory, memory, file }, (sample) => samples.push(sample), stop);
+    await soak(plan, { directory, nodeDisks, file }, (sample) => samples.push(sample), stop);
   } catch (error) {
     problem = error;
   }
   await killDescendantsOf(process.pid);
-  const cameMs = problem === undefined ? plan.durationMs : (samples.at(-1)?.atMs ?? 0);
-  const judged = verdictsOf(samples, cameMs, rulesOf({ ...plan, durationMs: cameMs }));
-  process.stdout.write(tableOf(judged));
+  const elapsedMs = problem === undefined ? plan.durationMs : (samples.at(-1)?.atMs ?? 0);
+  const results = verdictsOf(samples, elapsedMs, rulesOf({ ...plan, durationMs: elapsedMs }));
+  process.stdout.write(formatTable(results));
   if (problem !== undefined) {
-    const why = stop.aborted ? 'interrupted' : problem instanceof Error ? problem.message : String(problem);
-    say(`ended after ${Math.round(cameMs / 1000)} s of ${plan.durationMs / 1000}: ${why}`);
+    const reason = stop.aborted
+      ? 'interrupted'
+      : problem instanceof Error
+        ? problem.message
+        : String(problem);
+    print(`stopped after ${Math.round(elapsedMs / 1000)} s of ${plan.durationMs / 1000}: ${reason}`);
   }
   const failed = problem !== undefined && !stop.aborted;
-  rmSync(memory, { recursive: true, force: true, maxRetries: 10 });
-  if (options.keep || failed) say(`kept: ${directory}`);
+  rmSync(nodeDisks, { recursive: true, force: true, maxRetries: 10 });
+  if (options.keep || failed) print(`kept: ${directory}`);
   else rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
   if (options.file !== undefined && !options.keep && !failed) rmSync(root, { recursive: true, force: true });
-  return problem === undefined && isFlat(judged) ? 0 : 1;
+  return problem === undefined && isFlat(results) ? 0 : 1;
 }
 
-/** The first signal ends the run, and what was seen is told; the next one ends all at once. */
+/** The first signal stops the test and prints the results so far. The second exits immediately. */
 function stopOnSignals(): AbortSignal {
   const stop = new AbortController();
   const onSignal = () => {

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { UsageError } from '../command-line.js';
 import { checkFile, parseSoakOptions } from './options.js';
 
-test('without options it takes eight hours, at five nodes a second', () => {
+test('defaults to eight hours at five nodes per second', () => {
   const options = { durationMs: 28_800_000, rate: 5, file: undefined, keep: false };
   expect(parseSoakOptions([])).toEqual(options);
 });
 
-test('a trial is told in minutes', () => {
+test('accepts the duration in minutes or fractional hours', () => {
   expect(parseSoakOptions(['--minutes', '3', '--rate', '0.5'])).toMatchObject({
     durationMs: 180_000,
     rate: 0.5,
@@ -15,12 +15,12 @@ test('a trial is told in minutes', () => {
   expect(parseSoakOptions(['--hours', '0.5'])).toMatchObject({ durationMs: 1_800_000 });
 });
 
-test('all that cannot be used is said at once', () => {
-  const words = ['--hours', '1', '--minutes', '0.5', '--rate', 'fast'];
-  expect(() => parseSoakOptions(words)).toThrow(UsageError);
-  expect(() => parseSoakOptions(words)).toThrow(
+test('reports all invalid arguments together', () => {
+  const args = ['--hours', '1', '--minutes', '0.5', '--rate', 'fast'];
+  expect(() => parseSoakOptions(args)).toThrow(UsageError);
+  expect(() => parseSoakOptions(args)).toThrow(
     [
-      '--hours and --minutes exclude each other',
+      '--hours and --minutes cannot be used together',
       '--minutes 0.5: expected a number from 1 to 10080',
       '--rate fast: expected a number from 0.1 to 200',
     ].join('\n'),
@@ -28,17 +28,17 @@ test('all that cannot be used is said at once', () => {
   expect(() => parseSoakOptions(['--days', '1'])).toThrow(UsageError);
 });
 
-test('help runs nothing', () => {
+test('returns no options for --help', () => {
   expect(parseSoakOptions(['--help'])).toBeUndefined();
 });
 
-test('a file that cannot be written to is refused before anything runs', () => {
+test('rejects a sample file that is not writable', () => {
   expect(() => checkFile('/')).toThrow(UsageError);
-  expect(() => checkFile('/')).toThrow('--file /: cannot be written to: EISDIR');
-  expect(() => checkFile('/nowhere/samples.jsonl')).toThrow('cannot be written to: ENOENT');
+  expect(() => checkFile('/')).toThrow('--file /: not writable: EISDIR');
+  expect(() => checkFile('/nowhere/samples.jsonl')).toThrow('not writable: ENOENT');
 });
 
-test('an option that there is not is named in a line', () => {
+test('reports an unknown option or a missing value in one line', () => {
   expect(() => parseSoakOptions(['--days', '1'])).toThrow(/^Unknown option '--days'$/);
   expect(() => parseSoakOptions(['--rate', '-1'])).toThrow(
     /^--rate: expected a value that does not begin with a dash$/,

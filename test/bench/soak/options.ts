@@ -1,4 +1,4 @@
-// The soak's command line.
+// Parses and validates the options of `npm run soak`.
 
 import { closeSync, openSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -6,73 +6,74 @@ import { UsageError, usageErrorOf } from '../command-line.js';
 
 export interface SoakOptions {
   readonly durationMs: number;
-  /** New nodes a second. */
+  /** New nodes per second. */
   readonly rate: number;
-  /** Where samples are written to; undefined: into the run's own folder. */
+  /** Output file for samples. If undefined, they go to the test's temporary directory. */
   readonly file: string | undefined;
-  /** The folder with configuration, logs and data stays. */
+  /** Keep the directory with configuration, logs and data. */
   readonly keep: boolean;
 }
 
 export const usage = `usage: npm run soak -- [options]
 
-Runs discovery and provisioner for hours on nodes that come, are provisioned, reboot and leave, and says whether what
-the two hold stays as it is.
+Runs discovery and the provisioner for hours while nodes arrive, are provisioned, reboot and leave. Reports whether
+the services' resource use stays flat.
 
-  --hours N      how long (8); in fewer, what the provisioner remembers of nodes still grows, which is allowed for
-  --minutes N    the same, for trials
-  --rate N       new nodes a second (5)
-  --file PATH    where samples are written to, a line of JSON for each; without it, into a temporary folder
-  --keep         keeps the folder with configuration, logs and data
-  --help         prints this
+  --hours N      Duration in hours (default: 8). Shorter tests allow for the growth of the host history
+  --minutes N    Duration in minutes, for short trials
+  --rate N       New nodes per second (default: 5)
+  --file PATH    Output file for samples, one JSON line each (default: a file in a temporary directory)
+  --keep         Keep the directory with configuration, logs and data
+  --help         Show this help
 
-Exits with 0 where all is flat, with 1 where anything grows, is not known or was interrupted, and with 2 where the
-command line cannot be used.
+Exit codes: 0 if all figures are flat; 1 if a figure got worse, the result is inconclusive or the test ended early;
+2 on a usage error.
 `;
 
-const longestHours = 168;
-const shortestMinutes = 1;
-const mostNodesPerSecond = 200;
+const maxHours = 168;
+const minMinutes = 1;
+const maxRate = 200;
 
 /**
- * @param args the arguments after the program's name
- * @returns undefined where --help was asked for
- * @throws UsageError
+ * Parses the arguments that follow the program name.
+ *
+ * @returns undefined for --help
+ * @throws UsageError listing every problem
  */
 export function parseSoakOptions(args: readonly string[]): SoakOptions | undefined {
   const { values } = read(args);
   if (values.help) return undefined;
   const problems: string[] = [];
-  const number = (flag: string, text: string, least: number, most: number) => {
+  const number = (flag: string, text: string, min: number, max: number) => {
     const value = /^\d{1,6}(\.\d{1,6})?$/.test(text) ? Number(text) : Number.NaN;
-    if (!(value >= least && value <= most)) {
-      problems.push(`--${flag} ${text}: expected a number from ${least} to ${most}`);
+    if (!(value >= min && value <= max)) {
+      problems.push(`--${flag} ${text}: expected a number from ${min} to ${max}`);
     }
     return value;
   };
   if (values.hours !== undefined && values.minutes !== undefined) {
-    problems.push('--hours and --minutes exclude each other');
+    problems.push('--hours and --minutes cannot be used together');
   }
   const minutes =
     values.minutes === undefined
-      ? 60 * number('hours', values.hours ?? '8', shortestMinutes / 60, longestHours)
-      : number('minutes', values.minutes, shortestMinutes, 60 * longestHours);
-  const rate = number('rate', values.rate, 0.1, mostNodesPerSecond);
+      ? 60 * number('hours', values.hours ?? '8', minMinutes / 60, maxHours)
+      : number('minutes', values.minutes, minMinutes, 60 * maxHours);
+  const rate = number('rate', values.rate, 0.1, maxRate);
   if (problems.length > 0) throw new UsageError(problems.join('\n'));
   return { durationMs: Math.round(60_000 * minutes), rate, file: values.file, keep: values.keep };
 }
 
 /**
- * A file that cannot be written to would otherwise end the run when the first sample is there.
+ * Checks up front that the sample file is writable, so that the test does not fail at its first sample.
  *
- * @throws UsageError
+ * @throws UsageError if it is not
  */
 export function checkFile(file: string): void {
   try {
     closeSync(openSync(file, 'a'));
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new UsageError(`--file ${file}: cannot be written to: ${why}`);
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new UsageError(`--file ${file}: not writable: ${reason}`);
   }
 }
 

@@ -1,20 +1,20 @@
-// When nodes come and go, and how long the services keep what they keep: such that all that fills up has filled up
-// within the first quarter of the run.
+// Derives the churn schedule and the services' retention settings from the soak duration, so that the buffers reach
+// their steady size within the first quarter.
 
 export interface Plan {
   readonly durationMs: number;
-  /** New nodes a second. */
+  /** New nodes per second. */
   readonly rate: number;
-  /** From one sample to the next. */
+  /** Sampling interval. */
   readonly everyMs: number;
-  /** Nodes come in racks, one after the other, each of them evenly spread over this time. */
+  /** Nodes arrive in consecutive racks. Each rack's nodes start evenly over this period. */
   readonly spanMs: number;
   readonly racks: number;
   readonly nodesPerRack: number;
-  /** From when a rack begins to come. */
+  /** Offsets from the start of a rack's arrival. */
   readonly rebootAfterMs: number;
   readonly leaveAfterMs: number;
-  /** The provisioner's settings, and discovery's. */
+  /** Settings for the provisioner and discovery. */
   readonly holdMs: number;
   readonly backoffMaxMs: number;
   readonly intervalMs: number;
@@ -23,27 +23,27 @@ export interface Plan {
   readonly eventRing: number;
 }
 
-/** Of those that reboot, one in so many has lost its disk, and comes unconfigured again. */
+/** One in this many rebooting nodes loses its disk and returns unconfigured. */
 export const oneInWiped = 5;
 
-/** Fewer than a node makes, of the provisioner and of discovery: the bound is to be reached. */
+/** Low estimates of events per node in the provisioner and in discovery, so that the retention limits are reached. */
 const provisioningEvents = 10;
 const nodeEvents = 3;
 
-/** The least that the event log can be told to keep. */
-const fewestEvents = 1_000;
+/** The smallest limit that the event log accepts. */
+const minEvents = 1_000;
 
-/** @param rate new nodes a second */
+/** Builds the plan for a duration and a rate of new nodes per second. */
 export function planOf({ durationMs, rate }: Pick<Plan, 'durationMs' | 'rate'>): Plan {
   const quarterMs = durationMs / 4;
-  // With less than ten seconds, most of a rack's life is the start of its process.
-  const spanMs = Math.round(within(quarterMs / 8, 10_000, 60_000));
-  const kept = (perNode: number) =>
-    Math.max(fewestEvents, Math.round((rate * perNode * quarterMs) / 2 / 1000));
+  // Below ten seconds, process startup would take up most of a rack's lifetime.
+  const spanMs = Math.round(clamp(quarterMs / 8, 10_000, 60_000));
+  const retainedEvents = (perNode: number) =>
+    Math.max(minEvents, Math.round((rate * perNode * quarterMs) / 2 / 1000));
   return {
     durationMs,
     rate,
-    everyMs: Math.round(within(durationMs / 80, 1_000, 10_000)),
+    everyMs: Math.round(clamp(durationMs / 80, 1_000, 10_000)),
     spanMs,
     racks: Math.ceil(durationMs / spanMs),
     nodesPerRack: Math.max(1, Math.round((rate * spanMs) / 1000)),
@@ -52,27 +52,26 @@ export function planOf({ durationMs, rate }: Pick<Plan, 'durationMs' | 'rate'>):
     holdMs: Math.round(Math.min(60_000, quarterMs / 4)),
     backoffMaxMs: Math.round(Math.min(1_800_000, quarterMs / 4)),
     intervalMs: Math.min(60_000, spanMs),
-    maxEvents: kept(provisioningEvents),
+    maxEvents: retainedEvents(provisioningEvents),
     provisionedRetentionMs: Math.round(Math.min(600_000, quarterMs / 4)),
-    eventRing: kept(nodeEvents),
+    eventRing: retainedEvents(nodeEvents),
   };
 }
 
-/** What the provisioner remembers of a node that it knows no more: for so long, of so many, and so much at most. */
-const rememberedMs = 2 * 3_600_000;
-const mostRemembered = 100_000;
-const rememberedKiB = 2;
+/** The provisioner's history of released hosts: TTL, maximum entries and maximum size per entry. */
+const historyTtlMs = 2 * 3_600_000;
+const maxHistoryEntries = 100_000;
+const historyEntryKiB = 2;
 
 /**
- * Names that come are always new, and the provisioner remembers a name for two hours: until then its memory grows.
- *
- * @returns by how much, at most, from the middle of the second quarter to the middle of the last: MiB
+ * Returns the maximum expected growth of the host history, in MiB, from the middle of the second quarter to the middle
+ * of the last. Every identity is new, so the history grows until it reaches its TTL or size limit.
  */
-export function rememberedMiB({ durationMs, rate }: Pick<Plan, 'durationMs' | 'rate'>): number {
-  const names = (ms: number) => Math.min(mostRemembered, (rate * Math.min(ms, rememberedMs)) / 1000);
-  return ((names((durationMs * 7) / 8) - names((durationMs * 3) / 8)) * rememberedKiB) / 1024;
+export function historyGrowthMiB({ durationMs, rate }: Pick<Plan, 'durationMs' | 'rate'>): number {
+  const entries = (ms: number) => Math.min(maxHistoryEntries, (rate * Math.min(ms, historyTtlMs)) / 1000);
+  return ((entries((durationMs * 7) / 8) - entries((durationMs * 3) / 8)) * historyEntryKiB) / 1024;
 }
 
-function within(value: number, least: number, most: number): number {
-  return Math.min(most, Math.max(least, value));
+function clamp(value: number, min: number, max: number): number {
+  return Math.min(max, Math.max(min, value));
 }

@@ -1,4 +1,4 @@
-// The run: discovery and provisioner, those who follow its events, nodes that come and go, and somebody who looks.
+// Runs the soak test: both services, event subscribers, node churn and periodic sampling.
 
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
@@ -10,30 +10,29 @@ import { arrivals } from './fleet/arrivals.js';
 import { Rack } from './fleet/rack.js';
 import { Subscribers } from './fleet/subscribers.js';
 import type { Plan } from './plan.js';
-import { look } from './samples/collect.js';
+import { collect } from './samples/collect.js';
 import type { Sample } from './samples/sample.js';
 import { sampling } from './samples/sampling.js';
 
-export interface SoakPlaces {
-  /** Configuration, logs and the event log. */
+export interface SoakPaths {
+  /** Directory for configuration, logs and the event log. */
   readonly directory: string;
-  /** What the nodes have on their disks. */
-  readonly memory: string;
-  /** Where samples are written to. */
+  /** Directory for the nodes' disks, on tmpfs if available. */
+  readonly nodeDisks: string;
+  /** Output file for samples. */
   readonly file: string;
 }
 
 /**
- * Runs for as long as is planned. What it has started then still runs, and is its caller's to end.
+ * Runs for the planned duration. The caller must kill the services and subscribers afterwards.
  *
- * @param taken to be told of each sample
- * @param signal ends it early
- * @throws ServiceEndedError where anything ended by itself; the signal's reason
+ * @param signal stops the test early
+ * @throws ServiceEndedError if a process exits unexpectedly, or the signal's reason
  */
 export async function soak(
   plan: Plan,
-  { directory, memory, file }: SoakPlaces,
-  taken: (sample: Sample) => void,
+  { directory, nodeDisks, file }: SoakPaths,
+  onSample: (sample: Sample) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const stack = await Stack.prepare({
@@ -45,43 +44,43 @@ export async function soak(
   });
   const { pid: discovery } = await stack.start('discovery', { signal });
   const { pid: provisioner } = await stack.start('provisioner', { signal });
-  const subscribers = await Subscribers.of(stack);
-  const over = new AbortController();
-  const until = AbortSignal.any([signal, over.signal]);
-  // Each rack waits for its time, from the beginning on.
+  const subscribers = await Subscribers.start(stack);
+  const stop = new AbortController();
+  const until = AbortSignal.any([signal, stop.signal]);
+  // Every rack adds an abort listener at the start, while it waits to arrive.
   setMaxListeners(0, until);
   const open = (number: number) =>
     new Rack({
       ...{ stack, number, nodes: plan.nodesPerRack, spanMs: plan.spanMs },
-      directory: join(memory, `rack-${number}`),
+      directory: join(nodeDisks, `rack-${number}`),
     });
-  const coming = arrivals(plan, open, systemClock, until);
-  const looking = sampling(
+  const churn = arrivals(plan, open, systemClock, until);
+  const sampler = sampling(
     {
       ...plan,
-      look: () => {
+      collect: () => {
         if (stack.exitedService !== undefined) throw new ServiceEndedError(stack.exitedService);
-        return look(stack, { discovery, provisioner });
+        return collect(stack, { discovery, provisioner });
       },
-      noted: () => subscribers.noted(),
+      subscriberStats: () => subscribers.stats(),
       file,
       clock: systemClock,
     },
-    taken,
+    onSample,
     until,
   );
   try {
-    // Racks come for longer than anybody looks: where they are done first, they have failed.
-    await Promise.race([looking, coming.then(() => looking)]);
+    // The churn outlasts the sampling, so it settles first only if it fails.
+    await Promise.race([sampler, churn.then(() => sampler)]);
   } finally {
-    over.abort();
-    await Promise.allSettled([coming, looking]);
+    stop.abort();
+    await Promise.allSettled([churn, sampler]);
   }
 }
 
 function settingsOf(plan: Plan) {
   const ms = (value: number) => `${value}ms`;
-  // Hours of lines about each node would fill the disk.
+  // Hours of per-node log lines would fill the disk.
   const both = { loglevel: 'error', interval: ms(plan.intervalMs) };
   return {
     discovery: {
@@ -94,7 +93,7 @@ function settingsOf(plan: Plan) {
       ...helperSettings('exec-sh'),
       hold: ms(plan.holdMs),
       backoff_max: ms(plan.backoffMaxMs),
-      // One process plays many nodes, and may keep some of them waiting for its core.
+      // One process simulates many nodes on a shared core, so Identify can be slow.
       identify_timeout: '10s',
       events: { max_count: plan.maxEvents },
     },

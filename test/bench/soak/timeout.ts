@@ -1,16 +1,17 @@
-// A bound on what may never come.
+// Adds a timeout to a promise.
 
 /**
- * @param what for the message
- * @throws Error where the promise is not settled after so many milliseconds; what it rejects with
+ * Settles like `promise`, or rejects after `ms` milliseconds.
+ *
+ * @param what names the awaited event in the error message
  */
-export async function within<T>(promise: Promise<T>, ms: number, what: string): Promise<T> {
+export async function withTimeout<T>(promise: Promise<T>, ms: number, what: string): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`${what}: not within ${ms} ms`)), ms);
+  const timeout = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`timed out after ${ms} ms waiting for ${what}`)), ms);
   });
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }

@@ -1,5 +1,4 @@
-// One round of bare: a client, a registry and, where the helper is a process per node, what starts it, in processes of
-// their own; and the swarm.
+// Runs one round of `bare`. The client, registry, swarm and, in exec mode, helper spawner are separate processes.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,12 +10,12 @@ import { dispose, prepareStack } from '../../fleet/stack.js';
 import { startSwarm } from '../../fleet/swarm.js';
 import type { FleetOptions } from '../../options.js';
 import { Program } from '../../process/program.js';
-import { Costs, descendantsOf } from '../../process/usage.js';
-import type { ClientPlan, Done } from '../../programs/bare-client.js';
-import { figuresOf, patienceMs, type SideFigures } from '../side.js';
+import { descendantsOf, UsageMeter } from '../../process/usage.js';
+import type { ClientPlan, ClientResult } from '../../programs/bare-client.js';
+import { figuresOf, roundTimeoutMs, type SideFigures } from '../side.js';
 import { sampleIdentity } from './calls.js';
 
-/** @param directory for certificates and logs; removed unless it is to be kept */
+/** @param directory holds certificates and logs; removed afterwards unless `keep` is set */
 export async function runBare(directory: string, fleet: FleetOptions, keep: boolean): Promise<SideFigures> {
   const stack = await prepareStack(directory, fleet);
   const client = new Program('bench/programs/bare-client.ts', [JSON.stringify(await planOf(stack, fleet))]);
@@ -24,7 +23,7 @@ export async function runBare(directory: string, fleet: FleetOptions, keep: bool
     const [, registry = '', helper = ''] = (await client.line()).split(' ');
     const helpers = helper === '' ? [] : [Number(helper)];
     const swarm = await startSwarm(stack, fleet);
-    const costs = new Costs({
+    const costs = new UsageMeter({
       registry: () => [Number(registry)],
       bare: () => [client.pid],
       helper: () => helpers.flatMap((pid) => [pid, ...descendantsOf(pid)]),
@@ -44,27 +43,27 @@ export async function runBare(directory: string, fleet: FleetOptions, keep: bool
   }
 }
 
-async function finished(client: Program, nodes: number): Promise<Done> {
-  let done: Done | undefined;
+async function finished(client: Program, nodes: number): Promise<ClientResult> {
+  let done: ClientResult | undefined;
   let failed: unknown;
-  client.json<Done>().then(
+  client.json<ClientResult>().then(
     (result) => (done = result),
     (error: unknown) => (failed = error),
   );
-  const look = () => {
+  const poll = () => {
     if (failed !== undefined) throw failed;
     return done;
   };
-  return await until(look, {
-    what: `${nodes} nodes by grpc-js alone`,
-    timeoutMs: patienceMs(nodes),
+  return await until(poll, {
+    what: `the bare client to provision ${nodes} nodes`,
+    timeoutMs: roundTimeoutMs(nodes),
     everyMs: 100,
   });
 }
 
 async function planOf({ ports, trust }: Stack, fleet: FleetOptions): Promise<ClientPlan> {
   const { nodes, workers, tls, groups, features, helper } = fleet;
-  const inFolder = (name: string) => join(trust?.certificates ?? '', name);
+  const pathOf = (name: string) => join(trust?.certificates ?? '', name);
   return {
     nodes,
     workers,
@@ -72,7 +71,7 @@ async function planOf({ ports, trust }: Stack, fleet: FleetOptions): Promise<Cli
     registry: {
       port: ports.nodes,
       tls: tls
-        ? { ca: inFolder('ca.pem'), cert: inFolder('discovery.pem'), key: inFolder('discovery-key.pem') }
+        ? { ca: pathOf('ca.pem'), cert: pathOf('discovery.pem'), key: pathOf('discovery-key.pem') }
         : undefined,
     },
     calls: {
@@ -85,7 +84,7 @@ async function planOf({ ports, trust }: Stack, fleet: FleetOptions): Promise<Cli
   };
 }
 
-/** As the provisioner mints them, once for all nodes. */
+/** Mints one server token in the provisioner's format, as a template for all nodes. */
 function sampleToken(signingKey: string): Promise<string> {
   const now = Math.floor(Date.now() / 1000);
   const claims = {

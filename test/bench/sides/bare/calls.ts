@@ -1,5 +1,5 @@
-// The calls of one run, and nothing else: no state, no retries, no checks of what comes back. What a node would refuse a
-// call without is made as cheaply as can be: proof, fence, and a server token that nobody has signed for it.
+// Makes the RPCs of one run without state, retries or response validation. The proof, fence and server token that nodes
+// require are built as cheaply as possible.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -20,22 +20,24 @@ export interface ReportedNode {
   readonly identity: string;
   /** host:port. */
   readonly address: string;
-  /** Hex, of the DER; empty without TLS. */
+  /** Hex SHA-256 of the DER certificate. Empty without TLS. */
   readonly certificateSha256: string;
 }
 
 export interface CallsPlan {
-  /** The provisioning secret is in it; undefined where there is none. */
+  /** File with the provisioning secret, if there is one. */
   readonly secretFile: string | undefined;
   readonly features: { readonly jwt: boolean; readonly ed25519: boolean };
   readonly configurationJson: string;
-  /** One for a node named {@link sampleIdentity}; empty without ed25519. */
+  /** Server token for {@link sampleIdentity}. Empty without ed25519. */
   readonly sampleToken: string;
 }
 
 export const sampleIdentity = 'node-00000.swarm.local';
 
-/** Of a call, and of a handshake: as long as all tries of the provisioner's, for nothing is tried again here. */
+/**
+ * Timeout for calls and handshakes. There are no retries here, so it is as long as all of the provisioner's attempts.
+ */
 const timeoutMs = 60_000;
 const splay = toDuration(1_000);
 
@@ -47,12 +49,13 @@ type Method<Req, Res> = (
 ) => ClientUnaryCall;
 
 /**
- * @param ask runs the helper, where one is to be run
- * @returns makes the calls on one node, over a channel of its own; it throws what the first call that fails does
+ * Returns a function that provisions one node over a new channel and rejects on the first failed call.
+ *
+ * @param runHelper runs the helper, if the benchmark uses one
  */
 export function bareCalls(
   { secretFile, features, configurationJson, sampleToken }: CallsPlan,
-  ask: (input: string) => Promise<void>,
+  runHelper: (input: string) => Promise<void>,
 ): (node: ReportedNode) => Promise<void> {
   const secret = secretFile === undefined ? '' : readFileSync(secretFile, 'utf8').trim();
   const insecure = insecureNodeCredentials();
@@ -61,19 +64,19 @@ export function bareCalls(
   let fence = BigInt(Date.now());
 
   return async ({ identity, address, certificateSha256 }) => {
-    const trusted =
+    const channelCredentials =
       certificateSha256 === ''
         ? insecure
         : pinnedNodeCredentials(certificateSha256, { handshakeMs: timeoutMs });
-    const client = new NodeAgentServiceClient(ipTarget(address), trusted, nodeChannelOptions);
+    const client = new NodeAgentServiceClient(ipTarget(address), channelCredentials, nodeChannelOptions);
     const runId = newRunId();
     fence += 1n;
-    const about = await call(client.identify.bind(client), {}, new Metadata());
+    const identified = await call(client.identify.bind(client), {}, new Metadata());
     const metadata = () =>
       writeNodeMetadata({
-        proof: proof({ secret, identity, runId, challenge: about.challenge, certificateSha256 }),
+        proof: proof({ secret, identity, runId, challenge: identified.challenge, certificateSha256 }),
         identity,
-        boot: about.bootId,
+        boot: identified.bootId,
         site: 'demo',
         provisioner: 'bare-00000000',
         run: runId,
@@ -89,14 +92,14 @@ export function bareCalls(
       sslDir = key.directory;
     }
     await call(client.getInventory.bind(client), {}, metadata());
-    await ask(sampleInput);
+    await runHelper(sampleInput);
     const configuration = ConfigureRequest.fromPartial({ configurationJson, serverJwt, sslDir });
     await call(client.configure.bind(client), configuration, metadata());
     await call(client.restart.bind(client), { splay }, metadata());
     client.close();
   };
 
-  /** As long as one that was signed; nodes look only for whose key it is. */
+  /** Builds a token of realistic size with an invalid signature. Nodes check only whose key it contains. */
   function tokenFor(identity: string, publicKey: Buffer): string {
     const claims = { ...sampleBody, identity, public_key: publicKey.toString('hex') };
     return `${header}.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.${signature}`;

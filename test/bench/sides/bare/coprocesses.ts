@@ -1,5 +1,4 @@
-// Helpers that stay, without what the provisioner does for them: a line to one that is free, and the line that comes
-// back.
+// Minimal pool of persistent helpers, without the provisioner's supervision: writes one line and reads one line.
 
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -9,30 +8,30 @@ import { commandOf, type HelperKind } from '../../fleet/helper.js';
 
 interface Coprocess {
   readonly child: ChildProcessByStdio<Writable, Readable, null>;
-  answered: (line: string) => void;
+  onReply: (line: string) => void;
 }
 
 export class BareCoprocesses {
   readonly #free: Coprocess[];
-  readonly #slots: Semaphore;
+  readonly #semaphore: Semaphore;
 
   constructor(kind: HelperKind, count: number) {
     const [program, ...args] = commandOf(kind);
-    this.#slots = new Semaphore(count);
+    this.#semaphore = new Semaphore(count);
     this.#free = Array.from({ length: count }, () => {
       const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
-      const coprocess: Coprocess = { child, answered: () => {} };
-      createInterface({ input: child.stdout }).on('line', (line) => coprocess.answered(line));
+      const coprocess: Coprocess = { child, onReply: () => {} };
+      createInterface({ input: child.stdout }).on('line', (line) => coprocess.onReply(line));
       return coprocess;
     });
   }
 
-  /** @param input a line, with its end */
+  /** Sends a newline-terminated request to an idle helper and returns its reply. */
   run(input: string): Promise<string> {
-    return this.#slots.use(async () => {
+    return this.#semaphore.use(async () => {
       const coprocess = this.#free.pop();
-      if (coprocess === undefined) throw new Error('there are more slots than processes');
-      const answer = new Promise<string>((resolve) => (coprocess.answered = resolve));
+      if (coprocess === undefined) throw new Error('no idle helper process despite a free semaphore permit');
+      const answer = new Promise<string>((resolve) => (coprocess.onReply = resolve));
       coprocess.child.stdin.write(input);
       const line = await answer;
       this.#free.push(coprocess);

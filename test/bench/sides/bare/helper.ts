@@ -1,18 +1,17 @@
-// Helpers for the bare client: a small process starts the program for each node, as the provisioner's does, and does
-// nothing else.
+// Runs exec-mode helpers for the bare client. As in the provisioner, a small separate process spawns them.
 
 import { availableParallelism } from 'node:os';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import { commandOf, type HelperKind } from '../../fleet/helper.js';
 import { Program } from '../../process/program.js';
 
-/** As many as the provisioner runs at once. */
-const atOnce = 2 * availableParallelism();
+/** The provisioner's default `helper_concurrency`. */
+const concurrency = 2 * availableParallelism();
 
 export class BareHelper {
   readonly ready: Promise<unknown>;
   readonly #program: Program;
-  readonly #slots = new Semaphore(atOnce);
+  readonly #semaphore = new Semaphore(concurrency);
   readonly #waiting = new Map<number, (output: string) => void>();
   #last = 0;
 
@@ -25,13 +24,13 @@ export class BareHelper {
     return this.#program.pid;
   }
 
-  /** Runs the program once. @returns its output */
+  /** Runs the helper once and returns its output. */
   run(input: string): Promise<string> {
-    return this.#slots.use(
+    return this.#semaphore.use(
       () =>
         new Promise((resolve) => {
           this.#waiting.set(++this.#last, resolve);
-          this.#program.say(JSON.stringify({ id: this.#last, input }));
+          this.#program.send(JSON.stringify({ id: this.#last, input }));
         }),
     );
   }

@@ -1,14 +1,13 @@
-// The registry as the bare client sees it: which nodes are there, in the order of their reports, and which came up
-// configured.
+// Client of the bare registry process. Queues nodes in report order and records when each reports PROVISIONED.
 
 import { Program } from '../../process/program.js';
 import type { RegistryPlan } from '../../programs/bare-registry.js';
 import type { ReportedNode } from './calls.js';
 
 interface InService {
-  /** Unix milliseconds. */
+  /** Unix time in milliseconds. */
   readonly lastInService: number;
-  /** From the first report of a node: milliseconds, one for each. */
+  /** Time from STARTUP to PROVISIONED for each node. */
   readonly latenciesMs: readonly number[];
 }
 
@@ -16,7 +15,7 @@ export class Registry {
   readonly ready: Promise<unknown>;
   readonly #program: Program;
   readonly #waiting: ReportedNode[] = [];
-  readonly #takers: ((node: ReportedNode | undefined) => void)[] = [];
+  readonly #consumers: ((node: ReportedNode | undefined) => void)[] = [];
   readonly #startedAt = new Map<string, number>();
   readonly #latenciesMs: number[] = [];
   #last = 0;
@@ -32,37 +31,37 @@ export class Registry {
     return this.#program.pid;
   }
 
-  /** @returns the node whose turn it is, once there is one; undefined after the end */
+  /** Waits for the next node in the queue. Resolves to undefined after {@link end}. */
   next(): Promise<ReportedNode | undefined> {
     const node = this.#waiting.shift();
     if (node !== undefined || this.#ended) return Promise.resolve(node);
-    return new Promise((resolve) => this.#takers.push(resolve));
+    return new Promise((resolve) => this.#consumers.push(resolve));
   }
 
-  /** Nobody is to wait for nodes any more. */
+  /** Releases all callers that are waiting in {@link next}. */
   end(): void {
     this.#ended = true;
-    for (const take of this.#takers.splice(0)) take(undefined);
+    for (const consumer of this.#consumers.splice(0)) consumer(undefined);
   }
 
-  /** Waits until so many nodes came up configured. */
+  /** Waits until the given number of nodes have reported PROVISIONED. */
   async inService(nodes: number): Promise<InService> {
     while (this.#latenciesMs.length < nodes) await new Promise<void>((resolve) => (this.#wake = resolve));
     return { lastInService: this.#last, latenciesMs: this.#latenciesMs };
   }
 
   async #listen(): Promise<void> {
-    for (;;) this.#hear(await this.#program.line(), Date.now());
+    for (;;) this.#onLine(await this.#program.line(), Date.now());
   }
 
-  #hear(line: string, now: number): void {
-    const [what, identity = '', address = '', certificateSha256 = ''] = line.split(' ');
-    if (what === 'STARTUP') {
+  #onLine(line: string, now: number): void {
+    const [type, identity = '', address = '', certificateSha256 = ''] = line.split(' ');
+    if (type === 'STARTUP') {
       this.#startedAt.set(identity, now);
       const node = { identity, address, certificateSha256 };
-      const take = this.#takers.shift();
-      if (take === undefined) this.#waiting.push(node);
-      else take(node);
+      const consumer = this.#consumers.shift();
+      if (consumer === undefined) this.#waiting.push(node);
+      else consumer(node);
     } else {
       this.#latenciesMs.push(now - (this.#startedAt.get(identity) ?? Number.NaN));
       this.#last = now;

@@ -1,4 +1,4 @@
-// Connections to the services of a stack, as an operator has them.
+// Connects to a stack's services with the operator certificate.
 
 import { join } from 'node:path';
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
@@ -15,7 +15,11 @@ type ClientClass<Client> = new (
   options: ChannelOptions,
 ) => Client;
 
-/** Gives a client to `use`, and closes it after that. @param tls whether the stack's connections are encrypted */
+/**
+ * Calls `use` with a new client and closes the client afterwards.
+ *
+ * @param tls whether the stack uses TLS
+ */
 export async function withClient<Client extends { close(): void }, T>(
   Class: ClientClass<Client>,
   stack: Stack,
@@ -25,8 +29,9 @@ export async function withClient<Client extends { close(): void }, T>(
 ): Promise<T> {
   const port = service === 'discovery' ? stack.ports.consumers : stack.ports.provisioner;
   const files = tls ? await operatorFiles(stack.trust?.certificates ?? '') : undefined;
-  const trusted = files === undefined ? credentials.createInsecure() : serviceCredentials(files, service);
-  const client = new Class(`127.0.0.1:${port}`, trusted, serviceChannelOptions);
+  const channelCredentials =
+    files === undefined ? credentials.createInsecure() : serviceCredentials(files, service);
+  const client = new Class(`127.0.0.1:${port}`, channelCredentials, serviceChannelOptions);
   try {
     return await use(client);
   } finally {
@@ -35,9 +40,9 @@ export async function withClient<Client extends { close(): void }, T>(
   }
 }
 
-/** @param certificates the folder of a stack's certificates */
+/** Opens the operator's TLS files in a stack's certificate directory. */
 export function operatorFiles(certificates: string): Promise<TlsFiles> {
-  const inFolder = (name: string) => join(certificates, name);
-  const paths = { cert: inFolder('operator.pem'), key: inFolder('operator-key.pem'), ca: inFolder('ca.pem') };
+  const pathOf = (name: string) => join(certificates, name);
+  const paths = { cert: pathOf('operator.pem'), key: pathOf('operator-key.pem'), ca: pathOf('ca.pem') };
   return TlsFiles.open(paths, { clock: systemClock, log: silentLogger() });
 }

@@ -1,5 +1,5 @@
-// When nodes reported first, by discovery's events. They are read when all is over: while it is measured, nobody but
-// the provisioner watches.
+// Reads the time of each node's first report from discovery's events. They are read afterwards, so that the provisioner
+// is the only watcher during the measurement.
 
 import type { Stack } from '../../../../cli/launch/stack.js';
 import {
@@ -10,12 +10,12 @@ import {
 } from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { withClient } from './connections.js';
 
-/** @returns the place in discovery's events that they have come to */
-export async function positionNow(stack: Stack, tls: boolean): Promise<Position | undefined> {
+/** Returns the current position in discovery's event stream. */
+export async function currentPosition(stack: Stack, tls: boolean): Promise<Position | undefined> {
   return (await watchUntilSynced(stack, tls, undefined, () => {})).position;
 }
 
-/** @returns Unix milliseconds of each node's first report after the place, by its name */
+/** Returns the Unix time in milliseconds of each node's first STARTUP report after `since`, by identity. */
 export async function firstReports(
   stack: Stack,
   tls: boolean,
@@ -35,7 +35,7 @@ function watchUntilSynced(
   stack: Stack,
   tls: boolean,
   resume: Position | undefined,
-  take: (message: WatchNodesResponse) => void,
+  onMessage: (message: WatchNodesResponse) => void,
 ) {
   return withClient(NodeDiscoveryServiceClient, stack, 'discovery', tls, (client) => {
     return new Promise<{ readonly position: Position | undefined }>((resolve, reject) => {
@@ -45,7 +45,7 @@ function watchUntilSynced(
         if (response.message?.$case === 'synced') {
           resolve(response.message.value);
           stream.cancel();
-        } else take(response);
+        } else onMessage(response);
       });
     });
   });

@@ -1,53 +1,59 @@
-// One round of provision: discovery and provisioner as they are built, with real configuration, on a swarm, until all
-// nodes are confirmed.
+// Runs one round of `provision`: the built discovery and provisioner services provision a swarm until all nodes are
+// confirmed.
 
 import type { Stack } from '../../../../cli/launch/stack.js';
 import { until } from '../../../../cli/launch/until.js';
-import { dispose, type KeptEvents, prepareStack } from '../../fleet/stack.js';
+import { dispose, type EventRetention, prepareStack } from '../../fleet/stack.js';
 import { type RunningSwarm, startSwarm } from '../../fleet/swarm.js';
 import type { FleetOptions } from '../../options.js';
-import { AnonMemoryPeaks, type Cost, Costs, descendantsOf, type Parts } from '../../process/usage.js';
-import { figuresOf, patienceMs, type SideFigures } from '../side.js';
-import { firstReports, positionNow } from './first-reports.js';
-import { type Course, readCourse } from './timeline.js';
+import {
+  AnonMemoryPeaks,
+  type Components,
+  descendantsOf,
+  type Usage,
+  UsageMeter,
+} from '../../process/usage.js';
+import { figuresOf, roundTimeoutMs, type SideFigures } from '../side.js';
+import { currentPosition, firstReports } from './first-reports.js';
+import { readTimeline, type Timeline } from './timeline.js';
 
 export interface ProvisionFigures extends SideFigures {
-  readonly runs: Course['runs'];
-  /** Peak anonymous memory (RssAnon) of each part until the last node was confirmed, in MiB. */
+  readonly runs: Timeline['runs'];
+  /** Peak anonymous memory (RssAnon) of each component up to the last confirmation. */
   readonly peakOwnMiB: Readonly<Record<string, number>>;
 }
 
-/** A stack whose nodes are all confirmed, and which still runs. */
+/** A running stack whose nodes are all confirmed. */
 export interface Provisioned {
   readonly figures: ProvisionFigures;
   readonly stack: Stack;
-  /** What the services held before there was any node. */
-  readonly atStart: Readonly<Record<string, Cost>>;
+  /** Resource usage of the services before any node started. */
+  readonly atStart: Readonly<Record<string, Usage>>;
 }
 
 export interface ProvisionOptions {
   readonly fleet: FleetOptions;
-  /** How many nodes are to be confirmed: all of them, unless some have personas with which they never are. */
+  /** Number of confirmations to wait for. Defaults to all nodes; some personas are never confirmed. */
   readonly confirmed?: number;
   readonly personas?: string | undefined;
-  /** Where discovery does not keep all of its events, nodes are late from when they were queued, not from their first report. */
-  readonly discoveryKeeps?: KeptEvents;
+  /** Unless this is `ALL`, latency is measured from when a node was queued instead of from its first report. */
+  readonly discoveryRetention?: EventRetention;
   readonly keep: boolean;
-  /** Other nodes that the services bring into service first, so that their code is compiled. They are remembered, but not measured. */
+  /** Extra nodes provisioned first to warm up the JIT compiler. They stay in memory but are not measured. */
   readonly warmNodes?: number;
-  /** What is done once the services are there and the nodes are not; what it costs does not count. */
+  /** Runs after the services start and before the nodes do. Its CPU time is not counted. */
   readonly beforeNodes?: (stack: Stack) => Promise<void>;
-  /** What is done once all are confirmed, before the whole event log is read, which takes memory of its own. */
-  readonly afterNodes?: (stack: Stack, costs: Costs) => Promise<void>;
+  /** Runs after the last confirmation and before the event log is read, which increases memory use. */
+  readonly afterNodes?: (stack: Stack, costs: UsageMeter) => Promise<void>;
 }
 
-const warmingDomain = '.warming.local';
+const warmUpDomain = '.warming.local';
 
 export async function runProvision(directory: string, options: ProvisionOptions): Promise<ProvisionFigures> {
   return await withProvisioned(directory, options, async ({ figures }) => figures);
 }
 
-/** Gives the stack to `use`; after that it is ended, and its folder removed unless it is to be kept. */
+/** Provisions the fleet and calls `use`. Then kills the stack and removes its directory unless `keep` is set. */
 export async function withProvisioned<T>(
   directory: string,
   {
@@ -56,45 +62,49 @@ export async function withProvisioned<T>(
     keep,
     beforeNodes,
     afterNodes,
-    discoveryKeeps = 'ALL',
+    discoveryRetention = 'ALL',
     confirmed = fleet.nodes,
     warmNodes = 0,
   }: ProvisionOptions,
   use: (provisioned: Provisioned) => Promise<T>,
 ): Promise<T> {
   const { tls } = fleet;
-  const stack = await prepareStack(directory, { ...fleet, nodes: fleet.nodes + warmNodes }, discoveryKeeps);
+  const stack = await prepareStack(
+    directory,
+    { ...fleet, nodes: fleet.nodes + warmNodes },
+    discoveryRetention,
+  );
   let swarm: RunningSwarm | undefined;
   try {
     const discovery = await stack.start('discovery');
     const provisioner = await stack.start('provisioner');
     await beforeNodes?.(stack);
-    const begun = await positionNow(stack, tls);
-    const services: Parts = { discovery: () => [discovery.pid], provisioner: () => [provisioner.pid] };
-    const atStart = new Costs(services).now;
+    const startPosition = await currentPosition(stack, tls);
+    const services: Components = { discovery: () => [discovery.pid], provisioner: () => [provisioner.pid] };
+    const atStart = new UsageMeter(services).now;
     if (warmNodes > 0) await warmUp(stack, { ...fleet, nodes: warmNodes });
     const running = await startSwarm(stack, fleet, { personas });
     swarm = running;
-    const parts: Parts = {
+    const parts: Components = {
       ...services,
       helper: () => descendantsOf(provisioner.pid),
       swarm: () => [running.pid],
     };
-    const costs = new Costs(parts);
+    const costs = new UsageMeter(parts);
     using peaks = new AnonMemoryPeaks(parts);
     await untilConfirmed(stack, running, confirmed, warmNodes);
     const spent = costs.now;
     const peakOwnMiB = peaks.now;
     const samples = await running.metrics();
     await afterNodes?.(stack, costs);
-    const course = await readCourse(stack, tls, (identity) => identity.endsWith(warmingDomain));
+    const timeline = await readTimeline(stack, tls, (identity) => identity.endsWith(warmUpDomain));
     const reported: ReadonlyMap<string, number> =
-      discoveryKeeps === 'ALL' ? await firstReports(stack, tls, begun) : new Map();
-    const latenciesMs = [...course.confirmedAt].map(
-      ([identity, at]) => at - (reported.get(identity) ?? course.queuedAt.get(identity) ?? Number.NaN),
+      discoveryRetention === 'ALL' ? await firstReports(stack, tls, startPosition) : new Map();
+    const latenciesMs = [...timeline.confirmedAt].map(
+      ([identity, at]) => at - (reported.get(identity) ?? timeline.queuedAt.get(identity) ?? Number.NaN),
     );
     const measured = { latenciesMs, costs: spent, swarm: samples };
-    const figures = { ...figuresOf(confirmed, course.times, measured), peakOwnMiB, runs: course.runs };
+    const figures = { ...figuresOf(confirmed, timeline.times, measured), peakOwnMiB, runs: timeline.runs };
     return await use({ figures, stack, atStart });
   } finally {
     await swarm?.kill();
@@ -102,9 +112,9 @@ export async function withProvisioned<T>(
   }
 }
 
-/** These nodes come at once, whatever the time within which the measured ones do. */
+/** Provisions the warm-up nodes. They start within one second, regardless of --within. */
 async function warmUp(stack: Stack, fleet: FleetOptions): Promise<void> {
-  const swarm = await startSwarm(stack, { ...fleet, withinMs: 1_000 }, { identity: `node${warmingDomain}` });
+  const swarm = await startSwarm(stack, { ...fleet, withinMs: 1_000 }, { identity: `node${warmUpDomain}` });
   try {
     await untilConfirmed(stack, swarm, fleet.nodes, 0);
   } finally {
@@ -113,9 +123,10 @@ async function warmUp(stack: Stack, fleet: FleetOptions): Promise<void> {
 }
 
 /**
- * The swarm is asked while there is much to do: its few metrics cost little, and the provisioner's cost it time.
+ * Waits until `nodes` nodes are confirmed. Polls the swarm's metrics until the nodes are configured, because scraping
+ * the provisioner would add to its measured CPU time.
  *
- * @param earlier nodes that were confirmed before this swarm's
+ * @param earlier number of nodes confirmed before this swarm started
  */
 async function untilConfirmed(
   stack: Stack,
@@ -123,15 +134,17 @@ async function untilConfirmed(
   nodes: number,
   earlier: number,
 ): Promise<void> {
-  const timeoutMs = patienceMs(nodes);
+  const timeoutMs = roundTimeoutMs(nodes);
   let last = 'none';
-  const wait = (what: string, everyMs: number, look: () => Promise<boolean>) =>
-    until(look, { what: `${nodes} nodes ${what}`, timeoutMs, everyMs }).catch((error: Error) => {
+  const wait = (what: string, everyMs: number, poll: () => Promise<boolean>) =>
+    until(poll, { what: `${nodes} nodes ${what}`, timeoutMs, everyMs }).catch((error: Error) => {
       throw new Error(`${error.message}; ${last}`);
     });
   await wait('configured', 500, async () => {
     if (stack.exitedService !== undefined)
-      throw new Error(`${stack.exitedService.service} has ended: ${stack.exitedService.logFile}`);
+      throw new Error(
+        `${stack.exitedService.service} exited unexpectedly; see ${stack.exitedService.logFile}`,
+      );
     const count = (await swarm.metrics())?.sum('slipway_mock_node_nodes', { mode: 'configured' }) ?? 0;
     last = `${count} configured`;
     return count >= nodes;

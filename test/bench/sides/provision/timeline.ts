@@ -1,4 +1,4 @@
-// How provisioning went, by the provisioner's own events.
+// Derives timings and run statistics from the provisioner's event log.
 
 import type { Stack } from '../../../../cli/launch/stack.js';
 import { nameOf } from '../../../../cli/text/enum-name.js';
@@ -12,8 +12,8 @@ import { callUnary } from '../../../../shared/grpc/client/call.js';
 import type { Times } from '../side.js';
 import { withClient } from './connections.js';
 
-export class Course {
-  /** When nodes were queued first and confirmed: Unix milliseconds. */
+export class Timeline {
+  /** When each node was first queued and when it was confirmed, as Unix times in milliseconds. */
   readonly queuedAt = new Map<string, number>();
   readonly confirmedAt = new Map<string, number>();
   readonly #runs = new Map<string, number>();
@@ -24,7 +24,7 @@ export class Course {
   #lastConfirmed = 0;
   #events = 0;
 
-  take({ identity, time, details }: Event): void {
+  add({ identity, time, details }: Event): void {
     const at = time?.getTime() ?? Number.NaN;
     this.#events += 1;
     switch (details?.$case) {
@@ -56,7 +56,7 @@ export class Course {
     return { first: this.#first, lastRestart: this.#lastRestart, lastInService: this.#lastConfirmed };
   }
 
-  /** Runs of nodes, failed attempts counted by step, status and reason, and how runs ended. */
+  /** Runs per node, failed attempts by step, status code and reason, and run outcomes. */
   get runs() {
     const counts = [...this.#runs.values()];
     return {
@@ -74,14 +74,14 @@ function count(counts: Map<string, number>, name: string): void {
   counts.set(name, (counts.get(name) ?? 0) + 1);
 }
 
-/** Reads all events that there are, and leaves out those of nodes that are not measured. */
-export function readCourse(
+/** Reads the whole event log, skipping the events of excluded nodes. */
+export function readTimeline(
   stack: Stack,
   tls: boolean,
-  isLeftOut: (identity: string) => boolean,
-): Promise<Course> {
+  isExcluded: (identity: string) => boolean,
+): Promise<Timeline> {
   return withClient(ProvisioningEventServiceClient, stack, 'provisioner', tls, async (client) => {
-    const course = new Course();
+    const timeline = new Timeline();
     let pageToken = '';
     do {
       const page: ListEventsResponse = await callUnary(
@@ -89,10 +89,10 @@ export function readCourse(
         { pageSize: 1000, pageToken, filter: undefined, newestFirst: false },
         { timeoutMs: 60_000 },
       );
-      if (page.gaps.length > 0) throw new Error('the event log has a gap: not all was measured');
-      for (const event of page.events) if (!isLeftOut(event.identity)) course.take(event);
+      if (page.gaps.length > 0) throw new Error('the event log has a gap, so the measurement is incomplete');
+      for (const event of page.events) if (!isExcluded(event.identity)) timeline.add(event);
       pageToken = page.nextPageToken;
     } while (pageToken !== '');
-    return course;
+    return timeline;
   });
 }

@@ -1,35 +1,35 @@
-// The steady coming and going of nodes: one rack after the other comes, reboots and leaves, each at its time.
+// Schedules node churn: racks arrive one after another, reboot and leave.
 
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import type { Plan } from '../plan.js';
 
-export interface NodesTogether {
-  come(): Promise<void>;
+export interface NodeGroup {
+  arrive(): Promise<void>;
   reboot(): Promise<void>;
   leave(): Promise<void>;
 }
 
 /**
- * Resolves when all have left.
+ * Runs the schedule and resolves when all racks have left.
  *
- * @param open gives the rack of a number, from 1
- * @param signal whoever is there then leaves at once
- * @throws what the first that fails throws; the signal's reason
+ * @param open creates the rack with the given number, starting at 1
+ * @param signal makes all present racks leave immediately
+ * @throws the first error from a rack, or the signal's reason
  */
 export async function arrivals(
   plan: Pick<Plan, 'spanMs' | 'racks' | 'rebootAfterMs' | 'leaveAfterMs'>,
-  open: (number: number) => NodesTogether,
+  open: (number: number) => NodeGroup,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<void> {
   const began = clock.monotonic();
   const untilMs = (ms: number) => sleep(clock, Math.max(0, began + ms - clock.monotonic()), signal);
-  const life = async (number: number) => {
+  const runRack = async (number: number) => {
     const from = (number - 1) * plan.spanMs;
     await untilMs(from);
     const rack = open(number);
     try {
-      await rack.come();
+      await rack.arrive();
       await untilMs(from + plan.rebootAfterMs);
       await rack.reboot();
       await untilMs(from + plan.leaveAfterMs);
@@ -37,5 +37,5 @@ export async function arrivals(
       await rack.leave();
     }
   };
-  await Promise.all(Array.from({ length: plan.racks }, (_, index) => life(index + 1)));
+  await Promise.all(Array.from({ length: plan.racks }, (_, index) => runRack(index + 1)));
 }

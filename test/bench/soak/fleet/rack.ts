@@ -1,5 +1,4 @@
-// Nodes that come together: one process plays them. They are new, reboot after a while, some with an empty disk, and
-// leave for ever.
+// A group of nodes simulated by one process. They arrive new, reboot once (some with a wiped disk) and leave for good.
 
 import { mkdirSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
@@ -9,36 +8,35 @@ import { freePorts } from '../../../../cli/launch/ports.js';
 import { launch, ServiceEndedError, type ServiceProcess } from '../../../../cli/launch/service-process.js';
 import type { Stack } from '../../../../cli/launch/stack.js';
 import { oneInWiped } from '../plan.js';
-import type { NodesTogether } from './arrivals.js';
+import type { NodeGroup } from './arrivals.js';
 
-/** Most nodes are well. */
 const personas = 'healthy=91,slow=3,dead=1,flapping=2,looping=1,cloned=1,lying=1';
 
 export interface RackOptions {
   readonly stack: Stack;
-  /** From 1. */
+  /** Starts at 1. */
   readonly number: number;
   readonly nodes: number;
-  /** Nodes come, also after a reboot, within it. */
+  /** Time window in which the nodes start, also after a reboot. */
   readonly spanMs: number;
-  /** In memory, of this rack alone. */
+  /** This rack's own directory, on tmpfs if available. */
   readonly directory: string;
 }
 
-export class Rack implements NodesTogether {
+export class Rack implements NodeGroup {
   readonly #options: RackOptions;
-  /** One that loses its power says nothing; the others say that they go. */
-  readonly #off: NodeJS.Signals;
+  /** SIGKILL simulates a power loss. With SIGTERM, the nodes report their shutdown. */
+  readonly #stopSignal: NodeJS.Signals;
   readonly #left = new AbortController();
   #port = 0;
   #process: ServiceProcess | undefined;
 
   constructor(options: RackOptions) {
     this.#options = options;
-    this.#off = options.number % 2 === 0 ? 'SIGKILL' : 'SIGTERM';
+    this.#stopSignal = options.number % 2 === 0 ? 'SIGKILL' : 'SIGTERM';
   }
 
-  async come(): Promise<void> {
+  async arrive(): Promise<void> {
     mkdirSync(this.#options.directory, { recursive: true });
     this.#port = (await freePorts(['rack'], { signal: this.#left.signal })).rack;
     await this.#start();
@@ -65,7 +63,7 @@ export class Rack implements NodesTogether {
       ...['--identity', `rack-${number}.soak.local`, '--personas', personas],
       ...['--start-within', `${spanMs}ms`, '--share-certificate', '--loglevel', 'error'],
     ];
-    // Nobody asks a rack how it is: no monitor.
+    // Racks are not scraped, so disable the monitoring port.
     const ports = { ...stack.ports, swarm: this.#port, swarmMonitor: 0 };
     const options = { directory, nodes, helper: '', tls: 'required', swarm } as const;
     const args = swarmFlags({ options, ports, trust: stack.trust });
@@ -73,12 +71,12 @@ export class Rack implements NodesTogether {
     this.#process = await launch({ service: 'mock-node', args, logFile });
   }
 
-  /** @throws ServiceEndedError where it has ended by itself */
+  /** @throws ServiceEndedError if the process has already exited */
   async #end(): Promise<void> {
     const running = this.#process;
     this.#process = undefined;
     if (running?.exit !== undefined) throw new ServiceEndedError(running);
-    await running?.end(this.#off);
+    await running?.end(this.#stopSignal);
   }
 
   async #wipeSome(): Promise<void> {

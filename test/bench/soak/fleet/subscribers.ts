@@ -1,38 +1,39 @@
-// Those who follow the event log for the whole of the run. One of them reads one message and no more.
+// Event subscribers that stay connected for the whole soak test. One of them stalls after its first message.
 
 import type { Stack } from '../../../../cli/launch/stack.js';
 import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.js';
 import { Program } from '../../process/program.js';
-import { within } from '../timeout.js';
+import { withTimeout } from '../timeout.js';
 
 const readers = 9;
 const stalled = 1;
 
-/** A busy machine takes its time. */
-const patienceMs = 60_000;
+/** Long enough for a busy machine. */
+const timeoutMs = 60_000;
 
 export class Subscribers {
-  readonly #crowd: Program;
+  readonly #pool: Program;
 
-  private constructor(crowd: Program) {
-    this.#crowd = crowd;
+  private constructor(pool: Program) {
+    this.#pool = pool;
   }
 
-  /** Resolves when all of them watch. */
-  static async of(stack: Stack): Promise<Subscribers> {
+  /** Starts the subscribers and resolves when all are connected. */
+  static async start(stack: Stack): Promise<Subscribers> {
     const address = `127.0.0.1:${stack.ports.provisioner}`;
-    const words = [address, String(readers), String(stalled), stack.trust?.certificates ?? ''];
-    const crowd = new Program('fleets/subscribers/subscriber-pool.ts', words);
-    await within(crowd.line(), patienceMs, 'all subscribers watch');
-    return new Subscribers(crowd);
+    const args = [address, String(readers), String(stalled), stack.trust?.certificates ?? ''];
+    const pool = new Program('fleets/subscribers/subscriber-pool.ts', args);
+    await withTimeout(pool.line(), timeoutMs, 'all subscribers to connect');
+    return new Subscribers(pool);
   }
 
   /**
-   * @returns what readers have noted; how late events were, since this was asked last
-   * @throws Error where their program has ended, or does not answer
+   * Returns each reader's total event count, and the delivery lag since the previous call.
+   *
+   * @throws Error if the subscriber process has exited or does not respond
    */
-  async noted(): Promise<LagReport> {
-    this.#crowd.say('RESET');
-    return within(this.#crowd.json<LagReport>(), patienceMs, 'the subscribers say what they have noted');
+  async stats(): Promise<LagReport> {
+    this.#pool.send('RESET');
+    return withTimeout(this.#pool.json<LagReport>(), timeoutMs, 'subscriber statistics');
   }
 }

@@ -1,11 +1,11 @@
-// Where files are in memory, so that the disks of a swarm's nodes cost no more than they must.
+// Finds an in-memory file system, so that the nodes' simulated disks cause no disk I/O.
 
 import { accessSync, constants } from 'node:fs';
 
 const sharedMemory = '/dev/shm';
 
-/** @returns a folder in memory that can be written to; undefined where this system has none */
-export function memoryFolder(): string | undefined {
+/** Returns a writable tmpfs directory, or undefined if the system has none. */
+export function tmpfsDirectory(): string | undefined {
   try {
     accessSync(sharedMemory, constants.W_OK);
     return sharedMemory;

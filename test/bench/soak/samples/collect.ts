@@ -1,4 +1,4 @@
-// One look at the pair: at what /proc tells of each process, and at what its metrics say.
+// Collects one set of figures for both services from /proc and from their metrics.
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ export type Pids = Readonly<Record<(typeof services)[number], number>>;
 
 const mib = 2 ** 20;
 
-export async function look(stack: Stack, pids: Pids): Promise<Figures> {
+export async function collect(stack: Stack, pids: Pids): Promise<Figures> {
   const [discovery, provisioner] = await Promise.all(services.map((service) => stack.metrics(service)));
   return {
     ...prefixed('discovery', { ...processFigures(pids.discovery), ...runtimeFigures(discovery) }),
@@ -34,13 +34,13 @@ function processFigures(pid: number): Figures {
 }
 
 function runtimeFigures(samples: Samples | undefined): Figures {
-  // A service that has just started has nothing to say of its heap yet.
+  // A service that has just started does not report its heap size yet.
   const heap = samples?.sum('nodejs_heap_size_used_bytes') ?? 0;
   if (samples === undefined || heap === 0) return {};
   return {
     heapMiB: heap / mib,
     timers: samples.sum('nodejs_active_resources', { type: 'Timeout' }),
-    // Since the look before: the service forgets it when it was asked.
+    // Covers the time since the previous scrape, which resets this metric.
     loopLagP99Ms: samples.sum('nodejs_eventloop_lag_p99_seconds') * 1000,
   };
 }

@@ -12,18 +12,18 @@ function scratchFile(): string {
   return join(folder, 'samples.jsonl');
 }
 
-const noted = async () => ({ counts: [7, 5, 7], p50: 3, p99: 40, max: 50 });
+const subscriberStats = async () => ({ counts: [7, 5, 7], p50: 3, p99: 40, max: 50 });
 
-test('it looks until the time is over, and each sample is told and written', async () => {
+test('samples for the whole duration, passing each sample to the callback and the file', async () => {
   const clock = new FakeClock();
   const file = scratchFile();
   let confirmed = 0;
-  const look = async () => {
+  const collect = async () => {
     confirmed += 25;
     return { 'provisioner.confirmed': confirmed, 'discovery.anonMiB': 1 / 3 };
   };
   const samples: Sample[] = [];
-  const options = { durationMs: 30_000, everyMs: 10_000, look, noted, file, clock };
+  const options = { durationMs: 30_000, everyMs: 10_000, collect, subscriberStats, file, clock };
   const all = sampling(options, (sample) => samples.push(sample), new AbortController().signal);
   await clock.advance(30_000);
   await all;
@@ -44,13 +44,19 @@ test('it looks until the time is over, and each sample is told and written', asy
   });
 });
 
-test('it ends when it is told to', async () => {
+test('stops when the signal is aborted', async () => {
   const clock = new FakeClock();
-  const over = new AbortController();
-  const options = { durationMs: 30_000, everyMs: 10_000, look: async () => ({}), noted, file: scratchFile() };
-  const all = sampling({ ...options, clock }, () => {}, over.signal);
+  const stop = new AbortController();
+  const options = {
+    durationMs: 30_000,
+    everyMs: 10_000,
+    collect: async () => ({}),
+    subscriberStats,
+    file: scratchFile(),
+  };
+  const all = sampling({ ...options, clock }, () => {}, stop.signal);
   const ended = expect(all).rejects.toThrow('enough');
   await clock.advance(15_000);
-  over.abort(new Error('enough'));
+  stop.abort(new Error('enough'));
   await ended;
 });

@@ -1,39 +1,38 @@
-// Looks again and again, and writes down what was seen: in a file, so that one can see how it went while it goes on.
+// Takes samples at a fixed interval and appends each to a file, so that a running test can be inspected.
 
 import { appendFileSync } from 'node:fs';
 import { type Clock, sleep } from '../../../../shared/async/clock.js';
 import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.js';
-import { type Figures, lineOf, type Sample } from './sample.js';
+import { type Figures, formatSample, type Sample } from './sample.js';
 
 export interface SamplingOptions {
   readonly durationMs: number;
   readonly everyMs: number;
-  readonly look: () => Promise<Figures>;
-  readonly noted: () => Promise<LagReport>;
+  readonly collect: () => Promise<Figures>;
+  readonly subscriberStats: () => Promise<LagReport>;
   readonly file: string;
   readonly clock: Clock;
 }
 
 /**
- * Resolves after the last look.
+ * Takes samples for `durationMs` and resolves after the last one.
  *
- * @param taken to be told of each sample
- * @throws what a look throws; the signal's reason
+ * @throws any error from collecting a sample, or the signal's reason
  */
 export async function sampling(
-  { durationMs, everyMs, look, noted, file, clock }: SamplingOptions,
-  taken: (sample: Sample) => void,
+  { durationMs, everyMs, collect, subscriberStats, file, clock }: SamplingOptions,
+  onSample: (sample: Sample) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const began = clock.monotonic();
   let before: Sample | undefined;
   for (let next = everyMs; next <= durationMs; next += everyMs) {
     await sleep(clock, Math.max(0, began + next - clock.monotonic()), signal);
-    const figures = { ...(await look()), ...lagOf(await noted()) };
+    const figures = { ...(await collect()), ...lagOf(await subscriberStats()) };
     const atMs = clock.monotonic() - began;
     const sample = { atMs, figures: { ...figures, ...rateOf(before, atMs, figures) } };
-    appendFileSync(file, lineOf(sample, new Date(clock.now())));
-    taken(sample);
+    appendFileSync(file, formatSample(sample, new Date(clock.now())));
+    onSample(sample);
     before = sample;
   }
 }
@@ -43,12 +42,12 @@ function lagOf({ counts, p50, p99, max }: LagReport): Figures {
     'subscribers.lagP50Ms': p50,
     'subscribers.lagP99Ms': p99,
     'subscribers.lagMaxMs': max,
-    // What a reader has not been told of that another has: one that is told of nothing any more shows in it.
+    // The gap between the fastest and the slowest reader. It grows if a reader stops receiving events.
     'subscribers.behind': Math.max(...counts) - Math.min(...counts),
   };
 }
 
-/** Nodes that were confirmed since the sample before: a second. */
+/** Computes confirmations per second since the previous sample. */
 function rateOf(
   before: Sample | undefined,
   atMs: number,

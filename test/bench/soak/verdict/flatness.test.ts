@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { fewestReadings, judge, type Tolerance } from './flatness.js';
+import { checkFlatness, minReadings, type Tolerance } from './flatness.js';
 
 const durationMs = 40_000;
 
-/** Ten readings a quarter, by what is read in each. */
-function course(read: (quarter: number, index: number) => number) {
+/** Builds ten readings per quarter. */
+function series(read: (quarter: number, index: number) => number) {
   return Array.from({ length: 40 }, (_, index) => ({
     atMs: index * 1_000,
     value: read(Math.floor(index / 10), index % 10),
@@ -14,11 +14,11 @@ function course(read: (quarter: number, index: number) => number) {
 
 const tenth: Tolerance = { worse: 'RISES', share: 0.1, plus: 5 };
 
-describe('a figure that is not to rise', () => {
-  test('is flat up to its tolerance, and rises beyond it', () => {
+describe('a figure that must not rise', () => {
+  test('is FLAT up to its tolerance and RISES above it', () => {
     const upTo = (last: number) =>
-      judge(
-        course((quarter) => (quarter === 3 ? last : 100)),
+      checkFlatness(
+        series((quarter) => (quarter === 3 ? last : 100)),
         durationMs,
         tenth,
       );
@@ -27,25 +27,29 @@ describe('a figure that is not to rise', () => {
     expect(upTo(10)).toMatchObject({ verdict: 'FLAT' });
   });
 
-  test('may rise in the first quarter, where what fills up fills up', () => {
-    const filling = course((quarter, index) => (quarter === 0 ? index * 100 : 1_000));
-    expect(judge(filling, durationMs, tenth)).toMatchObject({ verdict: 'FLAT' });
+  test('may rise during the first quarter', () => {
+    const filling = series((quarter, index) => (quarter === 0 ? index * 100 : 1_000));
+    expect(checkFlatness(filling, durationMs, tenth)).toMatchObject({ verdict: 'FLAT' });
   });
 
-  test('rises where it leaks slowly and steadily', () => {
-    const leaking = course((quarter, index) => 100 + quarter * 10 + index);
-    expect(judge(leaking, durationMs, tenth)).toMatchObject({ second: 114.5, last: 134.5, verdict: 'RISES' });
+  test('RISES with a slow, steady leak', () => {
+    const leaking = series((quarter, index) => 100 + quarter * 10 + index);
+    expect(checkFlatness(leaking, durationMs, tenth)).toMatchObject({
+      second: 114.5,
+      last: 134.5,
+      verdict: 'RISES',
+    });
   });
 
-  test('is not judged by what it comes to now and then', () => {
-    const peaks = course((quarter, index) => (quarter === 3 && index > 6 ? 10_000 : 100));
-    expect(judge(peaks, durationMs, tenth)).toMatchObject({ last: 100, verdict: 'FLAT' });
+  test('is FLAT despite occasional spikes', () => {
+    const peaks = series((quarter, index) => (quarter === 3 && index > 6 ? 10_000 : 100));
+    expect(checkFlatness(peaks, durationMs, tenth)).toMatchObject({ last: 100, verdict: 'FLAT' });
   });
 
-  test('that was 0 may come to what it varies by', () => {
+  test('may rise from 0 by the absolute tolerance', () => {
     const from0 = (last: number) =>
-      judge(
-        course((quarter) => (quarter === 3 ? last : 0)),
+      checkFlatness(
+        series((quarter) => (quarter === 3 ? last : 0)),
         durationMs,
         tenth,
       );
@@ -54,10 +58,10 @@ describe('a figure that is not to rise', () => {
   });
 });
 
-test('a figure that is not to fall falls below its tolerance, and may rise', () => {
+test('a figure that must not fall FALLS below its tolerance and may rise freely', () => {
   const to = (last: number) =>
-    judge(
-      course((quarter) => (quarter === 3 ? last : 100)),
+    checkFlatness(
+      series((quarter) => (quarter === 3 ? last : 100)),
       durationMs,
       {
         worse: 'FALLS',
@@ -70,28 +74,28 @@ test('a figure that is not to fall falls below its tolerance, and may rise', () 
   expect(to(1_000)).toMatchObject({ verdict: 'FLAT' });
 });
 
-test('with few readings in the second or the last quarter nothing is known', () => {
+test('reports UNKNOWN if the second or last quarter has too few readings', () => {
   const without = (quarter: number, left: number) =>
-    course(() => 1).filter(({ atMs }, index) => Math.floor(atMs / 10_000) !== quarter || index % 10 < left);
+    series(() => 1).filter(({ atMs }, index) => Math.floor(atMs / 10_000) !== quarter || index % 10 < left);
   for (const quarter of [1, 3]) {
-    const judged = (left: number) => judge(without(quarter, left), durationMs, tenth).verdict;
-    expect(judged(fewestReadings - 1)).toBe('UNKNOWN');
-    expect(judged(fewestReadings)).toBe('FLAT');
+    const verdict = (left: number) => checkFlatness(without(quarter, left), durationMs, tenth).verdict;
+    expect(verdict(minReadings - 1)).toBe('UNKNOWN');
+    expect(verdict(minReadings)).toBe('FLAT');
   }
-  expect(judge([], durationMs, tenth).verdict).toBe('UNKNOWN');
+  expect(checkFlatness([], durationMs, tenth).verdict).toBe('UNKNOWN');
 });
 
-test('a reading that came late belongs to the last quarter', () => {
-  const late = course(() => 1).map(({ atMs, value }) => ({ atMs: atMs >= 30_000 ? 40_500 : atMs, value }));
-  expect(judge(late, durationMs, tenth).verdict).toBe('FLAT');
+test('counts a reading after the end as part of the last quarter', () => {
+  const late = series(() => 1).map(({ atMs, value }) => ({ atMs: atMs >= 30_000 ? 40_500 : atMs, value }));
+  expect(checkFlatness(late, durationMs, tenth).verdict).toBe('FLAT');
 });
 
-test('what stays within its tolerance of one value is flat, whatever the value', () => {
+test('noise within the tolerance is FLAT for any base value', () => {
   const values = fc.array(fc.double({ min: 0, max: 0.9, noNaN: true }), { minLength: 40, maxLength: 40 });
   fc.assert(
     fc.property(fc.double({ min: 0, max: 1e6, noNaN: true }), values, (base, noise) => {
-      const readings = course((quarter, index) => base + (noise[quarter * 10 + index] ?? 0));
-      expect(judge(readings, durationMs, { worse: 'RISES', share: 0, plus: 1 }).verdict).toBe('FLAT');
+      const readings = series((quarter, index) => base + (noise[quarter * 10 + index] ?? 0));
+      expect(checkFlatness(readings, durationMs, { worse: 'RISES', share: 0, plus: 1 }).verdict).toBe('FLAT');
     }),
   );
 });

@@ -1,40 +1,40 @@
-// The rule by which a figure is flat: the median of the last quarter of a run is not worse than that of the second
-// quarter, but for a stated tolerance. The first quarter is there to fill up what fills up.
+// Decides whether a figure is flat: its median in the last quarter of the test is no worse than in the second quarter,
+// within a tolerance. The first quarter is the warm-up.
 
 import { median } from '../../statistics.js';
 
 export interface Reading {
-  /** From the beginning of the run. */
+  /** Time since the start of the test. */
   readonly atMs: number;
   readonly value: number;
 }
 
 export interface Tolerance {
-  /** What would be worse. */
+  /** The direction that counts as a regression. */
   readonly worse: 'RISES' | 'FALLS';
-  /** Of the median of the second quarter. */
+  /** Relative tolerance, as a fraction of the second quarter's median. */
   readonly share: number;
-  /** On top, in the figure's own unit: what a small figure varies by. */
+  /** Additional absolute tolerance in the figure's unit, which covers noise in small values. */
   readonly plus: number;
 }
 
-/** UNKNOWN: there are not readings enough in one of the two quarters. */
+/** UNKNOWN means that one of the two quarters has too few readings. */
 export type Verdict = 'FLAT' | 'RISES' | 'FALLS' | 'UNKNOWN';
 
 export interface Finding {
-  /** Medians. */
+  /** Medians of the second and the last quarter. */
   readonly second: number;
   readonly last: number;
-  /** What the last one may come to. */
+  /** The limit for the last quarter's median. */
   readonly bound: number;
   readonly verdict: Verdict;
 }
 
-/** Of a quarter: the median of fewer is chance. */
-export const fewestReadings = 5;
+/** Minimum readings per quarter for a meaningful median. */
+export const minReadings = 5;
 
-/** @param durationMs of the run, as far as it came */
-export function judge(
+/** @param durationMs the time that the test actually ran */
+export function checkFlatness(
   readings: readonly Reading[],
   durationMs: number,
   { worse, share, plus }: Tolerance,
@@ -43,11 +43,11 @@ export function judge(
     readings
       .filter(({ atMs }) => Math.min(3, Math.floor((4 * atMs) / durationMs)) === number)
       .map(({ value }) => value);
-  const [ofSecond, ofLast] = [quarter(1), quarter(3)];
-  const [second, last] = [median(ofSecond), median(ofLast)];
-  const room = share * Math.abs(second) + plus;
-  const bound = worse === 'RISES' ? second + room : second - room;
+  const [secondValues, lastValues] = [quarter(1), quarter(3)];
+  const [second, last] = [median(secondValues), median(lastValues)];
+  const tolerance = share * Math.abs(second) + plus;
+  const bound = worse === 'RISES' ? second + tolerance : second - tolerance;
   const isWorse = worse === 'RISES' ? last > bound : last < bound;
-  const isKnown = Math.min(ofSecond.length, ofLast.length) >= fewestReadings;
+  const isKnown = Math.min(secondValues.length, lastValues.length) >= minReadings;
   return { second, last, bound, verdict: !isKnown ? 'UNKNOWN' : isWorse ? worse : 'FLAT' };
 }

@@ -1,6 +1,6 @@
-// Which figures are to stay as they are, and what each may vary by.
+// Lists the figures that must stay flat during a soak test, with their tolerances.
 
-import { rememberedMiB } from '../plan.js';
+import { historyGrowthMiB } from '../plan.js';
 import type { Tolerance } from './flatness.js';
 
 export interface Rule extends Tolerance {
@@ -9,14 +9,14 @@ export interface Rule extends Tolerance {
 
 const tenth = 0.1;
 
-/** @returns the rules of a run of this length, with so many new nodes a second */
+/** Returns the rules for a test with the given duration and rate of new nodes per second. */
 export function rulesOf(plan: { readonly durationMs: number; readonly rate: number }): Rule[] {
-  const remembered = rememberedMiB(plan);
-  // A run lasts some seconds, and each has a socket to its node.
+  const historyMiB = historyGrowthMiB(plan);
+  // A run takes a few seconds and holds one socket to its node.
   const inFlight = 10 + 2 * plan.rate;
   return [
-    ...ofProcess('discovery', 0, inFlight),
-    ...ofProcess('provisioner', remembered, inFlight),
+    ...processRules('discovery', 0, inFlight),
+    ...processRules('provisioner', historyMiB, inFlight),
     rises('provisioner.eventLogMiB', tenth, 8),
     rises('provisioner.processes', 0, 2 + plan.rate),
     rises('discovery.nodes', tenth, 10),
@@ -26,15 +26,15 @@ export function rulesOf(plan: { readonly durationMs: number; readonly rate: numb
     rises('subscribers.lagP99Ms', 0.5, 100),
     rises('subscribers.behind', tenth, 100),
     falls('provisioner.subscribers', 0, 0),
-    // All would be flat where nothing happens any more.
+    // Without this rule, a system that had stopped provisioning would pass.
     falls('confirmedPerSecond', tenth, 0.1 * plan.rate),
   ];
 }
 
-function ofProcess(service: string, rememberedMib: number, inFlight: number): Rule[] {
+function processRules(service: string, historyMiB: number, inFlight: number): Rule[] {
   return [
-    rises(`${service}.anonMiB`, tenth, 16 + rememberedMib),
-    rises(`${service}.heapMiB`, tenth, 16 + rememberedMib),
+    rises(`${service}.anonMiB`, tenth, 16 + historyMiB),
+    rises(`${service}.heapMiB`, tenth, 16 + historyMiB),
     rises(`${service}.sockets`, tenth, inFlight),
     rises(`${service}.files`, tenth, inFlight),
     rises(`${service}.timers`, tenth, inFlight),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { rulesOf } from './rules.js';
-import { isFlat, tableOf, verdictsOf } from './verdicts.js';
+import { formatTable, isFlat, verdictsOf } from './verdicts.js';
 
 const durationMs = 40_000;
 const rules = [
@@ -12,7 +12,7 @@ function samples(figures: (atMs: number) => Readonly<Record<string, number>>) {
   return Array.from({ length: 40 }, (_, index) => ({ atMs: index * 1_000, figures: figures(index * 1_000) }));
 }
 
-test('each figure has a verdict of its own, and one that is not flat is enough', () => {
+test('gives each figure a verdict and fails if any is not flat', () => {
   const flat = verdictsOf(
     samples(() => ({ sockets: 20, rate: 5, other: 1 })),
     durationMs,
@@ -28,7 +28,7 @@ test('each figure has a verdict of its own, and one that is not flat is enough',
   expect(isFlat(leaking)).toBe(false);
 });
 
-test('a figure that was never seen, or seen no more, is not flat', () => {
+test('reports UNKNOWN for a figure that is missing or disappears', () => {
   const unseen = verdictsOf(
     samples((atMs) => (atMs < 30_000 ? { rate: 5, sockets: Number.NaN } : {})),
     durationMs,
@@ -38,13 +38,13 @@ test('a figure that was never seen, or seen no more, is not flat', () => {
   expect(isFlat(unseen)).toBe(false);
 });
 
-test('the table says what was compared with what, and what was tolerated', () => {
-  const judged = verdictsOf(
+test('the table shows both medians, the limit and the verdict', () => {
+  const results = verdictsOf(
     samples(() => ({ sockets: 20 })),
     durationMs,
     rules,
   );
-  expect(tableOf(judged)).toBe(
+  expect(formatTable(results)).toBe(
     [
       '         2nd quarter  last quarter  tolerated  verdict',
       'sockets           20            20      <= 27     FLAT',
@@ -54,7 +54,7 @@ test('the table says what was compared with what, and what was tolerated', () =>
   );
 });
 
-test('the provisioner may grow by what it remembers of nodes, and discovery may not', () => {
+test('allows for host history growth in the provisioner only', () => {
   const plus = (figure: string, hours: number) =>
     rulesOf({ durationMs: hours * 3_600_000, rate: 5 }).find((rule) => rule.figure === figure)?.plus ?? 0;
   expect(plus('provisioner.anonMiB', 8)).toBe(16);

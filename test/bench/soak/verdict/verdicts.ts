@@ -1,38 +1,42 @@
-// The verdict on each figure of a run, and how it is told.
+// Applies the rules to a soak test's samples and formats the verdicts.
 
 import { rounded } from '../../statistics.js';
 import type { Sample } from '../samples/sample.js';
-import { type Finding, judge } from './flatness.js';
+import { checkFlatness, type Finding } from './flatness.js';
 import type { Rule } from './rules.js';
 
-export interface Judged extends Finding {
+export interface RuleResult extends Finding {
   readonly rule: Rule;
 }
 
-/** @param durationMs of the run, as far as it came */
-export function verdictsOf(samples: readonly Sample[], durationMs: number, rules: readonly Rule[]): Judged[] {
+/** @param durationMs the time that the test actually ran */
+export function verdictsOf(
+  samples: readonly Sample[],
+  durationMs: number,
+  rules: readonly Rule[],
+): RuleResult[] {
   return rules.map((rule) => {
     const readings = samples.flatMap(({ atMs, figures: { [rule.figure]: value } }) =>
       value === undefined || Number.isNaN(value) ? [] : [{ atMs, value }],
     );
-    return { rule, ...judge(readings, durationMs, rule) };
+    return { rule, ...checkFlatness(readings, durationMs, rule) };
   });
 }
 
-/** @returns whether each figure is known to be flat */
-export function isFlat(judged: readonly Judged[]): boolean {
-  return judged.every(({ verdict }) => verdict === 'FLAT');
+/** Returns true if every verdict is FLAT. */
+export function isFlat(results: readonly RuleResult[]): boolean {
+  return results.every(({ verdict }) => verdict === 'FLAT');
 }
 
-/** @returns a line for each figure: medians of two quarters, what the last may come to, and the verdict */
-export function tableOf(judged: readonly Judged[]): string {
+/** Formats one row per figure: the two quarters' medians, the limit and the verdict. */
+export function formatTable(results: readonly RuleResult[]): string {
   const rows = [
     ['', '2nd quarter', 'last quarter', 'tolerated', 'verdict'],
-    ...judged.map(({ rule: { figure, worse }, second, last, bound, verdict }) => [
+    ...results.map(({ rule: { figure, worse }, second, last, bound, verdict }) => [
       figure,
-      shown(second),
-      shown(last),
-      `${worse === 'RISES' ? '<=' : '>='} ${shown(bound)}`,
+      formatValue(second),
+      formatValue(last),
+      `${worse === 'RISES' ? '<=' : '>='} ${formatValue(bound)}`,
       verdict,
     ]),
   ];
@@ -43,6 +47,6 @@ export function tableOf(judged: readonly Judged[]): string {
     .join('');
 }
 
-function shown(value: number): string {
+function formatValue(value: number): string {
   return Number.isNaN(value) ? '-' : String(rounded(value));
 }
