@@ -22,7 +22,8 @@ export type ReceivedNodeMetadata = Omit<NodeMetadata, 'fence'> & { readonly fenc
 
 const maxValueLength = 512;
 
-const maxFence = 2n ** 63n - 1n;
+/** The largest fence that the protocol allows. */
+export const maxFence = 2n ** 63n - 1n;
 
 /**
  * Builds the metadata for a call.

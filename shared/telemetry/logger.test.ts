@@ -4,9 +4,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
+import type { Logger } from 'pino';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Secret } from '../trust/secret.js';
-import { createLogger, type Logger, loggerTo, prettyTo } from './logger.js';
+import { createLogger, loggerTo, prettyTo } from './logger.js';
 
 const folders: string[] = [];
 

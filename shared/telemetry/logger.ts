@@ -7,7 +7,15 @@ import pino from 'pino';
 import pretty from 'pino-pretty';
 import { doubleEscapeJson, printableJson } from './printable.js';
 
-export type Logger = pino.Logger;
+/** `event` is a stable snake_case name that operators filter on. */
+type LogMethod = <Fields extends { readonly event: string }>(fields: Fields, message: string) => void;
+
+/** The subset of pino that Slipway uses. It makes a line without an `event` a compile error. */
+export interface Logger extends Record<LogLevel | 'fatal', LogMethod> {
+  child(bindings: Record<string, unknown>, options?: { readonly level: LogLevel }): Logger;
+  isLevelEnabled(level: LogLevel): boolean;
+}
+
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export interface LoggerOptions {
@@ -53,7 +61,7 @@ const maxDepth = 6;
  *
  * @throws a file system error if the log file cannot be opened
  */
-export function createLogger(options: LoggerOptions): Logger {
+export function createLogger(options: LoggerOptions): pino.Logger {
   return loggerTo(openDestination(options.logfile), options);
 }
 
@@ -61,7 +69,7 @@ export function createLogger(options: LoggerOptions): Logger {
 export function loggerTo(
   destination: pino.DestinationStream,
   options: Omit<LoggerOptions, 'logfile'>,
-): Logger {
+): pino.Logger {
   return pino(
     {
       level: options.level,

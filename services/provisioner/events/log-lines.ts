@@ -73,8 +73,8 @@ function messageOf(event: ProvisioningEvent): string {
 }
 
 /** Returns the lower-case type as `event`, then the event's non-empty properties, with numbers rounded. */
-function fieldsOf(event: ProvisioningEvent, nameOf: (key: string) => string): Record<string, unknown> {
-  const fields: Record<string, unknown> = { event: event.type.toLowerCase() };
+function fieldsOf(event: ProvisioningEvent, nameOf: (key: string) => string): { event: string } {
+  const fields: { event: string; [name: string]: unknown } = { event: event.type.toLowerCase() };
   for (const [key, value] of Object.entries(event)) {
     if (key === 'type' || value === '' || value === undefined) continue;
     fields[nameOf(key)] = logValue(value);

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { maxFence } from '../../../shared/grpc/node-metadata.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { status } from '../../../test/support/fakes/fake-node-agent.js';
 import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
-import { Fences, maxFence } from './fences.js';
+import { Fences } from './fences.js';
 
 const dayMs = 24 * 3_600_000;
 

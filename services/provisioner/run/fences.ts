@@ -2,9 +2,6 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 
-/** The largest fence that the protocol allows. */
-export const maxFence = 2n ** 63n - 1n;
-
 /** Generates strictly increasing fences within one process. */
 export class Fences {
   readonly #clock: Clock;

@@ -1,10 +1,10 @@
 // Pure functions that classify a failed node call: retry it, start the run over, or end the run.
 
+import { maxFence } from '../../../../shared/grpc/node-metadata.js';
 import { parseAgentReason } from '../../../../shared/grpc/reasons.js';
 import type { StepName } from '../../model/event.js';
 import type { CallCode, CallFailure } from '../../model/node-agent.js';
 import type { FailureReason, Outcome } from '../../model/outcome.js';
-import { maxFence } from '../fences.js';
 
 export type RetryDecision =
   /** Retry after at least `waitMs`. */
