@@ -1,5 +1,5 @@
-// Runs the fault matrix and the tests of faults with real processes, and ends by printing which step met which fault, and
-// how it went. Options are vitest's; a JSON report that they ask for is written there.
+// Runs the simulated and real-process fault tests, then prints the result of each step and fault. Arguments
+// are passed to vitest, including the path of a JSON report.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ function run(options: readonly string[], report: string): boolean {
   const results = readResults(readFileSync(report, 'utf8'));
   process.stdout.write(`\n${formatTable(results)}\n`);
   const missing = missingCells(results.matrix);
-  if (missing.length > 0) process.stdout.write(`\nno test was run for: ${missing.join('; ')}\n`);
+  if (missing.length > 0) process.stdout.write(`\ncells without a test: ${missing.join('; ')}\n`);
   return status === 0 && missing.length === 0;
 }
 

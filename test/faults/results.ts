@@ -1,15 +1,15 @@
-// Reads from vitest's JSON report how the cells of the fault matrix went, and prints them as a table.
+// Reads the result of each matrix cell from vitest's JSON report, and formats the results as a table.
 
 import { z } from 'zod';
 import { cellName, type FaultName, type FaultStep, faults, steps } from './table.js';
 
-/** `skipped` is no better than `missing`: no test was run. */
+/** A skipped test counts as `missing`. */
 type CellResult = 'ok' | 'FAILED' | 'missing';
 
-/** By the name of the cell. */
+/** Keyed by cell name. */
 type Cells = ReadonlyMap<string, CellResult>;
 
-/** How the cells went: all of them under the fake clock, some of them with real processes. */
+/** The results in the simulation and with real processes. */
 export interface Results {
   readonly matrix: Cells;
   readonly processes: Cells;
@@ -24,10 +24,10 @@ const reportSchema = z.object({
   ),
 });
 
-/** @param report what vitest's reporter "json" wrote */
+/** @param report the output of vitest's JSON reporter */
 export function readResults(report: string): Results {
   const { testResults } = reportSchema.parse(JSON.parse(report));
-  const under = (folder: string) => {
+  const inFolder = (folder: string) => {
     const files = testResults.filter(({ name }) => name.includes(`/test/faults/${folder}/`));
     const cells = new Map<string, CellResult>();
     for (const { title, status } of files.flatMap(({ assertionResults }) => assertionResults)) {
@@ -37,10 +37,10 @@ export function readResults(report: string): Results {
     }
     return cells;
   };
-  return { matrix: under('matrix'), processes: under('processes') };
+  return { matrix: inFolder('matrix'), processes: inFolder('processes') };
 }
 
-/** @returns the name of the cell that a test is of: it begins with it; undefined for other tests */
+/** Returns the cell name that starts a test's title, or undefined for other tests. */
 function cellOf(title: string): string | undefined {
   const [name = ''] = title.split(':');
   return allCells.find((cell) => cell === name);
@@ -48,12 +48,12 @@ function cellOf(title: string): string | undefined {
 
 const allCells = steps.flatMap((step) => faults.map((fault) => cellName(step, fault)));
 
-/** @returns the names of those that were not run */
+/** Returns the names of the cells that were not run. */
 export function missingCells(cells: Cells): string[] {
   return allCells.filter((cell) => !cells.has(cell));
 }
 
-/** @returns steps by faults, and behind a stroke what was shown with real processes, too */
+/** Formats a table of steps by faults. A real-process result follows the simulated one after a slash. */
 export function formatTable({ matrix, processes }: Results): string {
   const shown = (step: FaultStep, fault: FaultName) => {
     const name = cellName(step, fault);
@@ -66,6 +66,6 @@ export function formatTable({ matrix, processes }: Results): string {
   ];
   const widths = ['', ...faults].map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
   const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '));
-  const note = processes.size === 0 ? [] : ['', 'behind the stroke: the same with real processes'];
+  const note = processes.size === 0 ? [] : ['', 'results after a slash are from real processes'];
   return [...lines.map((line) => line.trimEnd()), ...note].join('\n');
 }

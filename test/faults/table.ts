@@ -3,7 +3,7 @@
 
 import type { OutcomeKind } from '../../services/provisioner/model/outcome.js';
 
-/** The steps of a run, in their order; SHUTDOWN in the place of the last ones. */
+/** The steps of a run, in order. SHUTDOWN replaces the final steps if the helper requests it. */
 export const steps = [
   'IDENTIFY',
   'GET_JWT',
@@ -20,103 +20,102 @@ export const steps = [
 
 export type FaultStep = (typeof steps)[number];
 
-/** What can go wrong at each of them; what each is, {@link meanings} says. */
+/** The faults that are injected at each step. {@link meanings} describes them. */
 export const faults = [
-  'crash of the provisioner',
-  'crash of the node',
-  'crash of discovery',
+  'provisioner crash',
+  'node crash',
+  'discovery crash',
   'lost request',
   'lost reply',
   'duplicate',
   'hang',
   'pause',
-  'reboot of the node',
+  'node reboot',
 ] as const;
 
 export type FaultName = (typeof faults)[number];
 
-/** `LOST`: the run is lost with its process and has no outcome. Failures have their reason. */
+/** `LOST` means that the provisioner crashed before the run had an outcome. Failures include their reason. */
 export type FirstOutcome = 'LOST' | Exclude<OutcomeKind, 'FAILED' | 'UPGRADE_FAILED'> | `FAILED ${string}`;
 
-/** What becomes of a node whose first run meets the fault at the step. */
+/** The result for a node whose first run has the fault at the step. */
 export interface Cell {
-  /** How that run ends. */
+  /** The outcome of the first run. */
   readonly first: FirstOutcome;
-  /** What the node is in the end. */
+  /** The node's final state. */
   readonly end: 'CONFIRMED' | 'SHUT_DOWN';
-  /** How many runs it has. */
+  /** The total number of runs. */
   readonly runs: number;
-  /** How many configurations it commits. */
+  /** The number of committed configurations. */
   readonly commits: number;
 }
 
-/** What each fault is at a step that calls the node, in one sentence for people who run fleets. */
+/** Describes each fault at a step that calls the node, for the manual. */
 export const meanings: Readonly<Record<FaultName, string>> = {
-  'crash of the provisioner':
-    'the provisioner is killed when the node has done what the step asks and before the reply is there; it is back 2 seconds later and knows nothing',
-  'crash of the node':
-    'the process of the agent is killed, or the power of the machine cut, when the work is done and before the reply is out; the node boots again a second later, from what was on its disk',
-  'crash of discovery':
-    'discovery is killed while the call is under way; it is back 2 seconds later, with an empty registry',
-  'lost request': 'the connection breaks before the node has the request: nothing is done',
+  'provisioner crash':
+    'the provisioner is killed after the node has handled the call but before the reply arrives. It restarts 2 seconds later without its in-memory state',
+  'node crash':
+    'the agent is killed, or the machine loses power, after handling the call but before replying. The node boots from its disk a second later',
+  'discovery crash':
+    'discovery is killed during the call. It restarts 2 seconds later with an empty registry',
+  'lost request': 'the connection breaks before the node receives the request',
   'lost reply':
-    'the node does it, and the reply does not arrive: the connection breaks, or nothing is heard until the deadline',
-  duplicate: 'the node gets the request twice and handles it twice; the second reply counts',
-  hang: 'the node does nothing and does not answer until the deadline',
-  pause: 'an operator pauses the provisioner while the call is under way, and resumes it 90 seconds later',
-  'reboot of the node':
-    'the node answers, and its machine is rebooted in order before the next step; it is back a second after it went down',
+    'the node handles the request, but the connection breaks or the call times out before the reply arrives',
+  duplicate: 'the node handles the request twice, and the provisioner receives the second reply',
+  hang: 'the node does not handle the request, and the call times out',
+  pause: 'an operator pauses the provisioner during the call, and resumes it 90 seconds later',
+  'node reboot': 'the node replies, and then reboots cleanly before the next step. It is down for a second',
 };
 
-/** What a fault is at the two steps that call no node. Where nothing is said: the same, while the step goes on. */
+/** Describes the faults that mean something different at the two steps that do not call the node. */
 export const localStepMeanings: Readonly<
   Record<'HELPER' | 'CREDENTIALS', Readonly<Partial<Record<FaultName, string>>>>
 > = {
   HELPER: {
-    'lost request': 'the helper exits with code 1 and has read nothing',
+    'lost request': 'the helper exits with code 1 without reading its input',
     'lost reply': 'the helper exits with code 0 and prints nothing',
-    duplicate: 'the helper prints its object twice',
-    hang: 'the helper does not end: it is killed after `helper_timeout`',
+    duplicate: 'the helper prints its reply twice',
+    hang: 'the helper does not exit, and is killed after `helper_timeout`',
   },
   CREDENTIALS: {
-    'lost request': 'the signing files cannot be read; the next look at them is in order',
-    'lost reply': 'the files are in order, and signing fails',
+    'lost request': 'one read of the signing files fails, and the next succeeds',
+    'lost reply': 'the signing files are readable, but signing fails',
     duplicate:
-      'a copy of an earlier request reaches the node late and has it make another key: what was signed is for the key before. The run starts over, and it is signed anew',
-    hang: 'the disk with the signing files does not answer for two minutes',
+      'a late duplicate of the key request makes the node replace the key that the token was signed for. The run starts over and signs a new token',
+    hang: 'reading the signing files blocks for two minutes',
   },
 };
 
 const confirmed = { end: 'CONFIRMED', commits: 1 } as const;
 
-/** The run that meets the fault goes on and provisions the node. */
+/** The first run provisions the node despite the fault. */
 const unaffected: Cell = { ...confirmed, first: 'PROVISIONED', runs: 1 };
 
-/** It ends so, and the next one provisions the node. */
+/** The first run ends with `first`, and the second provisions the node. */
 function retried(first: FirstOutcome): Cell {
   return { ...confirmed, first, runs: 2 };
 }
 
 const shutDown: Cell = { first: 'SHUT_DOWN', end: 'SHUT_DOWN', runs: 1, commits: 0 };
 
-/** Of a step before the point of no return whose call is tried again. */
+/** The results for a step before the point of no return whose call is retried. */
 const beforeCommit: Readonly<Record<FaultName, Cell>> = {
-  'crash of the provisioner': retried('LOST'),
-  'crash of the node': retried('SUPERSEDED'),
-  'crash of discovery': unaffected,
+  'provisioner crash': retried('LOST'),
+  'node crash': retried('SUPERSEDED'),
+  'discovery crash': unaffected,
   'lost request': unaffected,
   'lost reply': unaffected,
   duplicate: unaffected,
   hang: unaffected,
   pause: retried('CANCELLED'),
-  'reboot of the node': retried('SUPERSEDED'),
+  'node reboot': retried('SUPERSEDED'),
 };
 
-/** The table. A cell that is missing does not compile. */
+/** The type requires a cell for every step and fault. */
 export const table: Readonly<Record<FaultStep, Readonly<Record<FaultName, Cell>>>> = {
   IDENTIFY: {
     ...beforeCommit,
-    'crash of the node': retried('FAILED UNREACHABLE'),
+    'node crash': retried('FAILED UNREACHABLE'),
     'lost request': retried('FAILED UNREACHABLE'),
     'lost reply': retried('FAILED UNREACHABLE'),
     hang: retried('FAILED UNREACHABLE'),
@@ -126,7 +125,7 @@ export const table: Readonly<Record<FaultStep, Readonly<Record<FaultName, Cell>>
   GET_INVENTORY: beforeCommit,
   GENERATE_CSR: {
     ...beforeCommit,
-    'crash of the node': retried('FAILED RPC_FAILED'),
+    'node crash': retried('FAILED RPC_FAILED'),
     'lost request': retried('FAILED RPC_FAILED'),
     'lost reply': retried('FAILED RPC_FAILED'),
     hang: retried('FAILED RPC_FAILED'),
@@ -143,46 +142,46 @@ export const table: Readonly<Record<FaultStep, Readonly<Record<FaultName, Cell>>
     'lost reply': retried('FAILED SIGNING_FAILED'),
   },
   UPDATE_RELEASE: {
-    'crash of the provisioner': retried('LOST'),
-    'crash of the node': retried('UPGRADED'),
-    'crash of discovery': retried('UPGRADED'),
+    'provisioner crash': retried('LOST'),
+    'node crash': retried('UPGRADED'),
+    'discovery crash': retried('UPGRADED'),
     'lost request': retried('UPGRADED'),
     'lost reply': retried('UPGRADED'),
     duplicate: retried('UPGRADED'),
     hang: retried('UPGRADED'),
     pause: retried('UPGRADED'),
-    'reboot of the node': retried('UPGRADED'),
+    'node reboot': retried('UPGRADED'),
   },
   CONFIGURE: {
     ...beforeCommit,
-    // The run after it makes the node another key, which withdraws what was committed for the one before.
-    'crash of the provisioner': { ...retried('LOST'), commits: 2 },
-    // What was committed is what the node boots with.
-    'crash of the node': { ...confirmed, first: 'SUPERSEDED', runs: 1 },
+    // The next run generates a new key, which withdraws the first commit.
+    'provisioner crash': { ...retried('LOST'), commits: 2 },
+    // The node boots with the committed configuration.
+    'node crash': { ...confirmed, first: 'SUPERSEDED', runs: 1 },
     pause: unaffected,
-    'reboot of the node': { ...confirmed, first: 'SUPERSEDED', runs: 1 },
+    'node reboot': { ...confirmed, first: 'SUPERSEDED', runs: 1 },
   },
   RESTART: {
     ...beforeCommit,
-    'crash of the provisioner': { ...confirmed, first: 'LOST', runs: 1 },
-    'crash of the node': unaffected,
+    'provisioner crash': { ...confirmed, first: 'LOST', runs: 1 },
+    'node crash': unaffected,
     pause: unaffected,
-    'reboot of the node': unaffected,
+    'node reboot': unaffected,
   },
   SHUTDOWN: {
-    'crash of the provisioner': { ...shutDown, first: 'LOST' },
-    'crash of the node': { ...shutDown, first: 'SUPERSEDED', runs: 2 },
-    'crash of discovery': shutDown,
+    'provisioner crash': { ...shutDown, first: 'LOST' },
+    'node crash': { ...shutDown, first: 'SUPERSEDED', runs: 2 },
+    'discovery crash': shutDown,
     'lost request': shutDown,
     'lost reply': shutDown,
     duplicate: shutDown,
     hang: shutDown,
     pause: shutDown,
-    'reboot of the node': { ...shutDown, runs: 2 },
+    'node reboot': { ...shutDown, runs: 2 },
   },
 };
 
-/** A cell in a few words: what is not said is one run, and one commit where the node is configured. */
+/** Formats a cell. Omits the usual counts: one run, and one commit for a confirmed node. */
 export function cellText({ first, end, runs, commits }: Cell): string {
   const usualCommits = end === 'CONFIRMED' ? 1 : 0;
   return [
@@ -192,7 +191,7 @@ export function cellText({ first, end, runs, commits }: Cell): string {
   ].join(', ');
 }
 
-/** The name of the test of a cell. */
+/** Returns the name that starts the title of a cell's test. */
 export function cellName(step: FaultStep, fault: FaultName): string {
   return `${step} × ${fault}`;
 }

@@ -5,10 +5,10 @@ import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
-/** A tenth of it on a quiet machine with two cores. */
+/** About ten times the duration on two idle cores. */
 const timeoutMs = 360_000;
 
-/** A node is not lost because one process plays two thousand of them and others want its core. */
+/** One process simulates 2,000 nodes on shared cores, so replies can be slow. */
 const longTimeouts = { identify_timeout: '10s' };
 
 test('nodes that start within a second are all confirmed, each configured exactly once', {
@@ -38,7 +38,7 @@ test('nodes that start within a second are all confirmed, each configured exactl
   expect(samples?.sum('slipway_provisioner_runs_total', { outcome: 'PROVISIONED' })).toBe(nodes);
 });
 
-test('a queue limit of 100 with 1,000 nodes: every node is provisioned in the end, drops are counted', {
+test('provisions all of 1,000 nodes with a queue limit of 100, and counts the drops', {
   timeout: timeoutMs + 60_000,
 }, async () => {
   const nodes = 1_000;

@@ -1,4 +1,4 @@
-// Strangers without a token of the fleet, at the listener for nodes: each is refused, and a flood of them stops nobody.
+// Floods discovery with reports that lack a valid token. All must be rejected without affecting real nodes.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
@@ -21,12 +21,12 @@ import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { SiteKeys } from '../support/site-keys.js';
 
 const nodes = 100;
-/** For ten seconds, if the machine is quick enough. */
+/** The flood lasts ten seconds if the machine keeps up. */
 const perSecond = 500;
 const total = 5_000;
 const everyMs = 20;
 
-test('500 reports a second without a good token are refused, and 100 nodes beside them are provisioned', async () => {
+test('provisions 100 nodes while rejecting 500 reports per second that lack a valid token', async () => {
   const stack = await prepareStack({
     nodes,
     tls: 'required',
@@ -48,20 +48,18 @@ test('500 reports a second without a good token are refused, and 100 nodes besid
   expect(samples?.sum('slipway_discovery_reports_refused_total', { reason: 'TOKEN_INVALID' })).toBe(total);
   const observer = new DiscoveryObserver(stack);
   expect([...(await observer.nodes()).keys()].filter((name) => name.startsWith('stranger'))).toEqual([]);
-  // It is said what goes on, and not 5,000 times.
-  const warnings = linesOf(stack.logFile('discovery')).filter(({ msg }) =>
-    msg.includes('reports are refused'),
-  );
+  // The rejections are summarised instead of being logged 5,000 times.
+  const warnings = linesOf(stack.logFile('discovery')).filter(({ event }) => event === 'reports_refused');
   expect(warnings).toContainEqual(
     expect.objectContaining({ level: 'warn', reason: 'TOKEN_INVALID', from: ['127.0.0.1'] }),
   );
   expect(warnings.length).toBeLessThan(5);
 });
 
-/** Resolves with how often a report was answered with what, once all of them were. */
+/** The number of reports with each outcome. */
 type OutcomeCounts = Promise<Map<string, number>>;
 
-/** Sends one report after the other, ready made, at their pace. */
+/** Sends prebuilt reports at a fixed rate, and resolves when all have been answered. */
 async function flood(stack: Stack): OutcomeCounts {
   const path = '/slipway.discovery.v1.NodeRegistryService/Report';
   const address = `127.0.0.1:${stack.ports.nodes}`;
@@ -84,8 +82,8 @@ async function flood(stack: Stack): OutcomeCounts {
     while (outcomes.length < due) {
       const registry = registries[outcomes.length % registries.length];
       const report = reports[outcomes.length % reports.length];
-      if (registry === undefined || report === undefined) throw new Error('there is nothing to send');
-      outcomes.push(registry.send(path, report.request, report.metadata).then(() => 'taken', reasonOf));
+      if (registry === undefined || report === undefined) throw new Error('no client or report was prepared');
+      outcomes.push(registry.send(path, report.request, report.metadata).then(() => 'accepted', reasonOf));
     }
     if (outcomes.length >= total) break;
   }
@@ -94,7 +92,7 @@ async function flood(stack: Stack): OutcomeCounts {
   return counts;
 }
 
-/** Goes on until it is told to stop. */
+/** Yields at a fixed interval until the signal aborts. */
 async function* ticks(signal: AbortSignal): AsyncGenerator<void> {
   try {
     yield* every(everyMs, undefined, { signal });

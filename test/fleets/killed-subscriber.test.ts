@@ -1,4 +1,5 @@
-// A subscriber that is killed over and over, of a provisioner that is, too, has every event once and in order.
+// Checks that a subscriber receives every event once and in order, while it and the provisioner are killed
+// repeatedly.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -23,14 +24,14 @@ const timeoutMs = 480_000;
 
 const program = fileURLToPath(new URL('./subscribers/recording-subscriber.ts', import.meta.url));
 
-test('a subscriber and a provisioner killed repeatedly: every event once, in order', {
+test('delivers every event once and in order while the subscriber and provisioner are killed repeatedly', {
   timeout: timeoutMs + 60_000,
 }, async () => {
   const stack = await prepareStack({
     nodes,
     helper: testHelper('stamped.sh'),
     discovery: { interval: '5s', report_interval: '5s', max_reports_per_second: 2_000 },
-    // Few at a time, so that there is something to hear of from the first kill to the last.
+    // Few workers, so that events keep arriving until the last kill.
     provisioner: { interval: '5s', identify_timeout: '10s', workers: 8 },
   });
   const file = join(stack.directory, 'subscriber.jsonl');
@@ -45,7 +46,9 @@ test('a subscriber and a provisioner killed repeatedly: every event once, in ord
   await untilConfigured(stack, nodes, timeoutMs);
   configured = true;
   const { kills, whileProvisioning } = await killing;
-  process.stdout.write(`${kills} kills of the subscriber, ${whileProvisioning} of them under way\n`);
+  process.stdout.write(
+    `${kills} kills of the subscriber, ${whileProvisioning} of them during provisioning\n`,
+  );
 
   const client = eventsOf(stack);
   const subscriber = startSubscriber(stack, file);
@@ -57,7 +60,7 @@ test('a subscriber and a provisioner killed repeatedly: every event once, in ord
         ? { log, received }
         : undefined;
     },
-    { what: 'the subscriber has heard of everything', timeoutMs: 60_000, everyMs: 1000 },
+    { what: 'the subscriber has received every event', timeoutMs: 60_000, everyMs: 1000 },
   );
   await subscriber.kill();
   process.stdout.write(`${received.length} events, of ${log.events.length} in the log\n`);
@@ -73,14 +76,14 @@ test('a subscriber and a provisioner killed repeatedly: every event once, in ord
   expect(kills).toBe(subscriberKills);
 });
 
-/** Starts and kills a subscriber, each time once it has heard of something new, until it was killed often enough. */
+/** Repeatedly starts a subscriber and kills it once it has received a new event. */
 async function killSubscribers(stack: Stack, file: string, isFinished: () => boolean) {
   let kills = 0;
   let whileProvisioning = 0;
   for (; kills < subscriberKills; kills++) {
     const subscriber = startSubscriber(stack, file);
     await until(() => subscriber.hasReceived || isFinished(), {
-      what: 'the subscriber hears of something',
+      what: 'the subscriber receives an event',
       timeoutMs: 120_000,
       everyMs: 20,
     });
@@ -98,7 +101,7 @@ function startSubscriber(stack: Stack, file: string) {
   let hasReceived = false;
   child.stdout.once('data', () => (hasReceived = true));
   return {
-    /** Whether it was told of an event since it was started. */
+    /** True once this process has received a message. */
     get hasReceived() {
       return hasReceived;
     },

@@ -7,10 +7,10 @@ import { mixedStamps, nodesOnDisk, stateProblems } from '../support/e2e/nodes-on
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { size } from './sizes.js';
 
-/** A tenth of it on a quiet machine with two cores. */
+/** About ten times the duration on two idle cores. */
 const timeoutMs = 360_000;
 
-test('discovery and the provisioner killed twice each on the way: all confirmed, none configured twice but on the brink', {
+test('survives two kills of each service, reconfiguring only nodes that were between Configure and Restart', {
   timeout: timeoutMs + 60_000,
 }, async () => {
   const nodes = size('FLEET_NODES', 2_000);
@@ -22,7 +22,7 @@ test('discovery and the provisioner killed twice each on the way: all confirmed,
     provisioner: { interval: '5s', identify_timeout: '10s' },
   });
   await stack.startAll();
-  /** How often each node may have been configured: once, and once more for each time that it was on the brink. */
+  /** The commits allowed per node: one, plus one for each kill between its Configure and Restart. */
   const allowed = new Map<string, number>();
   for (const half of [1, 2]) {
     await untilCommitted(stack, (nodes * (2 * half - 1)) / 5);
@@ -45,12 +45,12 @@ test('discovery and the provisioner killed twice each on the way: all confirmed,
   expect(credentialProblems(stack)).toEqual([]);
   const tooOften = [...states].filter(([name, node]) => node.configurations > (allowed.get(name) ?? 1));
   expect(tooOften.map(([name]) => name)).toEqual([]);
-  process.stdout.write(`${allowed.size} of ${nodes} nodes were on the brink at a kill\n`);
+  process.stdout.write(`${allowed.size} of ${nodes} nodes were between Configure and Restart at a kill\n`);
 });
 
 /**
- * With the provisioner dead: the nodes that committed a configuration and were not asked to restart. A
- * call that was under way when it died may still commit, so the nodes are read until two readings agree.
+ * Returns the nodes that committed a configuration but received no Restart before the provisioner died. A
+ * call in flight may still commit, so the disks are read until two readings agree.
  */
 async function betweenConfigureAndRestart(stack: Stack): Promise<readonly string[]> {
   let before = '';
@@ -64,6 +64,6 @@ async function betweenConfigureAndRestart(stack: Stack): Promise<readonly string
       before = reading;
       return undefined;
     },
-    { what: 'the nodes come to rest', timeoutMs: 30_000, everyMs: 300 },
+    { what: 'the node disks stop changing', timeoutMs: 30_000, everyMs: 300 },
   );
 }

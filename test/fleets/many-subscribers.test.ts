@@ -1,5 +1,5 @@
-// A hundred subscribers, of which ten never read, while a fleet is provisioned: the others are told all the same, and they
-// cost next to nothing. How soon is printed: it says something on a quiet machine only.
+// Checks that stalled subscribers do not block the others, and that subscribers use little memory. The lag is
+// only printed, because it is meaningful only on an idle machine.
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -20,10 +20,10 @@ const stalled = Math.ceil(subscribers / 10);
 
 const timeoutMs = 360_000;
 
-/** A node is not lost because others want the cores; and once all are confirmed, nothing happens any more. */
+/** The timeout allows for shared cores. The long hold prevents further events once all nodes are confirmed. */
 const settings = { identify_timeout: '10s', hold: '1h' };
 
-test('100 subscribers, ten of which never read: the others are told all, and memory stays', {
+test('with 10 of 100 subscribers stalled, the others receive every event and memory stays bounded', {
   timeout: 2 * timeoutMs,
 }, async () => {
   const alone = await provision(async () => {});
@@ -42,7 +42,7 @@ test('100 subscribers, ten of which never read: the others are told all, and mem
   expect(watched.peakMiB - alone.peakMiB).toBeLessThan(50);
 });
 
-/** Provisions a fleet. @param before what is done once the provisioner is there and the nodes are not */
+/** Provisions a fleet. @param before runs after the provisioner starts and before the nodes do */
 async function provision(before: (stack: Stack) => Promise<void>) {
   const stack = await prepareStack({ nodes, helper: testHelper('stamped.sh'), provisioner: settings });
   await stack.start('discovery');
@@ -59,7 +59,7 @@ async function provision(before: (stack: Stack) => Promise<void>) {
 }
 
 interface SubscriberPool {
-  /** Waits until each reader was told of so many events at least. */
+  /** Waits until each reader has received at least this many events. */
   lagReport(events: number): Promise<LagReport>;
 }
 

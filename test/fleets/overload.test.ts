@@ -1,4 +1,4 @@
-// A fleet that reports all at once over TLS, a connection for each report, to a discovery that is then killed and comes back.
+// Overloads discovery with simultaneous reports, each on its own TLS connection, before and after killing it.
 
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../cli/launch/until.js';
@@ -11,25 +11,25 @@ import { size } from './sizes.js';
 
 const nodes = size('FLEET_NODES', 1_000);
 
-/** A quarter of it on a quiet machine with two cores. */
+/** About four times the duration on two idle cores. */
 const timeoutMs = 180_000;
 
 const outageMs = 20_000;
 
-/** Of the leases, how many may run out: a process that plays thousands may have a node wait too long for its core. */
+/** Some leases may expire, because one process simulates thousands of nodes and can send reports late. */
 const maxExpiredShare = 0.01;
 
-/** Of the answers, how many may take longer than a second: the nodes are played on the same cores. */
+/** Some replies may take over a second, because the simulated nodes share the cores. */
 const maxLateShare = 0.02;
 
-test(`${nodes} nodes that report at once, and again after discovery was away, are all known, and operators are answered meanwhile`, {
+test(`registers ${nodes} nodes that report at once, also after an outage, and keeps answering operators`, {
   timeout: 2 * timeoutMs + 120_000,
 }, async () => {
   const stack = await prepareStack({
     nodes,
     tls: 'required',
     helper: testHelper('stamped.sh'),
-    // Whoever dials one of these nodes waits in vain: they stay in the queue.
+    // These nodes never answer calls, so the one worker blocks and the other hosts stay queued.
     provisioner: { workers: 1, identify_timeout: '1d', run_timeout: '1d' },
   });
   let { pid } = await stack.start('discovery');
@@ -55,7 +55,7 @@ test(`${nodes} nodes that report at once, and again after discovery was away, ar
   });
 });
 
-/** Nobody was forgotten; whoever asks discovery or the provisioner was answered, and hardly anybody late. */
+/** Expects all nodes to be known, and all status calls to succeed, nearly all of them promptly. */
 function expectServed({ known, expired, probes }: Phase): void {
   expect(known).toBe(nodes);
   expect(expired).toBeLessThanOrEqual(Math.ceil(nodes * maxExpiredShare));

@@ -1,4 +1,4 @@
-// A subscriber that stands still while the log forgets what it did not read.
+// Tests a stalled subscriber whose unread events are removed by retention.
 
 import { expect, test } from 'vitest';
 import { GapReason, type WatchEventsResponse } from '../../shared/gen/slipway/provisioner/v1/events.js';
@@ -11,7 +11,7 @@ import { wholeLog } from './subscribers/whole-log.js';
 const nodes = size('FLEET_NODES', 1_000);
 const timeoutMs = 240_000;
 
-test('retention overtakes a subscriber that stands still: it is told from where to where, and goes on', {
+test('a stalled subscriber receives a gap for the events that retention removed, and then continues', {
   timeout: timeoutMs + 60_000,
 }, async () => {
   const stack = await prepareStack({
@@ -56,7 +56,7 @@ test('retention overtakes a subscriber that stands still: it is told from where 
   const [before, after] = [received.slice(0, gap?.at), received.slice(gap?.at)];
   process.stdout.write(`read ${before.length}, gap ${gap?.first} to ${gap?.last}, then ${after.length}\n`);
   expect(gap).toMatchObject({ first: before.length + 1, reason: GapReason.RETENTION });
-  // What the log forgot between the listing and the gap may be a little more.
+  // Retention may have removed more events between the listing and the gap.
   expect(gap?.last).toBeGreaterThanOrEqual((oldest ?? 0) - 1);
   expect(before).toEqual(before.map((_, index) => index + 1));
   expect(after).toEqual(after.map((_, index) => (gap?.last ?? 0) + 1 + index));

@@ -1,5 +1,5 @@
-// The long run: a fleet of all kinds of nodes, well and not, while calls fail at random and every service is killed
-// again and again. Then faults cease, everybody is where it belongs, and nothing is left over.
+// Provisions a fleet of mixed personas under random faults and repeated kills. After the faults stop, each
+// node must reach its expected state and nothing may have leaked.
 //
 //   PERSONAS_NODES=300 PERSONAS_MINUTES=2 PERSONAS_SEED=7 npm run test:personas
 
@@ -35,13 +35,13 @@ const { nodes, minutes, seed } = sizesOf(process.env);
 const faultPhaseMs = 0.8 * minutes * 60_000;
 const recoveryMs = 0.2 * minutes * 60_000;
 
-/** How long it may take after the calm until all is told: on a quiet machine that is no time. */
+/** The extra time to converge after the recovery phase. An idle machine needs none. */
 const timeoutMs = 300_000 + minutes * 60_000;
 const idleTimeoutMs = 60_000;
 
 const clock = systemClock;
 
-test(`${nodes} nodes of all kinds under faults and kills for ${minutes} minutes: each ends as it should, and nothing leaks`, {
+test(`${nodes} mixed nodes reach their expected states without leaks after ${minutes} minutes of faults and kills`, {
   timeout: faultPhaseMs + recoveryMs + 2 * timeoutMs,
 }, async () => {
   process.stdout.write(`${nodes} nodes, ${minutes} minutes, PERSONAS_SEED=${seed}\n`);
@@ -117,27 +117,31 @@ test(`${nodes} nodes of all kinds under faults and kills for ${minutes} minutes:
   expect(leakedFiles(stack, machines, temporary)).toEqual([]);
 });
 
-/** Resolves when all that has to be told was told, or when that takes too long: what is missing then is told later. */
+/** Waits until no expectation is pending. A timeout is ignored, because later assertions report the details. */
 async function untilNothingPending(stack: Stack): Promise<void> {
   const condition = async () =>
     pendingExpectations(await machinesOf(stack, nodes), History.read(stack)).length === 0;
-  await until(condition, { what: 'all is told', timeoutMs: timeoutMs, everyMs: 5_000 }).catch(() => {});
+  await until(condition, { what: 'no expectation is pending', timeoutMs: timeoutMs, everyMs: 5_000 }).catch(
+    () => {},
+  );
 }
 
-/** With the provisioner paused. @returns what the services hold that they should not, when they let go of no more */
+/** Waits for the services to release their resources, and returns any leaks. The provisioner must be paused. */
 async function untilNoLeaks(runner: DisruptionRunner): Promise<readonly string[]> {
   let leaks: readonly string[] = [];
   const condition = () => {
     leaks = leakedResources(runner);
     return leaks.length === 0;
   };
-  await until(condition, { what: 'all is at rest', timeoutMs: idleTimeoutMs, everyMs: 1_000 }).catch(
-    () => {},
-  );
+  await until(condition, {
+    what: 'all resources are released',
+    timeoutMs: idleTimeoutMs,
+    everyMs: 1_000,
+  }).catch(() => {});
   return leaks;
 }
 
-/** Each has one configuration, and key and token that fit, and are no one else's. */
+/** Expects each machine to have one consistent configuration, and a matching key and token that are unique. */
 async function expectConsistent(stack: Stack, machines: readonly Machine[]): Promise<void> {
   const disks = new Map(machines.map(({ name, disk }) => [name, disk]));
   expect(await mixedStamps(stack, disks)).toEqual([]);

@@ -1,5 +1,5 @@
-// Everything that a site trusts is changed while its nodes are provisioned, each thing several times or in several
-// steps. See docs/guides/rotate-credentials.md.
+// Rotates a site's keys, secrets, certificates and CA while nodes are being provisioned, following
+// docs/guides/rotate-credentials.md.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -18,24 +18,26 @@ import { makeCertificates, RotatingTrust, replaceFile, tlsPathsIn } from '../sup
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 
-/** Those that were there before anything changed, those of the middle, and those that know only what is new. */
+/** `node` has only the old credentials, `middle` trusts both CAs, and `late` has only the new credentials. */
 const swarms = { node: 200, middle: 180, late: 120 };
 const all = swarms.node + swarms.middle + swarms.late;
 
-/** A tenth of it on a quiet machine with two cores. */
+/** About ten times the duration on two idle cores. */
 const timeoutMs = 240_000;
 
-/** Boots cost less: what is in question here is not the nodes' own certificates. */
+/** Makes boots cheaper. The nodes' own certificates are not under test. */
 const sharing = ['--share-certificate'];
 
 const halfOf = (text: string) => text.slice(0, text.length / 2);
 
-/** What the services say of it. */
-const cannotSign = 'server tokens cannot be signed';
-const canSign = 'server tokens can be signed again';
-const secretsRead = 'has changed and was read again';
-const tlsInUse = 'the TLS files have changed and are in use';
-const tlsUnusable = 'the TLS files have changed and cannot be used';
+/** Returns the text that identifies an event in a JSON log. */
+const logEvent = (name: string) => `"event":"${name}"`;
+
+const cannotSign = logEvent('signing_unavailable');
+const canSign = logEvent('signing_restored');
+const secretsRead = logEvent('token_file_reloaded');
+const tlsInUse = logEvent('tls_files_reloaded');
+const tlsUnusable = logEvent('tls_files_invalid');
 
 class Rotations {
   readonly #stack: Stack;
@@ -52,17 +54,17 @@ class Rotations {
     this.#provisioner = new LogLines(stack.logFile('provisioner'));
   }
 
-  /** Key and token that sign, one after the other: between them they do not fit together, and runs wait. */
+  /** Replaces the signing key and then its token. Runs wait while the two do not match. */
   async changeIssuer(): Promise<void> {
     const { pair, token } = this.#issuer.next();
     const { jwt_signing_key: key, jwt_signing_token: chain } = this.#issuer.paths;
     await this.#provisioner.untilLoggedBy(cannotSign, () =>
-      this.#provisioner.untilLoggedBy('waiting for signing credentials', () => replaceFile(key, pair.seed)),
+      this.#provisioner.untilLoggedBy(logEvent('signing_awaited'), () => replaceFile(key, pair.seed)),
     );
     await this.#provisioner.untilLoggedBy(canSign, () => replaceFile(chain, token));
   }
 
-  /** The same, written in place, half of the key at first. */
+  /** Like {@link changeIssuer}, but overwrites the files in place, starting with half of the key. */
   async changeIssuerInPlace(): Promise<void> {
     const { pair, token } = this.#issuer.next();
     const { jwt_signing_key: key, jwt_signing_token: chain } = this.#issuer.paths;
@@ -71,10 +73,10 @@ class Rotations {
     await this.#provisioner.untilLoggedBy(canSign, () => writeFileSync(chain, token));
   }
 
-  /** The key that provisioning tokens are verified with stays the same, and is written in another form. */
+  /** Overwrites the verification key with a truncated copy, and then with the same key in PEM format. */
   async rewriteVerificationKey(): Promise<void> {
     const { verificationKey: path, verificationKeyPem: pem } = this.#trust;
-    await this.#discovery.untilLoggedBy('is not a usable verification key', () =>
+    await this.#discovery.untilLoggedBy(logEvent('verification_key_invalid'), () =>
       writeFileSync(path, halfOf(pem)),
     );
     writeFileSync(path, pem);
@@ -88,7 +90,7 @@ class Rotations {
     await this.#untilTlsInUse(() => this.#trust.renewCertificates());
   }
 
-  /** Half a certificate is left alone. */
+  /** Writes a truncated certificate first, which the service must ignore. */
   async renewCertificateInPlace(member: 'discovery' | 'provisioner', from: string): Promise<void> {
     const certificate = readFileSync(tlsPathsIn(from, member).cert, 'utf8');
     const log = member === 'discovery' ? this.#discovery : this.#provisioner;
@@ -101,17 +103,20 @@ class Rotations {
     await this.#untilTlsInUse(() => this.#trust.setAuthorities(pem));
   }
 
-  /** @returns what the log says of watches that were lost; empty where none was */
+  /** Counts the provisioner's lost and failed connections to discovery. */
   lostWatches(): number {
-    return this.#provisioner.count('a discovery service; trying again');
+    return (
+      this.#provisioner.count(logEvent('discovery_lost')) +
+      this.#provisioner.count(logEvent('discovery_unreachable'))
+    );
   }
 
-  /** How often the provisioner's watch was opened. */
+  /** Counts the watches that the provisioner opened. */
   openedWatches(): number {
-    return this.#provisioner.count('"watching a discovery service"');
+    return this.#provisioner.count(logEvent('discovery_connected'));
   }
 
-  get lost() {
+  get exitedService() {
     return this.#stack.exitedService?.service;
   }
 
@@ -120,14 +125,19 @@ class Rotations {
   }
 }
 
-/** @returns why runs failed, but for those whose node was too busy to shake hands: that is the machine's doing */
+/** Returns the log lines of failed runs, except TLS handshake timeouts, which a busy machine causes. */
 function failedRuns(stack: Stack): string[] {
   return readFileSync(stack.logFile('provisioner'), 'utf8')
     .split('\n')
-    .filter((line) => line.includes('run finished: FAILED') && !line.includes('no TLS handshake within'));
+    .filter(
+      (line) =>
+        line.includes(logEvent('run_finished')) &&
+        line.includes('"outcome":"FAILED"') &&
+        !line.includes('no TLS handshake within'),
+    );
 }
 
-test('rotating the signing key, the token and the TLS certificates while 500 nodes are being provisioned loses none', {
+test('provisions all of 500 nodes while the signing key, secret, TLS certificates and CA are rotated', {
   timeout: timeoutMs + 60_000,
 }, async () => {
   const folder = temporaryDirectory();
@@ -137,7 +147,7 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
     tls: 'required',
     features: { ed25519: true },
     helper: testHelper('stamped.sh'),
-    // On a busy machine too, what fails here fails by what has changed, not by the clock.
+    // Long timeouts, so that a failure on a busy machine still points to a rotation.
     provisioner: { ...issuer.paths, workers: 8, identify_timeout: '30s', rpc_timeout: '30s' },
     swarm: [...sharing, '--start-within', '8s'],
   });
@@ -175,10 +185,11 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
   });
   await rotations.changeIssuerInPlace();
   await rotations.setAuthorities(oldCa + newCa);
-  await rotations.renewCertificateInPlace('provisioner', newSite);
 
+  // These nodes' token pins the old CA, so they must be confirmed before the services use the new one.
   await watch.untilProvisioned('node-', swarms.node, timeoutMs);
   await rotations.renewCertificateInPlace('discovery', newSite);
+  await rotations.renewCertificateInPlace('provisioner', newSite);
   await rotations.setSecrets([newSecret]);
   const late = await startAnotherSwarm(stack, {
     name: 'late',
@@ -190,7 +201,11 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
   await untilConfirmed(stack, all, timeoutMs);
 
   expect(watch.fault).toBe('');
-  expect([rotations.openedWatches(), rotations.lostWatches(), rotations.lost]).toEqual([1, 0, undefined]);
+  expect([rotations.openedWatches(), rotations.lostWatches(), rotations.exitedService]).toEqual([
+    1,
+    0,
+    undefined,
+  ]);
   const samples = await stack.metrics('provisioner');
   expect(samples?.sum('slipway_provisioner_discovery_connected')).toBe(1);
   const { FAILED: _, ...others } = Object.fromEntries(
@@ -217,5 +232,7 @@ test('rotating the signing key, the token and the TLS certificates while 500 nod
 
   await listNodes(await connectDiscovery(stack, tlsPathsIn(newSite, 'viewer')));
   const outdated = { ...trust.tlsPaths('viewer'), ca: files.bundle };
-  await expect(listNodes(await connectDiscovery(stack, outdated))).rejects.toThrow('client certificate');
+  await expect(listNodes(await connectDiscovery(stack, outdated))).rejects.toMatchObject({
+    reason: 'CERTIFICATE_INVALID',
+  });
 });

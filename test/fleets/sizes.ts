@@ -1,6 +1,5 @@
-// How large the fleets of tests are: as the tests say, or as the environment does.
+// Lets environment variables override the sizes of the fleet tests.
 
-/** @returns the number in an environment variable, or the one that is usual */
 export function size(
   variable: 'FLEET_NODES' | 'FLEET_KILLS' | 'FLEET_SUBSCRIBERS',
   fallback: number,

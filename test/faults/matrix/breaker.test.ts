@@ -1,12 +1,12 @@
-// A helper that fails for every node, in a site in one process: what happens in the whole provisioner, one step after
-// the other. Where that is a matter of the fleet or the run alone it is tested there.
+// Tests the helper's circuit breaker across the whole simulated provisioner. The fleet and run code have
+// their own unit tests.
 
 import { expect, test } from 'vitest';
 import { Simulation } from '../simulation/simulation.js';
 
 const names = Array.from({ length: 12 }, (_, index) => `n${index}.example.net`);
 
-/** A site whose helper fails for every node while it says so. */
+/** Starts a simulation whose helper fails for every node while `helper.fails` is true. */
 async function simulateHelper(helper: { fails: boolean }) {
   const simulation = await Simulation.open({ settings: { workers: 4, helper_breaker: 3 } });
   simulation.faults.choose = ({ point }) =>
@@ -19,7 +19,7 @@ async function simulateHelper(helper: { fails: boolean }) {
   return { simulation, nodes, events, outcomes };
 }
 
-test('no node fails while the helper fails for all, and all are configured within seconds when it is mended', async () => {
+test('an open breaker keeps nodes queued, and all are configured within seconds once the helper recovers', async () => {
   const helper = { fails: true };
   const { simulation, nodes, events, outcomes } = await simulateHelper(helper);
   await simulation.until(() => events('BREAKER_OPENED').length > 0, 10_000);
@@ -48,11 +48,15 @@ test('no node fails while the helper fails for all, and all are configured withi
   expect(await simulation.problems()).toEqual([]);
 });
 
-test('a pause, a crash and a restart of the provisioner while it is open are survived', async () => {
+test('all nodes are configured after a pause, a crash and a restart while the breaker is open', async () => {
   const helper = { fails: true };
   const { simulation, nodes, events } = await simulateHelper(helper);
   const opened = (times: number) =>
-    simulation.until(() => events('BREAKER_OPENED').length === times, 120_000, `opened ${times} times`);
+    simulation.until(
+      () => events('BREAKER_OPENED').length === times,
+      120_000,
+      `breaker opened ${times} times`,
+    );
   await opened(1);
   simulation.pause();
   await simulation.advance(30_000);

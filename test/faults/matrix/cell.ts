@@ -1,4 +1,4 @@
-// Runs one cell of the fault matrix: a node whose first run meets a fault at a step, and what became of it.
+// Runs one cell of the fault matrix: injects a fault at one step of a node's first run and records the result.
 
 import type { RecordedRun } from '../simulation/event-history.js';
 import type { Fault, FaultPoint } from '../simulation/faults.js';
@@ -6,14 +6,13 @@ import type { SimulatedNode } from '../simulation/node.js';
 import { Simulation, type SimulationOptions } from '../simulation/simulation.js';
 import { type Cell, cellName, type FaultName, type FaultStep, type FirstOutcome } from '../table.js';
 
-/** Forms in which a fault comes: the cell is the same for all of them. */
-export type Variant = 'AS IT IS' | 'POWER CUT' | 'SILENCE';
+/** The variants of a fault, which all have the same expected result. */
+export type Variant = 'DEFAULT' | 'POWER_CUT' | 'TIMEOUT';
 
-/** The most that a story may take: milliseconds. */
+/** The limit on simulated time for one cell. */
 const timeoutMs = 3_600_000;
-/** How long an operator pauses: milliseconds. */
 const pauseMs = 90_000;
-/** In this time nothing more may happen: milliseconds. */
+/** How long the simulation continues afterwards, to detect unexpected further runs. */
 const quietPeriodMs = 300_000;
 
 const faultPoints: Readonly<Record<FaultStep, FaultPoint>> = {
@@ -30,7 +29,7 @@ const faultPoints: Readonly<Record<FaultStep, FaultPoint>> = {
   SHUTDOWN: 'Shutdown',
 };
 
-/** What a site must be like for its runs to come to the step. */
+/** Returns the options with which a run reaches the step. */
 function optionsFor(step: FaultStep): SimulationOptions {
   switch (step) {
     case 'GENERATE_CSR':
@@ -44,20 +43,19 @@ function optionsFor(step: FaultStep): SimulationOptions {
         }),
       };
     case 'SHUTDOWN':
-      return { decide: () => ({ shutdown: true, msg: 'it is retired' }) };
+      return { decide: () => ({ shutdown: true, msg: 'decommissioned' }) };
     default:
       return {};
   }
 }
 
-/** @returns the forms in which the fault comes at the step */
 export function variantsOf(step: FaultStep, fault: FaultName): readonly Variant[] {
-  if (fault === 'crash of the node') return ['AS IT IS', 'POWER CUT'];
+  if (fault === 'node crash') return ['DEFAULT', 'POWER_CUT'];
   const isCall = step !== 'HELPER' && step !== 'CREDENTIALS';
-  return fault === 'lost reply' && isCall ? ['AS IT IS', 'SILENCE'] : ['AS IT IS'];
+  return fault === 'lost reply' && isCall ? ['DEFAULT', 'TIMEOUT'] : ['DEFAULT'];
 }
 
-/** Runs the cell, and some time more. @returns the world as it is then, and what the node met with */
+/** Runs the cell and a quiet period. Returns the simulation and the node's result. */
 export async function runCell(
   step: FaultStep,
   fault: FaultName,
@@ -69,7 +67,7 @@ export async function runCell(
   node.start();
   const isShutDown = () => node.phase === 'STOPPED';
   const isDone = () => isShutDown() || simulation.confirmed(node);
-  await simulation.until(isDone, timeoutMs, `${cellName(step, fault)}: the end of the story`);
+  await simulation.until(isDone, timeoutMs, `${cellName(step, fault)}: node confirmed or shut down`);
   await simulation.advance(quietPeriodMs);
   const { runs } = simulation.history.of(node.identity);
   const actual = {
@@ -105,25 +103,25 @@ function plan(
 
 function toFault(simulation: Simulation, node: SimulatedNode, fault: FaultName, variant: Variant): Fault {
   switch (fault) {
-    case 'crash of the provisioner':
+    case 'provisioner crash':
       return { kind: 'DO', when: 'DONE', act: () => simulation.crashProvisioner() };
-    case 'crash of the node': {
-      const options = variant === 'POWER CUT' ? { kept: () => 0 } : {};
+    case 'node crash': {
+      const options = variant === 'POWER_CUT' ? { kept: () => 0 } : {};
       return { kind: 'DO', when: 'DONE', act: () => node.crash(options) };
     }
-    case 'crash of discovery':
+    case 'discovery crash':
       return { kind: 'DO', when: 'DONE', act: () => simulation.crashDiscovery() };
     case 'lost request':
       return { kind: 'LOSE_REQUEST' };
     case 'lost reply':
-      return { kind: variant === 'SILENCE' ? 'HANG_AFTER' : 'LOSE_REPLY' };
+      return { kind: variant === 'TIMEOUT' ? 'HANG_AFTER' : 'LOSE_REPLY' };
     case 'duplicate':
       return { kind: 'DUPLICATE' };
     case 'hang':
       return { kind: 'HANG' };
     case 'pause':
       return { kind: 'DO', when: 'ARRIVES', act: () => pauseTemporarily(simulation) };
-    case 'reboot of the node':
+    case 'node reboot':
       return { kind: 'DO', when: 'ANSWERED', act: () => node.reboot() };
   }
 }
@@ -133,7 +131,7 @@ function pauseTemporarily(simulation: Simulation): void {
   simulation.clock.setTimer(pauseMs, () => simulation.resume());
 }
 
-/** What was signed is for a key that the node no longer has: a late copy of an earlier request had it make another. */
+/** Replays the key request after signing, so that the signed token is for a key that the node has replaced. */
 function planStaleCredentials(simulation: Simulation, node: SimulatedNode): void {
   let replay = async () => {};
   const onReplay = (repeat: () => Promise<void>) => {

@@ -1,4 +1,4 @@
-// A node that is cut off between Configure and Restart: a later run restarts it, and says so.
+// Tests recovery when a run loses contact with its node between Configure and Restart.
 
 import { describe, expect, it } from 'vitest';
 import type { Fault, FaultPoint } from '../simulation/faults.js';
@@ -6,7 +6,7 @@ import { Simulation, type SimulationOptions } from '../simulation/simulation.js'
 
 const loseRequest: Fault = { kind: 'LOSE_REQUEST' };
 
-/** A node whose first run meets with these faults at each call of a door. */
+/** Simulates a node's first run, injecting the given fault into every call at each fault point. */
 async function simulateIncompleteRun(
   faults: Partial<Record<FaultPoint, Fault>>,
   options: SimulationOptions = {},
@@ -25,10 +25,10 @@ async function simulateIncompleteRun(
 
 const restartLost = { Restart: loseRequest };
 
-describe('a node that is cut off between Configure and Restart', () => {
+describe('a node that becomes unreachable between Configure and Restart', () => {
   it.each([
-    ['with credentials, which are made anew', {}],
-    ['with the very configuration that waits already', { jwt: false, ed25519: false }],
+    ['with new credentials', {}],
+    ['with the configuration that is already pending', { jwt: false, ed25519: false }],
   ])('is configured again and restarted by a later run: %s', async (_name, features) => {
     const { simulation, runs, confirmations } = await simulateIncompleteRun(restartLost, { features });
     expect(runs[0]).toMatchObject({
@@ -45,12 +45,16 @@ describe('a node that is cut off between Configure and Restart', () => {
       },
     ]);
     expect(simulation.warnings).toContainEqual(
-      expect.stringContaining(`run ${runs[0]?.runId} sent this node`),
+      expect.objectContaining({
+        event: 'incomplete_run_retried',
+        run_id: runs[1]?.runId,
+        msg: expect.stringContaining(String(runs[0]?.runId)),
+      }),
     );
     expect(await simulation.problems()).toEqual([]);
   });
 
-  it('is so too where nobody knows of Configure', async () => {
+  it('is recovered if the result of Configure is unknown', async () => {
     const { simulation, node, runs } = await simulateIncompleteRun({
       Configure: { kind: 'LOSE_REPLY' },
       GetRunStatus: loseRequest,
@@ -62,21 +66,21 @@ describe('a node that is cut off between Configure and Restart', () => {
     );
   });
 
-  it('is so too where nobody knows of Restart', async () => {
+  it('is recovered if the result of Restart is unknown', async () => {
     const { simulation, node, runs } = await simulateIncompleteRun({
       Restart: loseRequest,
       GetRunStatus: loseRequest,
     });
     expect(runs[0]).toMatchObject({
       outcome: 'PROVISIONED',
-      message: expect.stringContaining('not settled'),
+      unsettled: true,
     });
     await simulation.until(() => simulation.confirmed(node), 600_000);
     expect(runs.at(-1)?.message).toBe(`run ${runs[0]?.runId} had configured it and could not restart it`);
     expect(await simulation.problems()).toEqual([]);
   });
 
-  it('is confirmed for the run that was cut off where it restarts by itself', async () => {
+  it('confirms the incomplete run if it reboots by itself', async () => {
     const { simulation, node, runs, confirmations } = await simulateIncompleteRun(restartLost);
     node.reboot();
     await simulation.until(() => simulation.confirmed(node), 60_000);
@@ -86,7 +90,7 @@ describe('a node that is cut off between Configure and Restart', () => {
     expect(await simulation.problems()).toEqual([]);
   });
 
-  it('is provisioned by another life of the provisioner, which does not know', async () => {
+  it('is provisioned by a restarted provisioner that has no record of the incomplete run', async () => {
     const { simulation, node, runs } = await simulateIncompleteRun(restartLost);
     simulation.crashProvisioner();
     await simulation.until(() => simulation.confirmed(node), 300_000);

@@ -20,7 +20,7 @@ const all = steps.flatMap((step) =>
   faults.map((fault) => ({ title: `${cellName(step, fault)}: PROVISIONED; CONFIRMED`, status: 'passed' })),
 );
 
-test('the table says of every cell how it went', () => {
+test('shows the result of every cell', () => {
   const [first, , ...others] = all;
   const failed = { title: first?.title ?? '', status: 'failed' };
   const lines = formatTable(readResults(report([failed, ...others]))).split('\n');
@@ -28,23 +28,23 @@ test('the table says of every cell how it went', () => {
   expect(lines[1]).toMatch(/^IDENTIFY +FAILED +missing( +ok){7}$/);
 });
 
-test('cells that were skipped or not run are missing', () => {
+test('reports skipped cells as missing', () => {
   const [first, ...others] = all;
   const skipped = { title: first?.title ?? '', status: 'skipped' };
   expect(missingCells(readResults(report(all)).matrix)).toEqual([]);
   expect(missingCells(readResults(report([skipped, ...others])).matrix)).toEqual([
-    'IDENTIFY × crash of the provisioner',
+    'IDENTIFY × provisioner crash',
   ]);
 });
 
-test('what was shown with real processes, too, stands behind a stroke', () => {
+test('shows real-process results after a slash', () => {
   const real = [{ title: 'CONFIGURE × lost reply: the node is confirmed', status: 'passed' }];
   const text = formatTable(readResults(report(all, real)));
   expect(text).toContain('ok / ok');
   expect(text).toContain('real processes');
 });
 
-test('other tests are passed over', () => {
+test('ignores tests that are not matrix cells', () => {
   const { matrix } = readResults(report([{ title: 'a node that boots: is confirmed', status: 'failed' }]));
   expect([...matrix]).toEqual([]);
 });

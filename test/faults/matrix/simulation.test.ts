@@ -13,7 +13,7 @@ test('a node that boots is provisioned and confirmed', async () => {
   expect(await simulation.problems()).toEqual([]);
 });
 
-test('a node whose power is cut, at whatever change to its disk, boots from it and is provisioned', async () => {
+test('a node is provisioned after a power cut during any of its disk operations', async () => {
   const changes = await countDiskOperations();
   expect(changes).toBeGreaterThan(10);
   for (let change = 1; change <= changes; change++) {
@@ -35,7 +35,7 @@ async function countDiskOperations(): Promise<number> {
   return node.files.operations;
 }
 
-test('a pause outlives the provisioner, and what it kept out comes in at once when it ends', async () => {
+test('a pause survives a provisioner crash, and waiting nodes are provisioned promptly on resume', async () => {
   const simulation = await Simulation.open();
   const node = simulation.addNode('n1.example.net');
   simulation.pause();
@@ -47,7 +47,7 @@ test('a pause outlives the provisioner, and what it kept out comes in at once wh
   await simulation.until(() => simulation.confirmed(node), 10_000);
 });
 
-test('a provisioner that is told to stop ends its run, and its successor provisions the node', async () => {
+test('a stopping provisioner cancels its run, and the next instance provisions the node', async () => {
   const simulation = await Simulation.open();
   const node = simulation.addNode('n1.example.net');
   const act = () => void simulation.restartProvisioner();
@@ -61,7 +61,7 @@ test('a provisioner that is told to stop ends its run, and its successor provisi
   ]);
 });
 
-test('nodes that come at once are each provisioned once', async () => {
+test('nodes that boot simultaneously are each provisioned once', async () => {
   const simulation = await Simulation.open({ settings: { workers: 2 } });
   const nodes = Array.from({ length: 20 }, (_, index) => simulation.addNode(`n${index}.example.net`));
   for (const node of nodes) node.start();

@@ -1,15 +1,15 @@
-// What may happen to a site, as data that fast-check makes up and makes shorter. How it is done is the trial's matter.
+// The actions of the property test, and the fast-check generators for them.
 
 import fc from 'fast-check';
 import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
 import type { FaultPoint } from '../simulation/faults.js';
 
-/** What the helper says of a node, from some moment on. */
+/** How the helper responds for a node. */
 export type HelperScenario =
   | 'CONFIGURES'
-  /** Another configuration each time that it is asked. */
+  /** Returns a different configuration on every call. */
   | 'CONFIGURES_DIFFERENTLY'
-  /** What it prints leaves the node in provisioning mode. */
+  /** Returns a configuration that leaves the node in provisioning mode. */
   | 'LOOPS'
   | 'DEFERS'
   | 'DEFERS_BRIEFLY'
@@ -21,7 +21,7 @@ export type HelperScenario =
   | 'PRINTS_NOTHING'
   | 'HANGS';
 
-/** What happens besides, in the middle of a call. */
+/** An event that is triggered in the middle of a call. */
 export type Incident =
   | 'NODE_CRASHES'
   | 'NODE_REBOOTS'
@@ -41,11 +41,11 @@ export type PlannedFault =
       readonly incident: Incident;
     };
 
-/** `node` is the number of a name; a name has a machine, and another once it is cloned. Times in milliseconds. */
+/** `node` is the index of an identity. An identity has one machine, or two once it is cloned. */
 export type Action =
   | { readonly do: 'BOOT' | 'REBOOT' | 'VANISH' | 'CLONE'; readonly node: number }
   | { readonly do: 'CRASH'; readonly node: number; readonly downMs: number; readonly keptShare: number }
-  /** Happens to the nth call from now on that comes to the door. */
+  /** Injects the fault into the nth call from now at the fault point. */
   | {
       readonly do: 'FAULT';
       readonly node: number;
@@ -58,13 +58,13 @@ export type Action =
   | { readonly do: 'START_SECOND' | 'STOP_SECOND' | 'CRASH_SECOND' | 'PAUSE' | 'RESUME' | 'BREAK_WATCHES' }
   | { readonly do: 'WAIT'; readonly ms: number };
 
-/** What does not change while a site is tried. */
+/** Parameters that are fixed for one test case. */
 export interface SiteParameters {
-  /** How many names there are. */
+  /** The number of node identities. */
   readonly names: number;
   readonly workers: number;
   readonly queueLimit: number;
-  /** Failures of the helper in a row at which no run starts any more. */
+  /** The number of consecutive helper failures that opens the breaker. */
   readonly helperBreaker: number;
   readonly features: RunFeatures;
 }
@@ -81,7 +81,7 @@ export const siteParameters: fc.Arbitrary<SiteParameters> = fc.record({
     { weight: 3, arbitrary: fc.constant(noFeatures) },
     { weight: 6, arbitrary: fc.constant(signed) },
     { weight: 6, arbitrary: fc.constant({ ...signed, upgrades: true }) },
-    // Each of its keys takes a tenth of a second to make.
+    // Rare, because generating each key takes about 100 ms.
     { weight: 1, arbitrary: fc.constant({ ...noFeatures, pki: true }) },
   ),
 });
@@ -100,7 +100,7 @@ const faultPoints: readonly FaultPoint[] = [
   'Report',
   'Signing',
 ];
-/** Where most is at stake. */
+/** Faults at these points are the most likely to expose bugs, so they are generated more often. */
 const riskyPoints: readonly FaultPoint[] = [
   'GenerateEd25519Key',
   'GetRunStatus',

@@ -1,5 +1,5 @@
-// Watches what one life of a provisioner does while its helper fails for every node: that it tries the helper with one
-// run at a time, and holds nothing against a node (design, section 7).
+// Checks the breaker of one provisioner instance. While it is open, only one run at a time probes the helper,
+// and helper failures do not count against nodes.
 
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 
@@ -7,10 +7,10 @@ export class BreakerChecker {
   readonly problems: string[] = [];
   readonly #limit: number;
   #open = false;
-  /** Runs that began while it was open, and go on. */
+  /** Active runs that started while the breaker was open. */
   readonly #probes = new Set<string>();
 
-  /** @param limit failures of the helper in a row at which no run starts any more */
+  /** @param limit the number of consecutive helper failures that opens the breaker */
   constructor(limit: number) {
     this.#limit = limit;
   }
@@ -18,30 +18,32 @@ export class BreakerChecker {
   observe(event: ProvisioningEvent): void {
     switch (event.type) {
       case 'BREAKER_OPENED':
-        if (this.#open) this.#addProblem('it opens, and is open');
-        if (event.failures !== this.#limit) this.#addProblem(`it opens at ${event.failures} failures`);
+        if (this.#open) this.#addProblem('opened while already open');
+        if (event.failures !== this.#limit)
+          this.#addProblem(`opened after ${event.failures} failures instead of ${this.#limit}`);
         this.#open = true;
         return;
       case 'BREAKER_CLOSED':
-        if (!this.#open) this.#addProblem('it closes, and is not open');
+        if (!this.#open) this.#addProblem('closed while already closed');
         this.#open = false;
         this.#probes.clear();
         return;
       case 'RUN_STARTED':
-        // One without a fence ends in the same moment and asks nobody.
+        // A run without a fence ends immediately and makes no calls.
         if (!this.#open || event.fence === 0n) return;
         this.#probes.add(event.runId);
-        if (this.#probes.size > 1) this.#addProblem(`${event.identity} is run beside another probe`);
+        if (this.#probes.size > 1)
+          this.#addProblem(`${event.identity} started while another probe was active`);
         return;
       case 'RUN_FINISHED':
         this.#probes.delete(event.runId);
         if (this.#open && event.reason.startsWith('HELPER_')) {
-          this.#addProblem(`${event.identity} has failed for a helper that fails for all`);
+          this.#addProblem(`${event.identity} failed with ${event.reason} while the breaker was open`);
         }
     }
   }
 
   #addProblem(problem: string): void {
-    this.problems.push(`the breaker: ${problem}`);
+    this.problems.push(`breaker: ${problem}`);
   }
 }

@@ -1,4 +1,4 @@
-// What a provisioner tells of its nodes, held against what is on their disks.
+// Checks each PROVISIONED outcome and each confirmation against the run records on the node's disk.
 
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { RunRecord } from '../../../shared/agent/state/node-state.js';
@@ -24,14 +24,14 @@ export class ClaimChecker {
       this.#open.push({ identity: event.identity, runId: event.runId, outcome: 'CONFIRMED' });
     }
     if (event.type !== 'RUN_FINISHED' || event.outcome !== 'PROVISIONED') return;
-    if (event.message.includes('not settled')) return;
+    if (event.unsettled) return;
     const { runs } = this.#simulation.history.of(event.identity);
-    // A run of a host that is provisioned already asks nothing of the node.
+    // A run for an already provisioned host makes no calls, so the node has no record of it.
     if (runs.find(({ runId }) => runId === event.runId)?.steps.length === 0) return;
     this.#open.push({ identity: event.identity, runId: event.runId, outcome: 'PROVISIONED' });
   }
 
-  /** Looks at the disks; what is on one that is down is looked at the next time. */
+  /** Checks the pending claims. A claim stays pending while its machine is down. */
   async check(): Promise<void> {
     const open = this.#open;
     this.#open = [];
@@ -40,12 +40,14 @@ export class ClaimChecker {
       if (records === undefined) this.#open.push(claim);
       else if (!records.some((record) => supports(record, claim))) {
         const found = records.map(({ stage }) => stage).join(', ') || 'nothing';
-        this.problems.push(`${claim.identity}: ${claim.runId} is told ${claim.outcome}; on disk is ${found}`);
+        this.problems.push(
+          `${claim.identity}: ${claim.runId} was reported as ${claim.outcome}, but the disk has ${found}`,
+        );
       }
     }
   }
 
-  /** What the machines of the name know of the run; undefined while one cannot be asked. */
+  /** Returns the run's records from all machines with the identity, or undefined if one of them is down. */
   async #recordsOf({ identity, runId }: Claim): Promise<RunRecord[] | undefined> {
     const records: RunRecord[] = [];
     for (const machine of this.#simulation.nodes.filter((it) => it.identity === identity)) {

@@ -1,21 +1,17 @@
-// How a trial must end: once everything is well again, every machine that is there comes up configured and is
-// confirmed, and nobody is remembered for longer than need be.
+// The final check of a test case: once faults stop, every live machine is confirmed and all per-host state expires.
 
 import type { SimulatedNode } from '../simulation/node.js';
 import { type ModelRunner, times } from './model-runner.js';
 
-/**
- * The longest that a helper has a node wait, then two more runs that fail for what happened before, with the pauses
- * that follow: milliseconds.
- */
+/** The longest helper deferral, plus the backoff of two runs that fail because of earlier faults, plus a margin. */
 const timeoutMs = 300_000 + 2 * times.backoffMaxMs + 10 * times.intervalMs;
 
-/** By then no hold, pause, lease or confirmation is left: milliseconds. */
+/** After this time, every hold, backoff, lease and pending confirmation has expired. */
 const expiryMs = times.backoffMaxMs + 5 * times.intervalMs;
 
 const pollIntervalMs = 5_000;
 
-/** @throws Error with what is not so, and the story of the site */
+/** @throws Error with the problems and the event history */
 export async function assertConverges(runner: ModelRunner): Promise<void> {
   await runner.stopFaults();
   const { simulation, checker } = runner;
@@ -47,7 +43,7 @@ async function unconfirmed({ live, simulation }: ModelRunner): Promise<Simulated
   return waiting;
 }
 
-/** Runs that began after so many events, and whose node was not seen to come up. */
+/** Reports missed confirmations of runs that started after the first `before` events. */
 function missedSince({ simulation }: ModelRunner, before: number): string[] {
   const events = simulation.history.events.slice(before);
   const began = new Set(events.flatMap((event) => (event.type === 'RUN_STARTED' ? [event.runId] : [])));
@@ -66,9 +62,8 @@ async function leftovers(runner: ModelRunner): Promise<string[]> {
     const { fleet, confirmations } = overview.status();
     const hosts = Object.entries(fleet.hosts).filter(([, count]) => count > 0);
     for (const [state, count] of hosts)
-      problems.push(`${count} hosts are still ${state} (life ${index + 1})`);
-    if (confirmations.pending > 0)
-      problems.push(`${confirmations.pending} confirmations are still waited for`);
+      problems.push(`${count} hosts are still ${state} (instance ${index + 1})`);
+    if (confirmations.pending > 0) problems.push(`${confirmations.pending} confirmations are still pending`);
   }
   for (const node of await unconfirmed(runner)) {
     problems.push(`${node.identity} (${node.address}) is ${node.phase} again`);

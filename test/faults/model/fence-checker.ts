@@ -1,5 +1,5 @@
-// Watches what a machine writes of itself: that no run changes it once a run with a higher fence holds it (design,
-// section 3). Each state that is committed is looked at, in order.
+// Checks fencing on one machine: a run must not change it once a run with a higher fence holds the lock.
+// Every committed state is checked in order.
 
 import type { Agent } from '../../../shared/agent/core/agent.js';
 import { manifestPath } from '../../../shared/agent/state/layout.js';
@@ -7,7 +7,7 @@ import { decodeManifest } from '../../../shared/agent/state/manifest.js';
 import type { NodeState, RecordedStage, RunRecord } from '../../../shared/agent/state/node-state.js';
 import type { SimulatedNode } from '../simulation/node.js';
 
-/** Those that a call brings about when it is obeyed; the others follow by themselves. */
+/** The stages that an accepted call causes directly. The node enters the others by itself. */
 const callStages: ReadonlySet<RecordedStage> = new Set([
   'KEYED',
   'CONFIGURED',
@@ -19,7 +19,7 @@ const callStages: ReadonlySet<RecordedStage> = new Set([
 export class FenceChecker {
   readonly problems: string[] = [];
   readonly #node: SimulatedNode;
-  /** What a life of the agent wrote last; what an earlier one did may be lost in part. */
+  /** The last state written. States are compared only within a boot, because a crash can lose writes. */
   #last: { readonly agent: Agent; readonly manifest: Buffer; readonly state: NodeState } | undefined;
 
   constructor(node: SimulatedNode) {
@@ -27,12 +27,12 @@ export class FenceChecker {
     node.files.beforeWrite = () => this.check();
   }
 
-  /** Looks at what is written now. */
+  /** Compares the current manifest with the previous one. */
   async check(): Promise<void> {
     const agent = this.#node.boot?.agent;
     if (agent === undefined) return;
     const manifest = await this.#node.files.read(manifestPath(this.#node.directory)).catch(() => undefined);
-    // A file that was not written since is the very same.
+    // The fake disk returns the same buffer until the file is rewritten.
     if (manifest === undefined || manifest === this.#last?.manifest) return;
     const state = decodeManifest(manifest.toString());
     if (this.#last?.agent === agent) this.#compare(this.#last.state, state);
@@ -61,14 +61,14 @@ function isSame(
   );
 }
 
-/** A key is put in place after the last look at who holds the node: another run may have taken it just then. */
+/** KEYED may coincide with a change of lock holder, because the agent stores a key after its last lock check. */
 function findProblem(before: NodeState, after: NodeState, { runId, stage }: RunRecord): string | undefined {
-  if (after.lockHolder === undefined) return `${stage}, and nobody holds the node`;
+  if (after.lockHolder === undefined) return `${stage} without a lock holder`;
   if (
     after.lockHolder.runId !== runId &&
     (stage !== 'KEYED' || before.lockHolder?.runId === after.lockHolder.runId)
   ) {
-    return `${stage}, and ${after.lockHolder.runId} holds the node`;
+    return `${stage} while ${after.lockHolder.runId} holds the lock`;
   }
   if (before.lockHolder === undefined || before.lockHolder.site !== after.lockHolder.site) return undefined;
   if (before.lockHolder.runId === after.lockHolder.runId) return undefined;

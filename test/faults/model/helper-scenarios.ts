@@ -1,4 +1,4 @@
-// What the site's helper says of each node of a trial, which may change at any time.
+// The simulated helper's behaviour for each node, which a test case can change at any time.
 
 import type { Fault } from '../simulation/faults.js';
 import type { Decide, HelperInput } from '../simulation/site.js';
@@ -9,19 +9,19 @@ const defaultScenario: HelperScenario = 'CONFIGURES';
 export class HelperScenarios {
   readonly #scenarios = new Map<string, HelperScenario>();
   #calls = 0;
-  /** What the site says of a node that it configures. */
+  /** The reply for a node that is configured normally. */
   defaultReply: Decide = () => ({});
 
   set(identity: string, scenario: HelperScenario): void {
     this.#scenarios.set(identity, scenario);
   }
 
-  /** From now on every node is configured. */
+  /** Resets every node to the default scenario. */
   clear(): void {
     this.#scenarios.clear();
   }
 
-  /** What the helper prints. */
+  /** Returns the helper's reply. */
   readonly decide = async (input: HelperInput): Promise<object> => {
     this.#calls += 1;
     const { configuration, ...credentials } = (await this.defaultReply(input)) as {
@@ -36,7 +36,7 @@ export class HelperScenarios {
       case 'DEFERS_LONG':
         return { defer: true, msg: 'not today', retry_after: '5m' };
       case 'SHUTS_DOWN':
-        return { shutdown: true, msg: 'it is retired' };
+        return { shutdown: true, msg: 'decommissioned' };
       case 'LOOPS':
         return {
           ...credentials,
@@ -56,7 +56,7 @@ export class HelperScenarios {
     }
   };
 
-  /** How the program fails when it is asked of a node. */
+  /** Returns the faults to inject into the helper process for a node. */
   faultsOf(identity: string): readonly Fault[] {
     switch (this.#of(identity)) {
       case 'FAILS':

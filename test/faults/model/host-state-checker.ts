@@ -1,12 +1,11 @@
-// The hosts of one life of a provisioner, as who reads nothing but its events would have them; and whether its fleet
-// agrees.
+// Rebuilds the host states of one provisioner instance from its events, and compares them with its fleet status.
 
 import { type HostState, hostStates } from '../../../services/provisioner/fleet/admission.js';
 import type { FleetStatus } from '../../../services/provisioner/fleet/fleet.js';
 import type { NextState, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
 
-/** Design, section 5: where an outcome may send a host. */
+/** The states that a host may enter after each outcome. */
 const allowedNextStates: Readonly<Record<OutcomeKind, readonly NextState[]>> = {
   PROVISIONED: ['HELD'],
   UPGRADED: ['RELEASED'],
@@ -19,7 +18,7 @@ const allowedNextStates: Readonly<Record<OutcomeKind, readonly NextState[]>> = {
   CANCELLED: ['QUEUED', 'RELEASED'],
 };
 
-/** Where an event may find its host; UNKNOWN is one that is not known. */
+/** The states in which a host may be when each event occurs. UNKNOWN means that there is no host record. */
 const allowedPriorStates = {
   HOST_QUEUED: ['UNKNOWN', 'HELD', 'BACKING_OFF'],
   RUN_STARTED: ['QUEUED'],
@@ -29,7 +28,7 @@ const allowedPriorStates = {
 export class HostStateChecker {
   readonly problems: string[] = [];
   readonly #hosts = new Map<string, HostState>();
-  /** Hosts whose run was told to send them back into the queue, or away, which is told next. */
+  /** Hosts whose run ended with the next state QUEUED or RELEASED, and whose matching event is still due. */
   readonly #announced = new Map<string, NextState>();
 
   observe(event: ProvisioningEvent): void {
@@ -49,7 +48,7 @@ export class HostStateChecker {
         return;
       case 'HOST_RELEASED':
         if (!this.#hosts.delete(event.identity))
-          this.#addProblem(`${event.identity} is released, and was not known`);
+          this.#addProblem(`${event.identity} was released without a host record`);
         this.#announced.delete(event.identity);
         return;
       case 'PROVISION_LOOP':
@@ -59,22 +58,22 @@ export class HostStateChecker {
     }
   }
 
-  /** To be asked when nothing moves. */
+  /** Call this only when the simulation is idle. */
   compare({ hosts, queued, busyWorkers }: FleetStatus): void {
     for (const [identity, next] of this.#announced)
-      this.#addProblem(`${identity} was to be ${next}, and nothing came`);
+      this.#addProblem(`${identity} should be ${next}, but no event followed`);
     for (const state of hostStates) {
       const count = [...this.#hosts.values()].filter((it) => it === state).length;
       if (count !== hosts[state])
-        this.#addProblem(`by its events ${count} hosts are ${state}, by its status ${hosts[state]}`);
+        this.#addProblem(`the events show ${count} ${state} hosts, but the status shows ${hosts[state]}`);
     }
     if (queued !== hosts.QUEUED)
-      this.#addProblem(`${hosts.QUEUED} hosts are QUEUED, and ${queued} in the queue`);
+      this.#addProblem(`${hosts.QUEUED} hosts are QUEUED, but the queue length is ${queued}`);
     if (busyWorkers !== hosts.RUNNING)
       this.#addProblem(`${hosts.RUNNING} hosts run on ${busyWorkers} workers`);
   }
 
-  /** Who is known, and how. */
+  /** Lists the known hosts and their states. */
   get summary(): string {
     return [...this.#hosts].map(([identity, state]) => `${identity} ${state}`).join(', ');
   }
@@ -89,10 +88,10 @@ export class HostStateChecker {
     if (!allowedNextStates[outcome].includes(nextState))
       this.#addProblem(`${identity}: ${nextState} follows ${outcome}`);
     const hasReason = outcome === 'FAILED' || outcome === 'UPGRADE_FAILED';
-    if (hasReason !== (reason !== '')) this.#addProblem(`${identity}: ${outcome} for the reason '${reason}'`);
+    if (hasReason !== (reason !== '')) this.#addProblem(`${identity}: ${outcome} with reason '${reason}'`);
     if (nextState === 'HELD' || nextState === 'BACKING_OFF') {
       if (!(nextStateMs !== undefined && nextStateMs > 0))
-        this.#addProblem(`${identity}: ${nextState} without an end`);
+        this.#addProblem(`${identity}: ${nextState} without a duration`);
       this.#hosts.set(identity, nextState);
     } else {
       this.#announced.set(identity, nextState);

@@ -1,5 +1,4 @@
-// What must hold of a site at any time, whatever happens to it. What must have come about when everything is well
-// again is ending.ts's matter.
+// Checks the invariants that must hold throughout a property test case.
 
 import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { SimulatedNode } from '../simulation/node.js';
@@ -10,19 +9,19 @@ import { ClaimChecker } from './claim-checker.js';
 import { FenceChecker } from './fence-checker.js';
 import { HostStateChecker } from './host-state-checker.js';
 
-/** More than every deadline and pause of a run together: milliseconds. */
+/** Exceeds the sum of all timeouts and retry delays of a run. */
 const maxRunMs = 1_200_000;
 
 export class ModelChecker {
   readonly #simulation: Simulation;
   readonly #parameters: SiteParameters;
   readonly #problems = new Set<string>();
-  /** By the number of the provisioner's life. */
+  /** Keyed by provisioner instance number. */
   readonly #hostCheckers = new Map<number, HostStateChecker>();
   readonly #breakers = new Map<number, BreakerChecker>();
   readonly #fences: FenceChecker[] = [];
   readonly #claims: ClaimChecker;
-  /** When runs began that go on: milliseconds, by life and run. */
+  /** The start time of each active run in milliseconds, keyed by instance number and run ID. */
   readonly #started = new Map<string, number>();
   readonly #cancelled = new Set<string>();
 
@@ -38,12 +37,12 @@ export class ModelChecker {
     };
   }
 
-  /** Watches what a machine writes. */
+  /** Starts checking a machine's writes for fencing violations. */
   follow(machine: SimulatedNode): void {
     this.#fences.push(new FenceChecker(machine));
   }
 
-  /** Everything that was not as it must be, until now. */
+  /** All violations so far. */
   get problems(): readonly string[] {
     return [
       ...this.#problems,
@@ -53,11 +52,11 @@ export class ModelChecker {
       ...this.#claims.problems,
       ...this.#simulation.history.problems,
       ...this.#simulation.violations,
-      ...this.#simulation.errors.map((error) => `a run ended by a fault of its own: ${String(error)}`),
+      ...this.#simulation.errors.map((error) => `internal error in a run: ${String(error)}`),
     ];
   }
 
-  /** To be asked when nothing moves. @throws Error with all problems and the story of the site */
+  /** Call this only when the simulation is idle. @throws Error with the problems and the event history */
   async check(): Promise<void> {
     const { nodes } = this.#simulation;
     for (const machine of nodes) {
@@ -68,7 +67,7 @@ export class ModelChecker {
     this.failIfAny(this.problems);
   }
 
-  /** @throws Error where there is any problem */
+  /** @throws Error if `problems` is not empty */
   failIfAny(problems: readonly string[]): void {
     if (problems.length > 0) throw new Error(`${problems.join('\n')}\n${this.#simulation.describe()}`);
   }
@@ -83,7 +82,7 @@ export class ModelChecker {
     this.#claims.observe(event);
     if (!('identity' in event)) return;
     if (!this.#simulation.nodes.some(({ identity }) => identity === event.identity)) {
-      this.#problems.add(`${event.type} of ${event.identity}, who is not there`);
+      this.#problems.add(`${event.type} for the unknown node ${event.identity}`);
     }
     if (event.type === 'RUN_STARTED')
       this.#started.set(`${instance} ${event.runId}`, this.#simulation.clock.monotonic());
@@ -108,7 +107,7 @@ export class ModelChecker {
     for (const [run, since] of this.#started) {
       const [instance = '', runId = ''] = run.split(' ');
       if (provisioners[Number(instance) - 1]?.proc.hasExited !== false) this.#started.delete(run);
-      else if (clock.monotonic() - since > maxRunMs) this.#problems.add(`${runId} goes on for ever`);
+      else if (clock.monotonic() - since > maxRunMs) this.#problems.add(`${runId} never finished`);
     }
   }
 
@@ -117,7 +116,7 @@ export class ModelChecker {
     const label = `${machine.identity} (${machine.address})`;
     for (const problem of problems) this.#problems.add(`${label}: ${problem}`);
     if (status === 'COMMITTED' && this.#cancelled.has(runId)) {
-      this.#problems.add(`${label}: ${runId} was cancelled past its point of no return`);
+      this.#problems.add(`${label}: ${runId} was cancelled after its point of no return`);
     }
   }
 

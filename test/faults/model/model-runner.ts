@@ -1,5 +1,4 @@
-// One trial of a site: does to it what it is told to, and in the end lets everything be well again. What must hold is
-// watched by watch.ts.
+// Applies the generated actions of one test case to a simulation.
 
 import type { Fault } from '../simulation/faults.js';
 import type { SimulatedNode } from '../simulation/node.js';
@@ -9,21 +8,20 @@ import type { Action, Incident, PlannedFault, SiteParameters } from './action.js
 import { HelperScenarios } from './helper-scenarios.js';
 import { ModelChecker } from './model-checker.js';
 
-/** Times in milliseconds. */
 export const times = {
   intervalMs: 20_000,
   backoffMaxMs: 200_000,
   holdMs: 40_000,
   runTimeoutMs: 600_000,
   upgradeTimeoutMs: 120_000,
-  /** How long the provisioner has for its runs when it is told to stop. */
+  /** The grace period for active runs when the provisioner stops. */
   graceMs: 20_000,
 } as const;
 
 interface Plan {
   readonly identity: string;
   readonly point: string;
-  /** Counted from 1 for the node and door. */
+  /** The call's number for this node and fault point, from 1. */
   readonly nth: number;
   readonly fault: PlannedFault;
 }
@@ -68,14 +66,14 @@ export class ModelRunner {
     return new ModelRunner(simulation, scenarios, parameters);
   }
 
-  /** Does it, and lets what follows at once happen. */
+  /** Executes the action, processes its immediate effects and checks the invariants. */
   async apply(action: Action): Promise<void> {
     this.#execute(action);
     await this.simulation.advance(action.do === 'WAIT' ? action.ms : 0);
     await this.checker.check();
   }
 
-  /** No more faults: whoever is there is to be configured, each name by one machine. */
+  /** Stops all faults and leaves at most one provisioner, and one live machine per identity. */
   async stopFaults(): Promise<void> {
     const { simulation } = this;
     this.#plans = [];
@@ -85,14 +83,14 @@ export class ModelRunner {
     for (let name = 0; name < this.#names; name++) {
       for (const spare of this.#machines(name).filter(isLive).slice(1)) spare.vanish();
     }
-    // Whatever is down comes up again.
+    // Wait for crashed services and machines to restart.
     await simulation.advance(60_000);
     simulation.resume();
     await simulation.advance(0);
     await this.checker.check();
   }
 
-  /** Machines that are there to be configured, or are configured. */
+  /** The machines that are running or restarting. */
   get live(): readonly SimulatedNode[] {
     return this.simulation.nodes.filter(isLive);
   }
@@ -160,7 +158,7 @@ export class ModelRunner {
     }
   }
 
-  /** A machine of the name is switched on; one that is configured is replaced by a new one. */
+  /** Starts a stopped or new machine for the identity. A configured machine is replaced with a new one. */
   #boot(number: number): void {
     const machines = this.#machines(number).filter((it) => !it.isGone);
     const off = machines.find((it) => it.phase === 'STOPPED');
@@ -173,7 +171,7 @@ export class ModelRunner {
     if (machines.length === 0 || configured !== undefined) this.#add(number);
   }
 
-  /** Another machine under the name of one that is there. */
+  /** Adds a second machine with the identity of a live one. */
   #clone(number: number): void {
     if (this.#machines(number).filter(isLive).length === 1) this.#add(number);
   }

@@ -1,4 +1,4 @@
-// Whatever happens to a site, in whatever order: what must hold holds at any time, and in the end every node is
+// Property test: for any sequence of actions, the invariants always hold and every node is eventually
 // configured. CONTRIBUTING.md explains how to run it for longer and how to replay a failure.
 
 import fc from 'fast-check';
@@ -17,7 +17,7 @@ beforeAll(() => void process.on('unhandledRejection', onRejection));
 afterAll(() => void process.off('unhandledRejection', onRejection));
 
 test(
-  'a site keeps its promises whatever happens in whatever order',
+  'the invariants hold and every node is configured for any sequence of actions',
   async () => {
     await fc.assert(
       fc.asyncProperty(

@@ -1,4 +1,4 @@
-// What a test does to the processes of a scene while its nodes are held.
+// Kills, restarts or pauses a scenario's processes while its runs are blocked.
 
 import { linesOf } from '../../support/e2e/json-log.js';
 import { isRunFinished } from './node-history.js';
@@ -7,9 +7,9 @@ import type { Scenario } from './scenario.js';
 import type { Disruption } from './variants.js';
 
 /**
- * Strikes, and has everything running again, but for a pause.
+ * Applies the disruption and restarts any process that it stopped.
  *
- * @returns what is to be done when the nodes are let go
+ * @returns a function to call after unblocking the runs, which ends a pause
  */
 export async function disrupt(scenario: Scenario, how: Disruption): Promise<() => Promise<void>> {
   const { stack } = scenario;
@@ -28,7 +28,7 @@ export async function disrupt(scenario: Scenario, how: Disruption): Promise<() =
       return async () => {};
     case 'KILL_NODES_FOR_LONG':
       await stack.end('mock-node', 'SIGKILL');
-      await scenario.until(() => noRunIsActive(scenario), 'the end of the runs whose nodes are away');
+      await scenario.until(() => noRunIsActive(scenario), 'all runs finish while the nodes are down');
       await scenario.startNodes();
       return async () => {};
     case 'REBOOT_NODES':
@@ -38,15 +38,15 @@ export async function disrupt(scenario: Scenario, how: Disruption): Promise<() =
     case 'PAUSE':
       await pause(stack);
       return async () => {
-        await scenario.until(() => noRunIsActive(scenario), 'the end of the runs that were paused');
+        await scenario.until(() => noRunIsActive(scenario), 'all runs finish during the pause');
         await resume(stack);
       };
   }
 }
 
-/** Also those that a pause does not touch. */
+/** Also counts runs that a pause does not cancel. */
 function noRunIsActive(scenario: Scenario): boolean {
   const lines = linesOf(scenario.stack.logFile('provisioner'));
   const count = (matches: (line: (typeof lines)[number]) => boolean) => lines.filter(matches).length;
-  return count(isRunFinished) === count(({ msg }) => msg === 'run started');
+  return count(isRunFinished) === count(({ event }) => event === 'run_started');
 }

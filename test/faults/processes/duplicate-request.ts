@@ -1,4 +1,4 @@
-// A request of the provisioner that reaches its node once more, late: made by the test as the provisioner made it.
+// Simulates a late duplicate of the provisioner's key request.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -16,10 +16,10 @@ import type { Scenario } from './scenario.js';
 
 const limits = { timeoutMs: 20_000 };
 
-/** Whose run works on the node, as the node has written it. */
+/** The node's lock holder, as stored in its manifest. */
 const schema = z.object({ hold: z.object({ site: z.string(), run_id: z.string(), fence: z.string() }) });
 
-/** Has the node make another key, in the run that works on it. @throws RpcError where it refuses */
+/** Makes the node generate another key within its current run. @throws RpcError if the node rejects the call */
 export async function repeatKeyRequest(scenario: Scenario, step: FaultStep): Promise<void> {
   const { hold } = schema.parse(JSON.parse(readFileSync(manifestPath(scenario.directory(step)), 'utf8')));
   let certificateSha256 = '';
@@ -37,7 +37,7 @@ export async function repeatKeyRequest(scenario: Scenario, step: FaultStep): Pro
       identity,
       boot: bootId,
       site: hold.site,
-      provisioner: 'a late copy',
+      provisioner: 'late duplicate',
       run: runId,
       fence: BigInt(hold.fence),
     });

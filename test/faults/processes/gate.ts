@@ -1,4 +1,4 @@
-// A pipe with a name where a file is expected: whoever reads it waits until the test lets it go on.
+// A named pipe that stands in for a file, and blocks its reader until the test opens the gate.
 
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, linkSync, openSync, renameSync, writeSync } from 'node:fs';
@@ -7,28 +7,26 @@ import { until } from '../../../cli/launch/until.js';
 const timeoutMs = 60_000;
 
 export class Gate {
-  /** Where the pipe is. */
   readonly path: string;
   #writeFd: number | undefined;
 
-  /** Makes the pipe. */
   constructor(path: string) {
     execFileSync('mkfifo', [path]);
     this.path = path;
   }
 
-  /** Takes the place of a file at once; the pipe stays at its own path, too. */
+  /** Atomically replaces a file with a hard link to the pipe. */
   replace(file: string): void {
     linkSync(this.path, `${file}.new`);
     renameSync(`${file}.new`, file);
   }
 
-  /** Resolves when somebody reads, who then waits. */
+  /** Resolves when a reader is blocked on the pipe. */
   async untilHeld(): Promise<void> {
-    await until(() => this.#isHeld(), { what: `somebody reads ${this.path}`, timeoutMs: timeoutMs });
+    await until(() => this.#isHeld(), { what: `a reader opens ${this.path}`, timeoutMs: timeoutMs });
   }
 
-  /** Lets the one that was held go on with this text. Nothing where it has gone. */
+  /** Unblocks the reader with this text. Does nothing if the reader has exited. */
   open(text = '\n'): void {
     if (this.#writeFd === undefined) return;
     try {

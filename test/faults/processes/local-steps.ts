@@ -1,5 +1,4 @@
-// The two steps that call no node: the helper runs, and the server token is signed. Programs and files misbehave, or are
-// held while something is done to a process.
+// Injects faults into HELPER and CREDENTIALS, the two steps that do not call the node.
 
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,7 +14,7 @@ import { intervalFor, type LocalFault, type Variant } from './variants.js';
 
 const steps = ['HELPER', 'CREDENTIALS'] as const satisfies readonly FaultStep[];
 
-/** The file that server tokens are signed with. */
+/** The key file that signs server tokens. */
 class SigningFile {
   readonly #path: string;
   readonly #content: string;
@@ -27,7 +26,7 @@ class SigningFile {
     this.#gate = new Gate(join(stack.directory, 'signing.gate'));
   }
 
-  /** From now on the disk does not answer. */
+  /** Makes reads of the file block. */
   hang(): void {
     this.#gate.replace(this.#path);
   }
@@ -40,7 +39,7 @@ class SigningFile {
     rmSync(this.#path);
   }
 
-  /** It can be read, and its key cannot sign: one of its primes is none. */
+  /** Writes a key that parses but cannot sign, because one of its primes is even. */
   corrupt(): void {
     const jwk = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' });
     const prime = Buffer.from(jwk.p ?? '', 'base64url');
@@ -49,12 +48,12 @@ class SigningFile {
     this.#put(key.export({ format: 'pem', type: 'pkcs8' }).toString());
   }
 
-  /** It is as it was, but for who waits for the disk already. */
+  /** Restores the file. A read that is already blocked stays blocked. */
   restore(): void {
     this.#put(this.#content);
   }
 
-  /** The disk answers who waits for it. */
+  /** Completes the blocked read. */
   release(): void {
     this.#gate.open(this.#content);
   }
@@ -65,7 +64,7 @@ class SigningFile {
   }
 }
 
-/** @returns the scene, run to its end */
+/** Runs the scenario to completion and returns it. */
 export async function runLocalSteps(variant: Variant, local: LocalFault): Promise<Scenario> {
   const { fault } = variant;
   const scenario = await Scenario.open({
@@ -97,16 +96,14 @@ export async function runLocalSteps(variant: Variant, local: LocalFault): Promis
   return scenario;
 }
 
-/** The faults that are the steps' own. */
+/** Injects a fault into the helper and the signing file themselves. */
 async function runFault(fault: FaultName, scenario: Scenario, signing: SigningFile): Promise<void> {
   switch (fault) {
     case 'lost request':
       scenario.helperDoes('HELPER', 1, 'exit 1');
       signing.remove();
       await scenario.startNodes();
-      await untilLoggedBy(scenario, 'CREDENTIALS', ({ msg }) =>
-        msg.startsWith('waiting for signing credentials'),
-      );
+      await untilLogged(scenario, 'CREDENTIALS', ({ event }) => event === 'signing_awaited');
       signing.restore();
       return;
     case 'lost reply': {
@@ -114,7 +111,7 @@ async function runFault(fault: FaultName, scenario: Scenario, signing: SigningFi
       const nextRun = scenario.helperWaits('CREDENTIALS', 2);
       signing.corrupt();
       await scenario.startNodes();
-      await untilLoggedBy(scenario, 'CREDENTIALS', isRunFinished);
+      await untilLogged(scenario, 'CREDENTIALS', isRunFinished);
       signing.restore();
       for (const gate of [nextRun, helper]) {
         await gate.untilHeld();
@@ -138,28 +135,28 @@ async function runFault(fault: FaultName, scenario: Scenario, signing: SigningFi
       await helper.untilHeld();
       await untilSigning(scenario, signing);
       signing.restore();
-      // The disk answers later than any node may.
-      await untilLoggedBy(scenario, 'HELPER', isRunFinished);
+      // Block the read for longer than the RPC timeout.
+      await untilLogged(scenario, 'HELPER', isRunFinished);
       signing.release();
       helper.open();
       return;
     }
     default:
-      throw new Error(`${fault} is no fault of a helper`);
+      throw new Error(`${fault} is not a fault of the helper or the signing file`);
   }
 }
 
-/** Resolves when the run of CREDENTIALS waits for the disk. */
+/** Resolves when the CREDENTIALS node's run is blocked on the signing file. */
 async function untilSigning(scenario: Scenario, signing: SigningFile): Promise<void> {
-  await untilLoggedBy(
+  await untilLogged(
     scenario,
     'CREDENTIALS',
-    ({ msg, step }) => msg === 'step completed' && step === 'HELPER',
+    ({ event, step }) => event === 'step_completed' && step === 'HELPER',
   );
   await signing.untilHeld();
 }
 
-async function untilLoggedBy(
+async function untilLogged(
   scenario: Scenario,
   step: FaultStep,
   matches: (line: LogLine) => boolean,

@@ -1,24 +1,22 @@
-// What happened to the nodes of a stack, as its processes logged it: runs and how they ended, confirmations, the faults
-// that struck.
+// Reads a node's runs, confirmations and injected faults from the logs of a stack.
 
 import type { Stack } from '../../../cli/launch/stack.js';
 import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
 import type { FirstOutcome } from '../table.js';
 
 export interface NodeHistory {
-  /** How each run ended, in their order; `LOST` where nobody said. Failures have their reason. */
+  /** The outcome of each run in order, with the reason for failures. `LOST` if no outcome was logged. */
   readonly runs: readonly FirstOutcome[];
-  /** Ids of the runs whose configuration it came up with, as often as that was said. */
+  /** The run ID of each logged confirmation, including duplicates. */
   readonly confirmed: readonly string[];
-  /** Faults of the mock node that struck it: `configure:hang`. */
+  /** The faults that the mock node injected, such as `configure:hang`. */
   readonly injectedFaults: readonly string[];
-  /** When the first of them did: Unix milliseconds; NaN where none did. */
+  /** The time of the first fault in Unix milliseconds, or NaN if there was none. */
   readonly firstFaultAt: number;
-  /** All that the provisioner and the node said of it, for people. */
+  /** The node's lines from both logs, for failure messages. */
   readonly log: string;
 }
 
-/** @returns what was said so far of the node */
 export function historyOf(stack: Stack, identity: string): NodeHistory {
   const ofNode = (service: 'provisioner' | 'mock-node') =>
     linesOf(stack.logFile(service)).filter((line) => line.identity === identity);
@@ -27,7 +25,7 @@ export function historyOf(stack: Stack, identity: string): NodeHistory {
   const faultLines = node.filter(isInjectedFault);
   const outcomes = new Map<unknown, FirstOutcome>();
   for (const line of provisioner) {
-    if (line.msg === 'run started') outcomes.set(line.run_id, 'LOST');
+    if (line.event === 'run_started') outcomes.set(line.run_id, 'LOST');
     else if (isRunFinished(line)) outcomes.set(line.run_id, outcomeOf(line));
   }
   return {
@@ -42,18 +40,16 @@ export function historyOf(stack: Stack, identity: string): NodeHistory {
   };
 }
 
-/** @returns true where a line says how a run ended */
-export function isRunFinished({ msg }: LogLine): boolean {
-  return msg.startsWith('run finished');
+export function isRunFinished({ event }: LogLine): boolean {
+  return event === 'run_finished';
 }
 
-/** @returns true where a line says that a node came up with its configuration */
-export function isConfirmation({ msg }: LogLine): boolean {
-  return msg === 'node came up with its configuration';
+export function isConfirmation({ event }: LogLine): boolean {
+  return event === 'node_confirmed';
 }
 
-function isInjectedFault({ msg, fault }: LogLine): boolean {
-  return msg.startsWith('fault: ') && fault !== undefined;
+function isInjectedFault({ event }: LogLine): boolean {
+  return event === 'fault_injected';
 }
 
 function outcomeOf({ outcome, reason }: LogLine): FirstOutcome {

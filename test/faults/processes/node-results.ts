@@ -1,5 +1,4 @@
-// What became of the nodes of a scene: the cell that each met with, and whatever contradicts itself, by the logs, the disks
-// and the metrics.
+// Collects the result of each node in a scenario, and cross-checks the logs, disks and metrics.
 
 import { until } from '../../../cli/launch/until.js';
 import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
@@ -13,18 +12,17 @@ import { newRelease, type Scenario, timeoutMs } from './scenario.js';
 export interface NodeResult {
   readonly step: FaultStep;
   readonly actual: Cell;
-  /** What is wrong with the node; empty where nothing is. */
   readonly problems: readonly string[];
-  /** All that was said of it, for people. */
+  /** The node's log lines, for failure messages. */
   readonly log: string;
 }
 
-/** @returns the ending of each node, of a scene that is over */
+/** Returns the result of each node in a finished scenario. */
 export async function resultsOf(scenario: Scenario): Promise<NodeResult[]> {
   return await Promise.all(scenario.steps.map((step) => resultOf(scenario, step)));
 }
 
-/** @returns what the services count otherwise than they say, and what is left behind; empty where nothing is */
+/** Reports metrics that disagree with the log, and helper processes that are still running. */
 export async function leftoversOf(scenario: Scenario): Promise<string[]> {
   const counted = await scenario.stack.metrics('provisioner');
   const metric = (name: string) => `slipway_provisioner_${name}`;
@@ -33,11 +31,11 @@ export async function leftoversOf(scenario: Scenario): Promise<string[]> {
     ['runs', counted?.sum(metric('runs_total')), runs],
     ['confirmed nodes', counted?.sum(metric('confirmed_total')), confirmed],
     ['busy workers', counted?.sum(metric('busy_workers')), 0],
-    ['hosts that are run', counted?.sum(metric('hosts'), { state: 'running' }), 0],
+    ['running hosts', counted?.sum(metric('hosts'), { state: 'running' }), 0],
   ];
   return [
     ...sums.flatMap(([what, count, expected]) =>
-      count === expected ? [] : [`${what}: ${count} counted, ${expected} told`],
+      count === expected ? [] : [`${what}: the metric is ${count}, expected ${expected}`],
     ),
     ...(await helpersLeft(scenario)),
   ];
@@ -57,7 +55,7 @@ async function resultOf(scenario: Scenario, step: FaultStep): Promise<NodeResult
     problems: [
       ...(history.injectedFaults.length === scenario.faultsPerNode
         ? []
-        : [`faults struck it: ${history.injectedFaults.join()}`]),
+        : [`unexpected number of injected faults: ${history.injectedFaults.join()}`]),
       ...diskProblems(step, disk, history),
       ...(await mismatchedParts(scenario, step, disk)),
     ],
@@ -71,28 +69,28 @@ function diskProblems(step: FaultStep, disk: NodeOnDisk, { confirmed }: NodeHist
   const release = step === 'UPDATE_RELEASE' ? newRelease : undefined;
   return [
     ...disk.problems,
-    ...(isUp ? [] : [`it is ${disk.status}, ${disk.stage}`]),
-    ...(disk.runId === runId ? [] : [`run ${runId} is confirmed, and what it has is of ${disk.runId}`]),
-    ...others.map((other) => `run ${other} is confirmed, too`),
-    ...(disk.release === release ? [] : [`its release is ${disk.release}`]),
+    ...(isUp ? [] : [`unexpected state: ${disk.status}, ${disk.stage}`]),
+    ...(disk.runId === runId ? [] : [`run ${runId} is confirmed, but the disk has run ${disk.runId}`]),
+    ...others.map((other) => `run ${other} is also confirmed`),
+    ...(disk.release === release ? [] : [`unexpected release: ${disk.release}`]),
   ];
 }
 
-/** Key and token, and the parts of the configuration; those of a certificate the node's state tells. */
+/** Checks that the key, token and configuration files belong together. `readNodeState` checks certificates. */
 async function mismatchedParts({ stack }: Scenario, step: FaultStep, disk: NodeOnDisk): Promise<string[]> {
   if (step === 'SHUTDOWN' || step === 'GENERATE_CSR') return [];
   const { identity } = disk;
   const mixed = await mixedStamps(stack, new Map([[identity, disk]]));
   const credentials = credentialsOf(stack).find((each) => each.identity === identity);
   return [
-    ...mixed.map(() => 'its configuration is of several pieces'),
-    ...(credentials?.problem === '' ? [] : [credentials?.problem ?? 'it has no folder']),
+    ...mixed.map(() => 'the configuration mixes several helper replies'),
+    ...(credentials?.problem === '' ? [] : [credentials?.problem ?? 'the node has no folder']),
   ];
 }
 
-/** Helpers of a provisioner that was killed are killed soon after it. */
+/** Waits first, because the helpers of a killed provisioner exit shortly after it. */
 async function helpersLeft({ helperMarker }: Scenario): Promise<string[]> {
-  const left = () => processesWith(helperMarker).map(({ command }) => `still runs: ${command}`);
-  await until(() => left().length === 0, { what: 'no helper', timeoutMs: timeoutMs }).catch(() => {});
+  const left = () => processesWith(helperMarker).map(({ command }) => `helper still running: ${command}`);
+  await until(() => left().length === 0, { what: 'all helpers exit', timeoutMs: timeoutMs }).catch(() => {});
   return left();
 }

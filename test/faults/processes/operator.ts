@@ -1,4 +1,4 @@
-// An operator of a stack, with a certificate of the site.
+// Pauses and resumes a stack's provisioner with an operator certificate.
 
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/launch/stack.js';

@@ -1,5 +1,4 @@
-// The fault matrix with real processes: discovery, provisioner and nodes on loopback, encrypted, where each node meets a
-// fault at its step. What becomes of it the table states; matrix/ has every cell under a fake clock.
+// Runs the fault matrix with real discovery, provisioner and mock node processes, over TLS on loopback.
 
 import { describe, expect, test } from 'vitest';
 import { cellName, faults, steps } from '../table.js';
@@ -32,20 +31,20 @@ for (const variant of variants) {
       });
     }
 
-    test('nothing is left over, and what is counted is what was told', async () => {
+    test('leaves no helper running, and the metrics match the log', async () => {
       expect((await column()).leftovers).toEqual([]);
     });
   });
 }
 
-test('each fault meets each step', () => {
+test('the variants cover every cell of the matrix', () => {
   const covered = new Set(
     variants.flatMap((variant) => stepsOf(variant).map((step) => cellName(step, variant.fault))),
   );
   expect(covered.size).toBe(steps.length * faults.length);
 });
 
-/** The first test of a column runs all of it; the others look at what came of it. */
+/** Runs a whole column of the matrix. The column's tests share the result. */
 async function run(variant: Variant): Promise<Column> {
   const runs: Promise<Scenario[]>[] = [runRpcSteps(variant)];
   if (variant.local !== undefined)

@@ -1,5 +1,4 @@
-// The steps of a run that call the node: each node's call is held, lost or answered twice, and what calls are held for
-// is done to a process.
+// Injects faults into the steps that call the node. A disruption is applied while those calls are blocked.
 
 import type { NodeOnDisk } from '../../../services/mock-node/state/read-node-state.js';
 import type { FaultStep } from '../table.js';
@@ -8,7 +7,7 @@ import type { Gate } from './gate.js';
 import { Scenario } from './scenario.js';
 import { delay, delayMs, intervalFor, type Variant } from './variants.js';
 
-/** Those of a site with tokens and ed25519 keys; one with certificates has one of its own. */
+/** The steps with tokens and Ed25519 keys. GENERATE_CSR needs other features, so it has its own scenario. */
 const steps = [
   'IDENTIFY',
   'GET_JWT',
@@ -20,10 +19,10 @@ const steps = [
   'SHUTDOWN',
 ] as const satisfies readonly FaultStep[];
 
-/** After these the node goes down by itself, at once. */
+/** The node goes down immediately after these calls. */
 const lastCalls = ['UPDATE_RELEASE', 'RESTART', 'SHUTDOWN'] as const satisfies readonly FaultStep[];
 
-/** What the node has on disk when its work is done; where nothing is said, it writes nothing. */
+/** The stages on disk that show that the node has handled the call. Other steps write nothing. */
 const done: Readonly<Partial<Record<FaultStep, readonly NodeOnDisk['stage'][]>>> = {
   GENERATE_KEY: ['KEYED'],
   GENERATE_CSR: ['KEYED'],
@@ -33,7 +32,7 @@ const done: Readonly<Partial<Record<FaultStep, readonly NodeOnDisk['stage'][]>>>
   SHUTDOWN: ['STOPPING'],
 };
 
-/** @returns the scenes, each run to its end */
+/** Runs the scenarios to completion and returns them. */
 export function runRpcSteps(variant: Variant): Promise<Scenario[]> {
   return Promise.all([run(variant, steps), run(variant, ['GENERATE_CSR'])]);
 }
@@ -46,7 +45,7 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
     call,
     interval: intervalFor(variant),
     provisioner: timeoutsFor(variant, scenarioSteps),
-    // Nobody learns from a node that went down what it did, before the test has struck.
+    // Keep nodes down long enough that they cannot report their result before the disruption.
     swarm: isHeldAfter ? ['--down-time', '3s'] : [],
   });
   const gates = isHeldAfter ? waitBefore(scenario, lastCalls) : new Map<FaultStep, Gate>();
@@ -69,7 +68,7 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
   return scenario;
 }
 
-/** What has to be given up is given up soon; an RSA key takes its time. All else may take as long as the test does. */
+/** Uses short timeouts only if the call must time out. GENERATE_CSR needs longer, to generate an RSA key. */
 function timeoutsFor(
   { call, disruption: held }: Variant,
   scenarioSteps: readonly FaultStep[],
@@ -80,13 +79,13 @@ function timeoutsFor(
   return { identify_timeout: '2s', rpc_timeout: rpcTimeout, upgrade_timeout: '3s' };
 }
 
-/** Calls that are delayed go on by themselves: a test that comes too late shows nothing. */
+/** Throws if the delayed calls may already have completed, because the disruption would then test nothing. */
 function expectHeld(scenario: Scenario, { call }: Variant): void {
   if (call !== delay) return;
   const firstFaultAt = Math.min(...scenario.steps.map((step) => scenario.history(step).firstFaultAt));
   const heldMs = Date.now() - firstFaultAt;
   if (heldMs > delayMs - 1_000) {
-    throw new Error(`this machine is too slow: after ${heldMs} ms calls are not under way any more`);
+    throw new Error(`this machine is too slow: the delayed calls may have completed after ${heldMs} ms`);
   }
 }
 
@@ -95,7 +94,7 @@ function waitBefore(scenario: Scenario, held: readonly FaultStep[]): ReadonlyMap
   return new Map(scenarioSteps.map((step) => [step, scenario.helperWaits(step)]));
 }
 
-/** Resolves when every node has done what it was asked to. */
+/** Resolves when every node has handled its call. */
 async function untilDone(scenario: Scenario): Promise<void> {
   const isDone = async (step: FaultStep) => {
     const stages = done[step];

@@ -1,5 +1,4 @@
-// A stack in which each node is to meet a fault at a step of its own: how it is set up, what its helper does for whom,
-// and waiting for what comes of it. How nodes are struck is the matter of strikes.ts.
+// A stack with one node per step, in which each node gets a fault at its own step.
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,31 +16,30 @@ import { Gate } from './gate.js';
 import { historyOf, isConfirmation, isRunFinished, type NodeHistory } from './node-history.js';
 
 export interface ScenarioOptions {
-  /** There is a node for each of them, which is to meet the fault there. */
+  /** The steps to test. Each has its own node. */
   readonly steps: readonly FaultStep[];
-  /** What befalls the call of each node at its step: a kind of --fault. Undefined: nothing. */
+  /** The `--fault` effect to inject into each node's call, if any. */
   readonly call: string | undefined;
-  /** How often nodes are sighted that do not boot. */
+  /** The sighting interval. */
   readonly interval: string;
-  /** Settings of the provisioner over those of all scenes. */
+  /** Overrides of the provisioner's settings. */
   readonly provisioner: Readonly<Record<string, unknown>>;
-  /** Flags of the nodes over those of all scenes. */
+  /** Extra flags for the mock node. */
   readonly swarm: readonly string[];
 }
 
-/** What anything may take on a slow machine: milliseconds. */
+/** The limit for every wait. It is generous to allow for slow machines. */
 export const timeoutMs = 80_000;
 
-/** What the helper wants of the node of UPDATE_RELEASE. */
+/** The release that the helper requests for the UPDATE_RELEASE node. */
 export const newRelease = '2.0.0';
 
-/** Settings of a site that has upgrades beside tokens and keys. */
 const upgrading = {
   features: { jwt: true, ed25519: true, upgrades: true },
   upgrades_repository: 'https://releases.example.net/',
 };
 
-/** As faults of the mock node name them. */
+/** The RPC names in the `--fault` syntax. */
 const rpcs: Readonly<Partial<Record<FaultStep, string>>> = {
   IDENTIFY: 'identify',
   GET_JWT: 'jwt',
@@ -59,7 +57,7 @@ export class Scenario {
   readonly steps: readonly FaultStep[];
   readonly #folder: string;
   readonly #call: string | undefined;
-  /** How many lines the provisioner's log had when it was started last. */
+  /** The number of lines in the provisioner's log before its latest start. */
   #logOffset = 0;
 
   private constructor(stack: Stack, folder: string, { steps, call }: ScenarioOptions) {
@@ -69,7 +67,7 @@ export class Scenario {
     this.#call = call;
   }
 
-  /** Prepares everything, and starts discovery and the provisioner. */
+  /** Prepares the stack, and starts discovery and the provisioner. */
   static async open(options: ScenarioOptions): Promise<Scenario> {
     const folder = temporaryDirectory();
     const isPki = options.steps.includes('GENERATE_CSR');
@@ -95,38 +93,37 @@ export class Scenario {
     });
     const scenario = new Scenario(stack, folder, options);
     scenario.#setReply('UPDATE_RELEASE', `"upgrade": "${newRelease}"`);
-    scenario.#setReply('SHUTDOWN', '"shutdown": true, "msg": "it is retired"');
+    scenario.#setReply('SHUTDOWN', '"shutdown": true, "msg": "decommissioned"');
     await stack.start('discovery');
     await scenario.startProvisioner();
     return scenario;
   }
 
-  /** Starts the process of the nodes; only the first one that is started has the fault. */
+  /** Starts the mock node process. Faults are injected only after the first start. */
   async startNodes(): Promise<void> {
     const file = faultFile(this.#folder);
     writeFileSync(file, existsSync(file) ? '' : this.#faults());
     await this.stack.start('mock-node');
   }
 
-  /** Starts the provisioner anew: what was told before was told by another life. */
   async startProvisioner(): Promise<void> {
     const log = this.stack.logFile('provisioner');
     this.#logOffset = existsSync(log) ? linesOf(log).length : 0;
     await this.stack.start('provisioner');
   }
 
-  /** @returns how many runs and confirmations the provisioner has told of since it was started last */
+  /** Counts the finished runs and confirmations that the provisioner has logged since its latest start. */
   currentInstanceCounts(): { readonly runs: number; readonly confirmed: number } {
     const lines = linesOf(this.stack.logFile('provisioner')).slice(this.#logOffset);
     return { runs: lines.filter(isRunFinished).length, confirmed: lines.filter(isConfirmation).length };
   }
 
-  /** @returns the node that meets the fault at the step */
+  /** Returns the identity of the step's node. */
   identity(step: FaultStep): string {
     return nodeName(this.steps.indexOf(step), this.steps.length);
   }
 
-  /** How many faults of the mock node are to strike each node. */
+  /** The number of faults that the mock node should inject per node. */
   get faultsPerNode(): number {
     return this.#call === undefined ? 0 : 1;
   }
@@ -143,33 +140,33 @@ export class Scenario {
     return readNodeState(this.directory(step));
   }
 
-  /** When the helper is asked about the node for the nth time it does this, in the words of sh, before it answers. */
+  /** Makes the helper run a shell script before it replies to the nth request for the step's node. */
   helperDoes(step: FaultStep, nth: 1 | 2, script: string): void {
     writeFileSync(join(this.#folder, `${this.identity(step)}.${nth}`), `${script}\n`);
   }
 
-  /** When the helper is asked about the node for the nth time it waits at a gate, and then does this. */
+  /** Makes the helper block at a gate on the nth request for the step's node, and then run `andThen`. */
   helperWaits(step: FaultStep, nth: 1 | 2 = 1, andThen = ''): Gate {
     const gate = new Gate(join(this.#folder, `${this.identity(step)}.gate${nth}`));
     this.helperDoes(step, nth, `read -r _ <${quoteWord(gate.path)}\n${andThen}`);
     return gate;
   }
 
-  /** What is in the command line of every helper of the scene. */
+  /** A string in the command line of each of this scenario's helper processes. */
   get helperMarker(): string {
     return `${helperName} ${this.#folder}`;
   }
 
-  /** Resolves when the fault of the call has struck these nodes. */
+  /** Resolves when the mock node has injected the fault for each of these steps. */
   async untilFaultInjected(steps: readonly FaultStep[]): Promise<void> {
     if (this.#call === undefined) return;
     await this.until(
       () => steps.every((step) => this.history(step).injectedFaults.length > 0),
-      `a fault strikes ${steps.join(', ')}`,
+      `a fault is injected at ${steps.join(', ')}`,
     );
   }
 
-  /** Resolves when all confirmed, or shut down. */
+  /** Resolves when every node is confirmed or shut down, and no run is active. */
   async untilFinished(): Promise<void> {
     const isFinished = async (step: FaultStep) => {
       if (step !== 'SHUTDOWN') return this.history(step).confirmed.length > 0;
@@ -177,17 +174,17 @@ export class Scenario {
       return samples?.sum('slipway_mock_node_nodes', { mode: 'stopped' }) === 1;
     };
     for (const step of this.steps)
-      await this.until(() => isFinished(step), `the end of the story of ${step}`);
+      await this.until(() => isFinished(step), `the ${step} node is confirmed or shut down`);
     const isBusy = async () =>
       (await this.stack.metrics('provisioner'))?.sum('slipway_provisioner_busy_workers') !== 0;
-    await this.until(async () => !(await isBusy()), 'the end of all runs');
+    await this.until(async () => !(await isBusy()), 'all runs finish');
   }
 
   async until(condition: () => Promise<boolean> | boolean, what: string, everyMs = 25): Promise<void> {
     await until(condition, { what: `${what} (${this.stack.directory})`, timeoutMs: timeoutMs, everyMs });
   }
 
-  /** One line for each node; each strikes once. */
+  /** Returns the fault file's content: a single-use fault for each node. */
   #faults(): string {
     if (this.#call === undefined) return '';
     return this.steps.map((step) => `${this.identity(step)}/${rpcs[step]}:${this.#call}:x1\n`).join('');
@@ -213,10 +210,10 @@ function faultFile(folder: string): string {
   return join(folder, 'faults');
 }
 
-/** Of a swarm of one. */
+/** The identity of a single node, and the base name in a larger swarm. */
 const swarmName = 'node.swarm.local';
 
-/** As the mock node calls them. */
+/** Follows the mock node's naming scheme. */
 function nodeName(index: number, nodes: number): string {
   return nodes === 1 ? swarmName : (identityOf(swarmName, index) ?? '');
 }

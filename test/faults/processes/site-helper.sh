@@ -1,7 +1,6 @@
 #!/bin/sh
-# The helper of a site whose test says what it does for each node: in FOLDER, NODE.1 is what it does instead of answering
-# the first time that it is asked about the node, NODE.2 the second time, and NODE.reply the keys that its answer has
-# beside the configuration. With X509_CA_DIR nodes get certificates, as in the x509 example.
+# A helper that a test controls through files in FOLDER. NODE.1 and NODE.2 are scripts to run before the first and second
+# reply for a node. NODE.reply holds extra JSON members for the reply. If X509_CA_DIR is set, the x509 example replies.
 #
 #   site-helper.sh FOLDER EXAMPLES
 folder=$1 examples=$2
@@ -13,14 +12,14 @@ answer() {
     printf '%s\n' "$request" | "$examples/x509.sh"
     return
   fi
-  # Two configurations of a node always differ, and parts of different ones are told apart.
+  # A unique stamp in every part lets tests detect a mix of different replies.
   read -r stamp </proc/sys/kernel/random/uuid
   [ ! -f "$folder/$node.reply" ] || more=$(cat "$folder/$node.reply"),
   echo "{${more:-}\"configuration\": {\"plugin.choria.server.provision\": \"false\", \"stamp\": \"$stamp\"},
     \"action_policies\": {\"stamp.policy\": \"$stamp\"}, \"opa_policies\": {\"stamp.rego\": \"$stamp\"}}"
 }
 
-# Which time it is: a folder can be made once.
+# Count the calls with mkdir, which is atomic.
 for time in 1 2; do
   mkdir "$folder/$node.asked.$time" 2>/dev/null || continue
   [ ! -f "$folder/$node.$time" ] || . "$folder/$node.$time"

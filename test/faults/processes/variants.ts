@@ -1,5 +1,4 @@
-// The faults of the table as real processes can meet them: each comes in one form or several, and where a form has its
-// own end of the story this says so. How the nodes are struck is the matter of calls.ts and programs.ts.
+// The variants of each fault that are tested with real processes, and the cells in which they differ from the matrix.
 
 import {
   type Cell,
@@ -11,108 +10,108 @@ import {
   table,
 } from '../table.js';
 
-/** What the test does once every node is held at its step. */
+/** The action that the test takes once every run is blocked at its step. */
 export type Disruption =
   | 'KILL_PROVISIONER'
   | 'KILL_DISCOVERY'
   | 'KILL_NODES'
-  /** They are back when nobody tries to reach them any more. */
+  /** The nodes restart only after all runs have ended. */
   | 'KILL_NODES_FOR_LONG'
-  /** The nodes' process is told to end, and starts again. */
+  /** Stops the mock node process with SIGTERM and restarts it. */
   | 'REBOOT_NODES'
   | 'PAUSE';
 
-/** What becomes of a node among real processes. */
+/** A node's expected result with real processes. */
 export interface ProcessCell extends Cell {
-  /** The run may as well end so: two processes race, and either may be first. */
+  /** An alternative first outcome, if two processes race. */
   readonly orFirst?: FirstOutcome;
 }
 
-/** FAULT: what the helper or the files do by themselves. */
+/** `FAULT` means that the helper or the signing file itself fails. */
 export type LocalFault = Disruption | 'FAULT';
 
 export interface Variant {
   readonly fault: FaultName;
-  /** What distinguishes it from the other forms of the fault; empty where there is one. */
+  /** Distinguishes the variants of a fault. Empty for the default variant. */
   readonly name: string;
-  /** What befalls the call of the node, in the words of the mock node's --fault. */
+  /** The effect to inject into the call, in the mock node's `--fault` syntax. */
   readonly call: string;
-  /** At calls, once they are under way; undefined: the fault of the call is all. */
+  /** Applied while the calls are in progress. */
   readonly disruption?: Disruption;
-  /** At the helper and the signing of credentials; undefined: calls alone have this form. */
+  /** The fault for HELPER and CREDENTIALS. If unset, the variant skips those steps. */
   readonly local?: LocalFault;
-  /** Where its cell is not that of the table, and why. */
+  /** The cells that differ from the matrix. */
   readonly overrides?: Readonly<Partial<Record<FaultStep, ProcessCell>>>;
 }
 
-/** How long calls are under way that the node answers in the end: milliseconds. */
+/** How long a delayed call stays in progress. */
 export const delayMs = 6_000;
 
 export const delay = `delay:${delayMs}ms`;
 
 const confirmed = { end: 'CONFIRMED', commits: 1 } as const;
 
-/** Whatever is first: the next try, which meets another boot, or that boot's own report of what it came up with. */
+/** A race between the retry, which reaches a new boot, and that boot's report of its configuration. */
 const bootsConfigured: ProcessCell = { ...confirmed, first: 'SUPERSEDED', orFirst: 'PROVISIONED', runs: 1 };
 
-/** In the order of the table's columns. */
+/** In the order of the matrix's columns. */
 export const variants: readonly Variant[] = [
   {
-    fault: 'crash of the provisioner',
+    fault: 'provisioner crash',
     name: '',
     call: 'hang-after',
     disruption: 'KILL_PROVISIONER',
     local: 'KILL_PROVISIONER',
   },
   {
-    fault: 'crash of the provisioner',
-    name: 'before the node has done anything',
+    fault: 'provisioner crash',
+    name: 'before the node handles the call',
     call: 'hang',
     disruption: 'KILL_PROVISIONER',
     overrides: {
-      // The upgrade is still to be done.
+      // The upgrade needs another run.
       UPDATE_RELEASE: { ...confirmed, first: 'LOST', runs: 3 },
-      // Nothing was committed by the run that was lost.
+      // The lost run committed nothing.
       CONFIGURE: { ...confirmed, first: 'LOST', runs: 2 },
-      // What the run that was lost committed nobody restarted into: the next run makes the node another key.
+      // The node did not restart with the first commit, so the next run generates a new key and commits again.
       RESTART: { ...confirmed, first: 'LOST', runs: 2, commits: 2 },
       SHUTDOWN: { first: 'LOST', end: 'SHUT_DOWN', runs: 2, commits: 0 },
     },
   },
   {
-    fault: 'crash of the node',
+    fault: 'node crash',
     name: '',
     call: 'crash-after',
     local: 'KILL_NODES',
     overrides: { CONFIGURE: bootsConfigured },
   },
   {
-    fault: 'crash of the node',
-    name: 'before it has done anything',
+    fault: 'node crash',
+    name: 'before it handles the call',
     call: 'crash-before',
     overrides: {
-      // The boot that answers then has the old release: it is another upgrade that brings the new one.
+      // The node reboots with the old release, so a second upgrade is needed.
       UPDATE_RELEASE: { ...confirmed, first: 'UPGRADED', runs: 3 },
       CONFIGURE: { ...confirmed, first: 'SUPERSEDED', runs: 2 },
     },
   },
   {
-    fault: 'crash of the node',
-    name: 'it is away for longer than anybody tries',
+    fault: 'node crash',
+    name: 'down for longer than all retries',
     call: 'hang-after',
     disruption: 'KILL_NODES_FOR_LONG',
     overrides: {
       GET_JWT: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 2 },
       GENERATE_KEY: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 2 },
       GET_INVENTORY: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 2 },
-      // It comes up with what was committed, after its run has failed.
+      // The node boots with the committed configuration after its run has failed.
       CONFIGURE: { ...confirmed, first: 'FAILED RPC_FAILED', runs: 1 },
-      // Nobody could know that it would boot again.
+      // The provisioner cannot distinguish the crash from a shutdown.
       SHUTDOWN: { first: 'SHUT_DOWN', end: 'SHUT_DOWN', runs: 2, commits: 0 },
     },
   },
   {
-    fault: 'crash of discovery',
+    fault: 'discovery crash',
     name: '',
     call: delay,
     disruption: 'KILL_DISCOVERY',
@@ -120,12 +119,12 @@ export const variants: readonly Variant[] = [
   },
   { fault: 'lost request', name: '', call: 'drop-request', local: 'FAULT' },
   { fault: 'lost reply', name: '', call: 'drop-reply', local: 'FAULT' },
-  { fault: 'lost reply', name: 'nothing is heard until the deadline', call: 'hang-after' },
+  { fault: 'lost reply', name: 'the call times out', call: 'hang-after' },
   { fault: 'duplicate', name: '', call: 'duplicate', local: 'FAULT' },
   { fault: 'hang', name: '', call: 'hang', local: 'FAULT' },
   { fault: 'pause', name: '', call: delay, disruption: 'PAUSE', local: 'PAUSE' },
   {
-    fault: 'reboot of the node',
+    fault: 'node reboot',
     name: '',
     call: 'reboot',
     local: 'REBOOT_NODES',
@@ -133,22 +132,22 @@ export const variants: readonly Variant[] = [
   },
 ];
 
-/** @returns how often nodes are sighted that report nothing new: one that is down must not be sighted before it is back */
+/** Returns the sighting interval. It is long if nodes go down, so that they are not sighted before they are back. */
 export function intervalFor({ fault }: Variant): string {
-  return fault === 'crash of the node' || fault === 'reboot of the node' ? '6h' : '3s';
+  return fault === 'node crash' || fault === 'node reboot' ? '6h' : '3s';
 }
 
-/** @returns the steps at which the fault comes in this form */
+/** Returns the steps that the variant applies to. */
 export function stepsOf({ local }: Variant): readonly FaultStep[] {
   return steps.filter((step) => local !== undefined || (step !== 'HELPER' && step !== 'CREDENTIALS'));
 }
 
-/** @returns what becomes of a node whose first run meets the fault at the step in this form */
+/** Returns the expected result of the variant at the step. */
 export function cellOf(variant: Variant, step: FaultStep): ProcessCell {
   return variant.overrides?.[step] ?? table[step][variant.fault];
 }
 
-/** A cell in a few words. */
+/** Formats a cell for test titles and the manual. */
 export function processCellText({ orFirst, ...cell }: ProcessCell): string {
   const [first = '', ...others] = cellText(cell).split(', ');
   return [orFirst === undefined ? first : `${first} or ${orFirst}`, ...others].join(', ');

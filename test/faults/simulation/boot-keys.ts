@@ -1,20 +1,20 @@
-// What a boot of the world's nodes makes of keys: as little as the rest of the world looks at, so that tests take no time.
+// Cheap substitutes for the certificates and keys that a node generates, to keep the simulation fast.
 
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import type { CsrSubject, CsrWithKey } from '../../../shared/agent/core/own-keys.js';
 import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
 import { makeCsr } from '../../support/csr-maker.js';
 
-/** Nothing is signed or served with it: only its hash counts here. */
+/** Shared by all certificates, because the simulation never signs with it. */
 const key = generateKeyPairSync('ed25519').privateKey;
 
-/** @returns a certificate that is no other boot's */
+/** Returns a fake certificate with a unique hash. */
 export function newCertificate(): BootCertificate {
   const sha256 = randomBytes(32).toString('hex');
   return { der: Buffer.from(sha256), sha256, key, certificatePem: '', keyPem: '' };
 }
 
-/** As an agent makes it, but for a P-256 key: RSA would take most of the time of all tests. */
+/** Creates a CSR with a P-256 key. The agent's RSA keys would dominate the test time. */
 export async function newCsr({ commonName }: CsrSubject): Promise<CsrWithKey> {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   return {

@@ -10,7 +10,7 @@ import type { SimulatedDiscovery } from './discovery.js';
 import type { ProcessInstance } from './process-instance.js';
 
 /**
- * @param life of the provisioner; its streams end with it and call nothing back
+ * @param proc the provisioner process; when it exits, its streams end without a callback
  * @param discovery returns the running discovery service, or undefined while it is down
  */
 export function connectDiscovery(

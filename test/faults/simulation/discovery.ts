@@ -1,5 +1,4 @@
-// One life of discovery in the world: its real registry with the cycles that sight nodes, reached by nodes and
-// watched by provisioners without a network.
+// One simulated discovery process: the real registry and sighting cycles, without a network.
 
 import { status } from '@grpc/grpc-js';
 import type { Report } from '../../../services/discovery/model/announcement.js';
@@ -28,11 +27,11 @@ export interface SimulatedDiscoveryOptions {
   readonly clock: Clock;
   readonly prober: Prober;
   readonly epoch: string;
-  /** Live nodes are sighted once in it: milliseconds. */
+  /** The sighting interval. */
   readonly intervalMs: number;
 }
 
-/** As its settings have them by default. */
+/** The production defaults. */
 const defaults = {
   maxNodes: 200_000,
   maxNodesPerSource: 0,
@@ -41,7 +40,7 @@ const defaults = {
   rateLimiter: { reportIntervalMs: 10_000, maxReportsPerSecond: 500 },
 };
 
-/** Few, so that the fake clock has little to do. */
+/** A small number of slots means fewer timers for the fake clock. */
 const slots = 10;
 
 export class SimulatedDiscovery {
@@ -82,7 +81,7 @@ export class SimulatedDiscovery {
       nodeNetworks: [],
       lookup,
     });
-    const readText = () => Promise.reject(new Error('there are no files'));
+    const readText = () => Promise.reject(new Error('the simulation has no target files'));
     this.cycles = new Cycles({
       clock,
       registry: this.registry,
@@ -114,9 +113,9 @@ export class SimulatedDiscovery {
   }
 
   /**
-   * Takes what a node says.
+   * Handles a node's report.
    *
-   * @returns milliseconds until its next report
+   * @returns milliseconds until the node's next report
    * @throws RpcError
    */
   async report(nodeReport: NodeReport, certificateSha256: string, ip: string): Promise<number> {
@@ -128,13 +127,13 @@ export class SimulatedDiscovery {
     throw new RpcError(code, message, { reason, retryAfterMs });
   }
 
-  /** The connections of those who watch break. */
+  /** Breaks all watch connections. */
   breakWatches(): void {
-    this.#watches.abort(new Error('the connection is gone'));
+    this.#watches.abort(new Error('connection lost'));
     this.#watches = new AbortController();
   }
 
-  /** As WatchNodes: who is there, that this was all, and then what happens. Rejects when either side is gone. */
+  /** Implements WatchNodes: a snapshot, SYNCED, then live events. Rejects when either side disconnects. */
   watch(resume: Position | undefined, send: (item: WatchItem) => void, signal: AbortSignal): Promise<never> {
     const both = AbortSignal.any([signal, this.proc.ended, this.#watches.signal]);
     return watch({
@@ -152,7 +151,7 @@ export class SimulatedDiscovery {
   }
 }
 
-/** As the report is read from the wire. */
+/** Converts the agent's report as the gRPC handler would. */
 function reportOf(nodeReport: NodeReport, certificateSha256: string): Report {
   const { type, eventId, identity, bootId, version, sequence, host, port, provisioned } = nodeReport;
   return {

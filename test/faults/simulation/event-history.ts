@@ -1,29 +1,28 @@
-// What happened in the world, as its provisioners told it: the runs of each node and how they ended, confirmations,
-// and whatever contradicts itself.
+// Records the events of all simulated provisioners, groups them by node and detects inconsistent sequences.
 
 import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
 
-/** One run of one node. */
 export interface RecordedRun {
   readonly runId: RunId;
-  /** Which life of the provisioner it was of, from 1. */
+  /** The number of the provisioner instance that started the run, from 1. */
   readonly instance: number;
-  /** Undefined while it goes on, and where it was lost with its process. */
+  /** Undefined while the run is active, or if its process crashed. */
   outcome: OutcomeKind | undefined;
-  /** Empty for outcomes that have none. */
+  /** Empty if the outcome has no reason. */
   reason: string;
   message: string;
-  /** `STEP` for each that was completed, `STEP code reason` for each attempt that failed. */
+  /** True if the node did not acknowledge Restart. */
+  unsettled: boolean;
+  /** `STEP` for each completed step, and `STEP code reason` for each failed attempt. */
   readonly steps: string[];
 }
 
-/** A confirmation of a node. */
 export interface RecordedConfirmation {
   readonly runId: RunId;
-  /** Which life of the provisioner told of it. */
+  /** The number of the provisioner instance that emitted the confirmation. */
   readonly instance: number;
   /** Monotonic milliseconds. */
   readonly at: number;
@@ -33,19 +32,19 @@ export interface RecordedConfirmation {
 export interface NodeHistory {
   readonly runs: RecordedRun[];
   readonly confirmations: RecordedConfirmation[];
-  /** Every event of the node but for its steps, in words. */
+  /** One human-readable line per event. */
   readonly lines: string[];
 }
 
-/** For so long a provisioner knows whom it confirmed (design, section 6): milliseconds. */
+/** How long a provisioner suppresses duplicate confirmations. */
 const confirmationTtlMs = 3_600_000;
 
 export class EventHistory {
-  /** Every event of every life. */
+  /** The events of all provisioner instances, in order. */
   readonly events: ProvisioningEvent[] = [];
-  /** What must never be: two runs of a node at once, a run that ends twice, a node that is confirmed twice for a run. */
+  /** Inconsistencies, such as overlapping runs of a node, or a run that ends or is confirmed twice. */
   readonly problems: string[] = [];
-  /** Told of every event at once, and by which life. */
+  /** Called synchronously for each event. */
   onEvent: (event: ProvisioningEvent, instance: number) => void = () => {};
   readonly #clock: Clock;
   readonly #nodes = new Map<string, NodeHistory>();
@@ -60,7 +59,7 @@ export class EventHistory {
     return known;
   }
 
-  /** @returns what the provisioner of a life tells its events to */
+  /** Returns the event sink for a provisioner instance. */
   sink(instance: number): EventSink {
     return {
       publish: (event) => {
@@ -100,27 +99,37 @@ export class EventHistory {
     const isCached = (earlier: RecordedConfirmation) =>
       earlier.instance === instance && at - earlier.at < confirmationTtlMs;
     if (node.confirmations.some((earlier) => earlier.runId === runId && isCached(earlier))) {
-      this.problems.push(`${identity}: run ${runId} is confirmed once more`);
+      this.problems.push(`${identity}: run ${runId} was confirmed twice`);
     }
     node.confirmations.push({ runId, instance, at, onItsOwnWord });
   }
 
   #started(node: NodeHistory, { identity, runId }: EventOf<'RUN_STARTED'>, instance: number): void {
     const active = node.runs.find((run) => run.instance === instance && run.outcome === undefined);
-    if (active !== undefined) this.problems.push(`${identity}: ${runId} began while ${active.runId} went on`);
-    node.runs.push({ runId, instance, outcome: undefined, reason: '', message: '', steps: [] });
+    if (active !== undefined)
+      this.problems.push(`${identity}: ${runId} started while ${active.runId} was active`);
+    node.runs.push({
+      runId,
+      instance,
+      outcome: undefined,
+      reason: '',
+      message: '',
+      unsettled: false,
+      steps: [],
+    });
   }
 
   #finished(node: NodeHistory, event: EventOf<'RUN_FINISHED'>, instance: number): void {
     const run = node.runs.find(({ runId }) => runId === event.runId);
     if (run === undefined || run.instance !== instance) {
-      this.problems.push(`${event.identity}: ${event.runId} ended and had not begun`);
+      this.problems.push(`${event.identity}: ${event.runId} finished without having started`);
       return;
     }
-    if (run.outcome !== undefined) this.problems.push(`${event.identity}: ${event.runId} ended twice`);
+    if (run.outcome !== undefined) this.problems.push(`${event.identity}: ${event.runId} finished twice`);
     run.outcome = event.outcome;
     run.reason = event.reason;
     run.message = event.message;
+    run.unsettled = event.unsettled;
   }
 }
 

@@ -1,35 +1,35 @@
-// What goes wrong, and where: at the doors between the parts of the world, call by call. How a door carries a fault
-// out is the door's matter (wire.ts, helper.ts, signing.ts).
+// Schedules faults for individual calls between the simulated components.
 
 import type { NodeRpc } from '../../../services/provisioner/node-client/node-client.js';
 
-/** An RPC to a node, its reports to discovery, the helper's program, or the files that server tokens are signed with. */
+/** A place for fault injection: a node RPC, a node's report, the helper process or the signing files. */
 export type FaultPoint = NodeRpc | 'Report' | 'Helper' | 'Signing';
 
 export type Fault =
-  /** It is under way and never arrives: nothing is done, and the connection breaks. */
+  /** The connection breaks before the request arrives. */
   | { readonly kind: 'LOSE_REQUEST' }
-  /** It is done, and the connection breaks before the answer is there. */
+  /** The request is handled, and the connection breaks before the reply arrives. */
   | { readonly kind: 'LOSE_REPLY' }
-  /** It arrives twice and is done twice; the second answer counts. */
+  /** The request is handled twice, and the caller receives the second reply. */
   | { readonly kind: 'DUPLICATE' }
-  /** Nothing is done, and no answer comes until the caller gives up. */
+  /** The request is not handled, and the caller times out. */
   | { readonly kind: 'HANG' }
-  /** It is done, and no answer comes until the caller gives up. */
+  /** The request is handled, and the caller times out. */
   | { readonly kind: 'HANG_AFTER' }
-  /** It arrives once more, when the test says so. */
+  /** Passes the test a function that delivers the request again. */
   | { readonly kind: 'REPEAT_LATER'; readonly onReplay: (replay: () => Promise<void>) => void }
-  /** It arrives so much later: milliseconds. */
   | { readonly kind: 'DELAY'; readonly ms: number }
-  /** Something happens when the call ARRIVES, when its work is DONE, or when it is ANSWERED, before the caller goes on. */
+  /**
+   * Runs `act` when the request ARRIVES, when its work is DONE, or when it is ANSWERED but before the caller resumes.
+   */
   | { readonly kind: 'DO'; readonly when: 'ARRIVES' | 'DONE' | 'ANSWERED'; readonly act: () => unknown };
 
-/** One call that came to a door. */
+/** One call at a fault point. */
 export interface InterceptedCall {
-  /** Of the node, or `*` at the door of the signing files, which all nodes share. */
+  /** The node's identity, or `*` for the signing files, which all nodes share. */
   readonly identity: string;
   readonly point: FaultPoint;
-  /** Counted from 1, per node and door. */
+  /** The call's number for this node and fault point, from 1. */
   readonly nth: number;
 }
 
@@ -38,26 +38,26 @@ export class Faults {
   readonly #counts = new Map<string, number>();
   /** Every call, in order. */
   readonly calls: InterceptedCall[] = [];
-  /** Asked of each call for faults beside those that were planned: for tests that leave it to chance. */
+  /** Returns extra faults for a call, in addition to the scheduled ones. */
   choose: (call: InterceptedCall) => readonly Fault[] = () => [];
 
-  /** Plans what happens to the nth call from now on. */
+  /** Schedules faults for the nth call from now. */
   at(identity: string, point: FaultPoint, nth: number, ...faults: readonly Fault[]): void {
     const key = `${identity} ${point} ${this.count(identity, point) + nth}`;
     this.#planned.set(key, [...(this.#planned.get(key) ?? []), ...faults]);
   }
 
-  /** Calls of a node that came to a door so far. */
+  /** Returns the number of calls so far for a node and fault point. */
   count(identity: string, point: FaultPoint): number {
     return this.#counts.get(`${identity} ${point}`) ?? 0;
   }
 
-  /** Calls for which something was planned and that never came. */
+  /** The calls that have a scheduled fault but never happened. */
   get untriggered(): string[] {
     return [...this.#planned.keys()];
   }
 
-  /** To be asked once by the door for each call that comes to it. */
+  /** Records a call and returns its faults. A fault point calls this once per call. */
   take(identity: string, point: FaultPoint): CallFaults {
     const nth = this.count(identity, point) + 1;
     const call = { identity, point, nth };
@@ -82,17 +82,16 @@ export class CallFaults {
     return this.#faults.some((fault) => fault.kind === kind);
   }
 
-  /** Milliseconds. */
   get delayMs(): number {
     return this.#faults.reduce((sum, fault) => sum + (fault.kind === 'DELAY' ? fault.ms : 0), 0);
   }
 
-  /** Hands out what has the call done once more. */
+  /** Passes `replay` to each REPEAT_LATER fault. */
   offerReplay(replay: () => Promise<void>): void {
     for (const fault of this.#faults) if (fault.kind === 'REPEAT_LATER') fault.onReplay(replay);
   }
 
-  /** Does what is to happen at this point of the call. */
+  /** Runs the DO faults for this phase of the call. */
   async runActions(when: 'ARRIVES' | 'DONE' | 'ANSWERED'): Promise<void> {
     for (const fault of this.#faults) {
       if (fault.kind === 'DO' && fault.when === when) await fault.act();
@@ -100,7 +99,7 @@ export class CallFaults {
   }
 }
 
-/** What nobody ever answers. */
+/** Returns a promise that never settles. */
 export function never(): Promise<never> {
   return new Promise(() => {});
 }

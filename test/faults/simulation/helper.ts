@@ -1,5 +1,4 @@
-// The site's helper program in the world: reads what the real helper reads, prints what the site decides, and fails as
-// programs do. How that is judged is the provisioner's own matter.
+// The simulated helper process: parses the real input, prints the test's reply and applies injected faults.
 
 import { Bytes } from '../../../services/provisioner/helper/spawner/bytes.js';
 import type { ProgramRunner } from '../../../services/provisioner/helper/spawner/client.js';
@@ -19,14 +18,13 @@ export interface SimulatedHelperOptions {
   readonly decide: Decide;
 }
 
-/** How long the program takes: milliseconds. */
 const durationMs = 200;
 
 const exited: ProgramEnd = { how: 'EXITED', code: 0, signal: null };
 
 /**
- * @returns what runs the program. LOSE_REQUEST: it exits with code 1 and has read nothing; LOSE_REPLY: it prints
- *   nothing; DUPLICATE: it prints its object twice; HANG: it does not end.
+ * Returns the helper runner. On LOSE_REQUEST the helper exits with code 1, on LOSE_REPLY it prints nothing,
+ * on DUPLICATE it prints its reply twice, and on HANG it times out.
  */
 export function simulatedHelper(options: SimulatedHelperOptions): ProgramRunner {
   const { proc } = options;

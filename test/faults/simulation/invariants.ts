@@ -1,4 +1,4 @@
-// What must never be in the world, whatever fails: looked for whenever nothing moves, and once more at the end.
+// The invariants that must hold under any fault. They are checked whenever the simulation is idle, and at the end.
 
 import type { EventHistory } from './event-history.js';
 import type { SimulatedNode } from './node.js';
@@ -9,24 +9,27 @@ export class Invariants {
   readonly #violations = new Set<string>();
   #waitsCheckedAt = Number.NEGATIVE_INFINITY;
 
-  /** What was not as it must be at any time, until now. */
+  /** All violations so far. */
   get violations(): readonly string[] {
     return [...this.#violations];
   }
 
-  /** Records of a fleet agree with one another. */
+  /** Checks that the host counts match the queue length and the number of busy workers. */
   checkFleet({ proc, overview }: SimulatedProvisioner): void {
     if (proc.hasExited) return;
     const { hosts, queued, busyWorkers } = overview.status().fleet;
     if (hosts.QUEUED !== queued) {
-      this.#violations.add(`${hosts.QUEUED} hosts are QUEUED, and ${queued} in the queue`);
+      this.#violations.add(`${hosts.QUEUED} hosts are QUEUED, but the queue length is ${queued}`);
     }
     if (hosts.RUNNING !== busyWorkers) {
-      this.#violations.add(`${hosts.RUNNING} hosts are RUNNING, on ${busyWorkers} workers`);
+      this.#violations.add(`${hosts.RUNNING} hosts are RUNNING, but ${busyWorkers} workers are busy`);
     }
   }
 
-  /** Whoever asks is told why a node is where it is. Looked at once a second: it takes longer than all else. */
+  /**
+   * Checks that each host's status explains its state. This is the slowest check, so it runs once per
+   * simulated second.
+   */
   checkWaits(
     provisioners: readonly SimulatedProvisioner[],
     nodes: readonly SimulatedNode[],
@@ -45,7 +48,7 @@ export class Invariants {
     }
   }
 
-  /** All that is on a disk belongs together. */
+  /** Checks that the files on a node's disk are consistent. */
   async checkDisk(node: SimulatedNode): Promise<void> {
     if (!node.diskHasChanged) return;
     const { problems } = await node.onDisk();
@@ -53,9 +56,8 @@ export class Invariants {
   }
 
   /**
-   * To be asked when no run goes on: then every run has ended, and committed no more than one configuration.
-   *
-   * @returns what was not as it must be, at any moment
+   * Returns all violations, after also checking that every run has ended and committed at most one
+   * configuration. Call this only when no run is active.
    */
   finalViolations(
     history: EventHistory,
@@ -66,7 +68,7 @@ export class Invariants {
     for (const { identity, commits, errors } of nodes) {
       for (const { runId, instance, outcome } of history.of(identity).runs) {
         const isUp = provisioners[instance - 1]?.proc.hasExited === false;
-        if (outcome === undefined && isUp) violations.push(`${identity}: ${runId} has no end`);
+        if (outcome === undefined && isUp) violations.push(`${identity}: ${runId} never finished`);
         const digests = new Set(commits.filter((it) => it.runId === runId).map(({ digest }) => digest));
         if (digests.size > 1)
           violations.push(`${identity}: ${runId} committed ${digests.size} configurations`);

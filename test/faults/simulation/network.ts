@@ -1,5 +1,5 @@
-// The wire between a provisioner and the nodes: what the node client, the network and the node's server are in a
-// site, without any of them. Certificates, deadlines, broken connections and refusals are as a caller has them there.
+// Simulates the node client, network and node server, with certificate pinning, deadlines, broken connections
+// and errors.
 
 import { status } from '@grpc/grpc-js';
 import {
@@ -25,15 +25,15 @@ import type { ProcessInstance } from './process-instance.js';
 export interface NetworkOptions {
   readonly clock: Clock;
   readonly faults: Faults;
-  /** @returns the machine at an address, up or down */
+  /** Returns the machine at an address, even if it is down. */
   readonly nodeAt: (address: string) => SimulatedNode | undefined;
 }
 
-/** Who dials: one life of a provisioner. */
+/** The provisioner process that makes the calls. */
 export interface Dialler {
   readonly proc: ProcessInstance;
   readonly site: string;
-  /** Its instance id. */
+  /** The provisioner's instance ID. */
   readonly provisioner: string;
 }
 
@@ -44,7 +44,7 @@ export class Network {
     this.#options = options;
   }
 
-  /** @returns what opens channels for a provisioner, for as long as it lives */
+  /** Returns a provisioner's dial function, which works until that process exits. */
   dialFrom(dialler: Dialler): Dial {
     return (target) =>
       createNodeAgent((rpc, caller, limits, invoke) =>
@@ -52,7 +52,7 @@ export class Network {
       );
   }
 
-  /** One attempt, with a deadline. A process that is gone hears of no answer. */
+  /** Makes one attempt with a deadline. The promise never settles if the calling process exits. */
   #call<T>(dialler: Dialler, target: NodeAddress, request: Request<T>, limits: CallLimits): Promise<T> {
     return dialler.proc.during(
       () =>
@@ -84,7 +84,7 @@ export class Network {
     );
   }
 
-  /** Over a connection that breaks when the node goes down. */
+  /** Delivers the request over a connection that breaks when the node goes down. */
   #transport<T>(
     dialler: Dialler,
     target: NodeAddress,
@@ -150,7 +150,7 @@ function failed(error: unknown): { readonly error: unknown } {
   return { error };
 }
 
-/** As node-client.ts writes it, for the certificate that the boot shows. */
+/** Builds the same metadata as node-client.ts, with a proof for the boot's certificate. */
 function metadataOf(
   { site, provisioner }: Dialler,
   caller: Caller | undefined,
@@ -170,7 +170,7 @@ function metadataOf(
   return { proof: callerProof, identity, boot: bootId, site, provisioner, run: runId, fence };
 }
 
-/** What a caller makes of an error that the node's server answered with. */
+/** Converts an error from the agent into the error that the real node client would throw. */
 function asCallError(rpc: NodeRpc, error: unknown): NodeCallError {
   if (error instanceof ReplyError) {
     const message = `the reply to ${rpc}: ${error.message}`;

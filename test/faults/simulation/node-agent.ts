@@ -1,5 +1,4 @@
-// The RPCs of a node from end to end: what the provisioner asks becomes a message of the contract, that becomes a
-// call of the mock node's agent, and its answer goes the same way back. How a call travels is wire.ts's matter.
+// Connects the provisioner's NodeAgent interface to an in-process agent, using the real message conversions.
 
 import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.js';
 import {
@@ -28,10 +27,10 @@ import {
   IdentifyResponse,
 } from '../../../shared/gen/slipway/node/v1/node.js';
 
-/** Has an agent answer, in the caller's terms. */
+/** Calls the agent and converts its reply to the provisioner's types. */
 export type Invoke<T> = (agent: Agent, call: Call) => Promise<T>;
 
-/** Carries one call to the node and its answer back. */
+/** Delivers one call to the node and returns its reply. */
 export type Transport = <T>(
   rpc: NodeRpc,
   caller: Caller | undefined,
@@ -39,7 +38,6 @@ export type Transport = <T>(
   invoke: Invoke<T>,
 ) => Promise<T>;
 
-/** @returns the agent at the other end */
 export function createNodeAgent(transport: Transport): NodeAgent {
   return {
     identify: (limits) =>

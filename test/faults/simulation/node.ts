@@ -1,5 +1,4 @@
-// A machine of the world: its disk, and the mock node that boots from it again and again. It can be crashed, rebooted
-// and started, as machines are.
+// A simulated machine: a mock node on a fake disk, which a test can start, crash and reboot.
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
@@ -21,22 +20,22 @@ import { ProcessInstance } from './process-instance.js';
 
 export interface SimulatedNodeOptions {
   readonly identity: Identity;
-  /** IP address; the port is the same for all. */
+  /** All nodes use the same port. */
   readonly ip: string;
   readonly clock: FakeClock;
   readonly random: Random;
   readonly token: Secret | undefined;
   readonly secret: Secret;
   readonly version: string;
-  /** Makes one attempt to tell discovery. @returns milliseconds until the next report */
+  /** Makes one attempt to report to discovery, and returns the milliseconds until the next report. */
   readonly report: (report: Report, certificateSha256: string, ip: string) => Promise<number>;
 }
 
-/** The agent that answers now. */
+/** The node's current boot. */
 export interface NodeBoot {
   readonly agent: Agent;
   readonly certificateSha256: string;
-  /** Aborted when its connections break. */
+  /** Aborted when the boot's connections break. */
   readonly ended: AbortSignal;
 }
 
@@ -47,9 +46,9 @@ export interface Commit {
 }
 
 export interface CrashOptions {
-  /** How long it is down: milliseconds. Default 1 s. */
+  /** The downtime. Defaults to 1 s. */
   readonly downMs?: number;
-  /** Of so many changes that were not synced, how many reach the disk. Default all, as where only the process dies. */
+  /** Returns how many unsynced writes reach the disk. Defaults to all, as in a process crash. */
   readonly kept?: (unsynced: number) => number;
 }
 
@@ -61,13 +60,11 @@ export class SimulatedNode {
   readonly #options: SimulatedNodeOptions;
   readonly directory: string;
   readonly files = new CrashingFiles();
-  /** Repeats of what waits already are not told. */
+  /** Excludes repeated commits of the pending configuration. */
   readonly commits: Commit[] = [];
-  /** How often it came up. */
   boots = 0;
-  /** What it logged as errors, such as that it cannot start from what is on its disk. */
+  /** The node's error log lines, such as a failure to start from its disk. */
   readonly errors: string[] = [];
-  /** How often it died without a word. */
   crashes = 0;
   #proc = new ProcessInstance();
   #node: Node | undefined;
@@ -75,7 +72,7 @@ export class SimulatedNode {
   #store: NodeStore | undefined;
   #certificate = '';
   #connections = new AbortController();
-  /** It is down, and comes up by itself. */
+  /** True while the node is down and scheduled to boot. */
   #restarting = false;
   #gone = false;
 
@@ -92,7 +89,7 @@ export class SimulatedNode {
     return `${this.#options.ip}:${port}`;
   }
 
-  /** True once it has vanished. */
+  /** True after {@link vanish}. */
   get isGone(): boolean {
     return this.#gone;
   }
@@ -102,34 +99,34 @@ export class SimulatedNode {
     return this.#restarting ? 'DOWN' : (this.#node?.phase ?? 'STOPPED');
   }
 
-  /** The boot that answers; undefined while it is down. */
+  /** Undefined while the node is down. */
   get boot(): NodeBoot | undefined {
     const agent = this.#node?.agent;
     if (agent === undefined || this.#proc.hasExited) return undefined;
     return { agent, certificateSha256: this.#certificate, ended: this.#connections.signal };
   }
 
-  /** Boots from what is on the disk. Does nothing where it is up, or about to be. */
+  /** Boots from the disk. Does nothing if the node is running or restarting. */
   start(): void {
     if (this.phase !== 'STOPPED' || this.#gone) return;
     this.#boot();
   }
 
-  /** The process, or the whole machine, dies without a word, and comes up again. */
+  /** Kills the process or the whole machine, and boots again after the downtime. */
   crash({ downMs: ms = downMs, kept = (unsynced) => unsynced }: CrashOptions = {}): void {
     if (this.#restarting || this.phase === 'STOPPED') return;
     this.crashes += 1;
     this.#goDown(ms, kept);
-    // What was begun already does not reach a disk that is read again.
+    // Stop writes that are in flight from reaching the disk.
     this.files.crashAt(1);
   }
 
-  /** The power is cut within the change to its disk of this number, counted from 1 and from now; see {@link crash}. */
+  /** Cuts the power during the nth disk change from now, counted from 1. See {@link crash}. */
   cutPowerAt(change: number): void {
     this.files.crashAt(change);
   }
 
-  /** Goes down in order, saying so, and comes up again. */
+  /** Shuts down gracefully, reporting it to discovery, and boots again. */
   reboot(ms = downMs): void {
     const node = this.#node;
     if (this.#restarting || node === undefined || this.phase === 'STOPPED') return;
@@ -139,21 +136,20 @@ export class SimulatedNode {
     });
   }
 
-  /** It dies without a word, and never comes back. */
+  /** Kills the machine permanently, without a report. */
   vanish(): void {
     this.#gone = true;
     this.#proc.end();
     this.#connections.abort();
   }
 
-  /** Whether its disk, as far as it can be read, was changed since this was last asked. */
+  /** True if the node is up and its disk has changed since this last returned true. */
   get diskHasChanged(): boolean {
     if (this.boot === undefined || this.files.operations === this.#changesSeen) return false;
     this.#changesSeen = this.files.operations;
     return true;
   }
 
-  /** What it has on disk now. */
   onDisk(): Promise<NodeOnDisk> {
     return readNodeState(this.directory, this.files);
   }
@@ -238,12 +234,13 @@ export class SimulatedNode {
 
   #committed(): void {
     const configuration = this.#store?.state.configuration;
-    if (configuration === undefined) throw new Error('told of a commit, and nothing is there');
+    if (configuration === undefined)
+      throw new Error('onCommitted was called, but the store has no configuration');
     this.commits.push({ runId: configuration.runId, digest: configuration.digest });
   }
 }
 
-/** Whoever gives up on it hears of it at once. */
+/** Rejects as soon as the signal aborts. */
 function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = () => reject(signal.reason);

@@ -1,4 +1,4 @@
-// What data_dir keeps of an operator's pause, in memory: it outlives the provisioners of its world.
+// An in-memory pause store that survives restarts of the simulated provisioner.
 
 import type { PauseRecord, PauseStore } from '../../../services/provisioner/store/pause-store.js';
 

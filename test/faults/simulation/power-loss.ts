@@ -1,9 +1,9 @@
-// A disk whose end is the machine's: where it loses power, so does all the rest.
+// Wraps a fake disk so that its power loss can crash the whole simulated machine.
 
 import type { Files } from '../../../shared/agent/state/files.js';
 import { PowerLossError } from '../../support/fakes/crashing-files.js';
 
-/** @param lost called when an operation finds that the power is gone */
+/** @param onPowerLoss called when an operation fails with PowerLossError */
 export function withPowerLossCallback(files: Files, onPowerLoss: () => void): Files {
   const guarded = <T>(work: Promise<T>): Promise<T> =>
     work.catch((error: unknown) => {

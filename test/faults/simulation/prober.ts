@@ -1,9 +1,9 @@
-// How discovery asks the world's nodes who they are.
+// Lets discovery probe the simulated nodes.
 
 import type { Prober } from '../../../services/discovery/model/prober.js';
 import type { SimulatedNode } from './node.js';
 
-/** @param nodeAt gives the machine at an address, up or down */
+/** @param nodeAt returns the machine at an address, even if it is down */
 export function simulatedProber(nodeAt: (address: string) => SimulatedNode | undefined): Prober {
   return {
     identify: async (address, certificateSha256) => {

@@ -1,5 +1,4 @@
-// One life of a process in the world: its timers, its disk and whatever it waits for end with it, at once and without
-// a word. What the process does while it lives is not this file's matter.
+// The lifetime of a simulated process. When it ends, its timers, disk access and pending promises stop silently.
 
 import type { Files } from '../../../shared/agent/state/files.js';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
@@ -7,7 +6,7 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 export class ProcessInstance {
   readonly #end = new AbortController();
 
-  /** Aborted when it is over. */
+  /** Aborted when the process exits. */
   get ended(): AbortSignal {
     return this.#end.signal;
   }
@@ -17,10 +16,10 @@ export class ProcessInstance {
   }
 
   end(): void {
-    this.#end.abort(new Error('the process is gone'));
+    this.#end.abort(new Error('the process exited'));
   }
 
-  /** Starts work, unless life is over, and never settles once it is. */
+  /** Starts work unless the process has exited. The promise never settles after the exit. */
   during<T>(start: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.hasExited) return;
@@ -31,7 +30,7 @@ export class ProcessInstance {
     });
   }
 
-  /** @returns the clock as the process has it: none of its timers outlives it */
+  /** Wraps a clock so that its timers are cancelled when the process exits. */
   clock(of: Clock): Clock {
     const timers = new Set<Timer>();
     this.ended.addEventListener('abort', () => {
@@ -57,7 +56,7 @@ export class ProcessInstance {
     };
   }
 
-  /** @returns the disk as the process has it: it does nothing there once it is gone */
+  /** Wraps a disk so that no operation starts or returns after the process exits. */
   files(of: Files): Files {
     return {
       read: (path) => this.during(() => of.read(path)),
@@ -72,7 +71,7 @@ export class ProcessInstance {
   }
 }
 
-/** Work that takes time of the machine's, such as signing: the fake clock stands still while some goes on. */
+/** Tracks work that takes real time, such as signing. The fake clock does not advance while any is pending. */
 export class RealWork {
   #pending = 0;
 
@@ -80,7 +79,6 @@ export class RealWork {
     return this.#pending > 0;
   }
 
-  /** Counts it until it has settled. */
   async track<T>(work: Promise<T>): Promise<T> {
     this.#pending += 1;
     return await work.finally(() => {

@@ -1,5 +1,4 @@
-// A node's reports on their way to discovery, with the faults of that way: they are lost, come twice, or come late,
-// when the node has given up on them or is gone.
+// Delivers a node's reports to discovery, with injected loss, duplication and delay.
 
 import { status } from '@grpc/grpc-js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
@@ -10,13 +9,13 @@ import { type CallFaults, type Faults, never } from './faults.js';
 export interface ReportingOptions {
   readonly clock: Clock;
   readonly faults: Faults;
-  /** @returns the discovery that runs now; undefined while it is down */
+  /** Returns the running discovery service, or undefined while it is down. */
   readonly discovery: () => SimulatedDiscovery | undefined;
 }
 
 type ReportArgs = Parameters<SimulatedDiscovery['report']>;
 
-/** How long a node waits for a reply: milliseconds. */
+/** The node's deadline for a report. */
 const timeoutMs = 5_000;
 
 /**

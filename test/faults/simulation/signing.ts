@@ -1,4 +1,4 @@
-// The files that server tokens are signed with, in the world: readable and in order, but for what a test plans.
+// Simulates the files that sign server tokens.
 
 import type { SigningSource } from '../../../services/provisioner/enrolment/signing.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
@@ -14,12 +14,11 @@ export interface SimulatedSigningOptions {
   readonly issuer: ServerTokenIssuer;
 }
 
-/** How long a disk that hangs does: milliseconds. */
 const diskHangsMs = 120_000;
 
 /**
- * @returns what gives the issuer. LOSE_REQUEST: the file cannot be read; LOSE_REPLY: signing fails; HANG: the disk does
- *   not answer for two minutes.
+ * Returns the signing source. On LOSE_REQUEST the key is unreadable, on LOSE_REPLY signing fails, and on HANG
+ * the read takes two minutes.
  */
 export function simulatedSigning({
   clock,
@@ -39,7 +38,7 @@ export function simulatedSigning({
         }
         const mint: ServerTokenIssuer['mint'] = (claims, now) =>
           proc.during(async () => {
-            if (call.has('LOSE_REPLY')) throw new Error('the signature could not be made');
+            if (call.has('LOSE_REPLY')) throw new Error('signing failed');
             const token = await work.track(issuer.mint(claims, now));
             await call.runActions('DONE');
             await call.runActions('ANSWERED');

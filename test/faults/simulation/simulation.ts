@@ -1,5 +1,5 @@
-// A site in one process: the provisioner's fleet and runs, discovery's registry and mock nodes on disks that can crash,
-// joined without a network under one fake clock. Faults are put between the parts; see World for how it is used.
+// Simulates a whole site in one process: provisioner, discovery and mock nodes, with a fake clock and fault
+// injection.
 
 import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
 import type { RunFeatures } from '../../../services/provisioner/run/run-context.js';
@@ -25,40 +25,39 @@ export interface SimulationOptions {
   readonly features?: Partial<RunFeatures>;
   /** Overrides of the default configuration. Durations are in milliseconds. */
   readonly settings?: Partial<ProvisionerConfig>;
-  /** What the helper prints of a node. Default: a configuration that leaves provisioning off. */
+  /** Returns the helper's reply. The default configuration turns provisioning mode off. */
   readonly decide?: Decide;
 }
 
-/** How long a service is down that was crashed: milliseconds. */
+/** The default downtime of a crashed service. */
 const downMs = 2_000;
 
 /**
- * A site whose every string a test holds.
+ * A site under the control of a test.
  *
  * ```ts
- * const world = await World.open();
- * const node = world.addNode('n1.example.net');
- * world.faults.at(node.identity, 'Configure', 1, { kind: 'LOSE_REPLY' });
- * world.faults.at(node.identity, 'Restart', 1, { kind: 'DO', when: 'DONE', act: () => world.crashProvisioner() });
+ * const simulation = await Simulation.open();
+ * const node = simulation.addNode('n1.example.net');
+ * simulation.faults.at(node.identity, 'Configure', 1, { kind: 'LOSE_REPLY' });
+ * const act = () => simulation.crashProvisioner();
+ * simulation.faults.at(node.identity, 'Restart', 1, { kind: 'DO', when: 'DONE', act });
  * node.start();
- * await world.until(() => world.confirmed(node), 600_000);
- * expect(await world.problems()).toEqual([]);
+ * await simulation.until(() => simulation.confirmed(node), 600_000);
+ * expect(await simulation.problems()).toEqual([]);
  * ```
  *
- * Discovery and the provisioner run from the start. Nodes are added, and started, at any time; each has crash(),
- * reboot() and start(), its commits, its phase and its disk. Services are crashed (and come back by themselves, the
- * provisioner with a new instance and an empty memory, discovery with an empty registry and a new epoch), stopped,
- * paused and resumed. Nothing happens but within {@link advance} and {@link until}. What happened is in `story`.
+ * Discovery and the provisioner run from the start, and restart by themselves after a crash. Nodes can be
+ * added at any time. Time passes only in {@link advance} and {@link until}. `history` records the events.
  */
 export class Simulation {
   readonly clock = new FakeClock();
   readonly faults = new Faults();
   readonly history = new EventHistory(this.clock);
   readonly nodes: SimulatedNode[] = [];
-  /** Every life of every provisioner, also those that are over: the first is number 1. */
+  /** Every provisioner instance, including those that have exited. Instance number 1 is at index 0. */
   readonly provisioners: SimulatedProvisioner[] = [];
-  /** What runs logged as warnings, and as errors of their own. */
-  readonly warnings: string[] = [];
+  /** The provisioners' warning log lines, and their log lines for internal errors. */
+  readonly warnings: object[] = [];
   readonly errors: unknown[] = [];
   readonly #site: Site;
   readonly #options: SimulationOptions;
@@ -87,7 +86,7 @@ export class Simulation {
     };
   }
 
-  /** A site with nobody in it but its services. */
+  /** Starts discovery and a provisioner, without any nodes. */
   static async open(options: SimulationOptions = {}): Promise<Simulation> {
     const simulation = new Simulation(await openSite(), options);
     simulation.startDiscovery();
@@ -96,12 +95,12 @@ export class Simulation {
     return simulation;
   }
 
-  /** The provisioner that runs; undefined while it is down. */
+  /** Undefined while the provisioner is down. */
   get provisioner(): SimulatedProvisioner | undefined {
     return this.#provisioner;
   }
 
-  /** The discovery that runs; undefined while it is down. */
+  /** Undefined while discovery is down. */
   get discovery(): SimulatedDiscovery | undefined {
     return this.#discovery;
   }
@@ -110,10 +109,10 @@ export class Simulation {
     return this.#site;
   }
 
-  /** A machine that is not started yet. */
+  /** Adds a machine without starting it. */
   addNode(name: string): SimulatedNode {
     const identity = parseIdentity(name);
-    if (identity === undefined) throw new Error(`${name} is no identity`);
+    if (identity === undefined) throw new Error(`${name} is not a valid identity`);
     const number = this.nodes.length + 1;
     const reporting = { clock: this.clock, faults: this.faults, discovery: () => this.#discovery };
     const node = new SimulatedNode({
@@ -142,7 +141,7 @@ export class Simulation {
     void this.#discovery.start();
   }
 
-  /** Discovery dies without a word, and comes back with an empty registry. */
+  /** Kills discovery. It restarts after `ms` with an empty registry. */
   crashDiscovery(ms = downMs): void {
     if (this.#discovery === undefined) return;
     this.#discovery.proc.end();
@@ -155,7 +154,7 @@ export class Simulation {
     this.#provisioner = this.#startProvisioner(this.#pauseStore);
   }
 
-  /** Another provisioner of the same site beside the first, with a pause of its own. Whoever adds it ends it. */
+  /** Starts another provisioner for the same site, with its own pause state. The caller must stop it. */
   addProvisioner(): SimulatedProvisioner {
     return this.#startProvisioner(new MemoryPauseStore());
   }
@@ -185,7 +184,7 @@ export class Simulation {
     return provisioner;
   }
 
-  /** The provisioner dies without a word, and comes back with nothing in memory. */
+  /** Kills the provisioner. It restarts after `ms` without its in-memory state. */
   crashProvisioner(ms = downMs): void {
     if (this.#provisioner === undefined) return;
     this.#provisioner.proc.end();
@@ -193,7 +192,7 @@ export class Simulation {
     this.clock.setTimer(ms, () => this.startProvisioner());
   }
 
-  /** The provisioner is told to stop, and started again when it is gone. */
+  /** Stops the provisioner gracefully, and restarts it `ms` after it exits. */
   async restartProvisioner(graceMs = 20_000, ms = downMs): Promise<void> {
     const provisioner = this.#provisioner;
     if (provisioner === undefined) return;
@@ -202,29 +201,30 @@ export class Simulation {
     this.clock.setTimer(ms, () => this.startProvisioner());
   }
 
-  /** The operator pauses. It outlives the process. */
+  /** Pauses the provisioner as an operator. The pause survives restarts. */
   pause(): void {
-    void this.#provisioner?.pause.pause('operator', 'as the test says');
+    void this.#provisioner?.pause.pause('operator', 'test');
   }
 
   resume(): void {
-    void this.#provisioner?.pause.resume('operator', 'as the test says');
+    void this.#provisioner?.pause.resume('operator', 'test');
   }
 
-  /** Lets time pass: milliseconds. */
+  /** Advances simulated time. */
   advance(ms: number): Promise<void> {
     return this.clock.advance(ms);
   }
 
-  /** Lets time pass until something is so. @throws Error where it is not within so many milliseconds */
-  async until(condition: () => boolean, timeoutMs: number, what = 'what was waited for'): Promise<void> {
+  /** Advances simulated time until the condition holds. @throws Error after `timeoutMs` */
+  async until(condition: () => boolean, timeoutMs: number, what = 'condition'): Promise<void> {
     for (let passed = 0; !condition(); passed += 1_000) {
-      if (passed >= timeoutMs) throw new Error(`${what} is not so after ${timeoutMs} ms\n${this.describe()}`);
+      if (passed >= timeoutMs)
+        throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}\n${this.describe()}`);
       await this.advance(1_000);
     }
   }
 
-  /** Whether the provisioner has told that the node came up with what it committed last. */
+  /** Returns true if the node is configured and a provisioner has confirmed its latest commit. */
   confirmed(node: SimulatedNode): boolean {
     const last = node.commits.at(-1);
     const { confirmations } = this.history.of(node.identity);
@@ -232,21 +232,20 @@ export class Simulation {
   }
 
   /**
-   * What must not be, now or at any moment before: records of the fleet that contradict each other, two runs of a node
-   * at once, a run that ended twice or not at all, that committed two configurations, or failed by a fault of its own;
-   * keys, tokens and certificates on a disk that do not belong together. To be asked when no run goes on.
+   * Returns all internal errors and invariant violations so far. See {@link Invariants} and {@link
+   * EventHistory} for the checks. Call this only when no run is active.
    */
   async problems(): Promise<string[]> {
-    const faults = this.errors.map((error) => `a run ended by a fault of its own: ${String(error)}`);
+    const faults = this.errors.map((error) => `internal error in a run: ${String(error)}`);
     return [...faults, ...this.#invariants.finalViolations(this.history, this.nodes, this.provisioners)];
   }
 
-  /** What was not as it must be at any time, until now: the part of {@link problems} that can be asked at any moment. */
+  /** The subset of {@link problems} that can be read while runs are active. */
   get violations(): readonly string[] {
     return this.#invariants.violations;
   }
 
-  /** All that happened to the nodes, for people. */
+  /** Formats each node's history for failure messages. */
   describe(): string {
     return this.nodes
       .map((node) => {
@@ -260,9 +259,9 @@ export class Simulation {
     this.nodes.find((node) => node.address === address);
 
   #onLogLine(line: string): void {
-    const { level, msg, err } = JSON.parse(line) as { level: string; msg: string; err?: unknown };
-    if (level === 'warn') this.warnings.push(msg);
-    else if (err !== undefined) this.errors.push(line);
+    const fields = JSON.parse(line) as { level: string; err?: unknown };
+    if (fields.level === 'warn') this.warnings.push(fields);
+    else if (fields.err !== undefined) this.errors.push(line);
   }
 
   get #config(): ProvisionerConfig {
@@ -276,14 +275,13 @@ export class Simulation {
   }
 }
 
-/** No jitter. */
 function noJitter(): number {
   return 0.5;
 }
 
 let site: Promise<Site> | undefined;
 
-/** One for all worlds of a process: its keys take a moment to make. */
+/** All simulations in a process share one site, because generating its keys is slow. */
 function openSite(): Promise<Site> {
   site ??= Site.open(new FakeClock().now() / 1000);
   return site;

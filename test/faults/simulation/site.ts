@@ -1,4 +1,4 @@
-// What is a site's own in the world: its keys, its tokens, and what its helper decides of a node.
+// The simulated site's keys, tokens and default helper reply.
 
 import { createPublicKey, X509Certificate } from 'node:crypto';
 import { Secret } from '../../../shared/trust/secret.js';
@@ -6,7 +6,7 @@ import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared
 import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
 import { SiteKeys } from '../../support/site-keys.js';
 
-/** What the helper reads on standard input, as far as the world's helper looks at it. */
+/** The fields of the helper's input that the simulation uses. */
 export interface HelperInput {
   readonly identity: string;
   readonly csr: { readonly csr: string; readonly public_key: string } | null;
@@ -15,13 +15,13 @@ export interface HelperInput {
   readonly inventory: string;
 }
 
-/** What the site wants of a node: what the helper prints. */
+/** Returns the helper's reply for a node. */
 export type Decide = (input: HelperInput) => object | Promise<object>;
 
 export class Site {
   readonly keys: SiteKeys;
   readonly secret: Secret;
-  /** Of all its nodes. */
+  /** The provisioning token that all nodes share. */
   readonly token: Secret;
   readonly issuer: ServerTokenIssuer;
   readonly #authority: TestCertificate;
@@ -41,7 +41,7 @@ export class Site {
     return new Site(keys, token, authority, now);
   }
 
-  /** Configures every node, with a certificate for its request where it makes one. */
+  /** Configures the node, and issues a certificate if it sent a CSR. */
   readonly defaultReply: Decide = async ({ identity, csr }) => {
     const configuration = { identity, 'plugin.choria.server.provision': 'false' };
     if (csr === null) return { configuration };

@@ -3,20 +3,20 @@
 import type { HostDetails } from '../../../services/provisioner/status/host-queries.js';
 
 /**
- * What a host is not told of: why it is where it is, and what it waits for.
+ * Reports the ways in which a host's status fails to explain its state.
  *
- * @param isUp whether a machine of its name is configured
+ * @param isUp whether a machine with this identity is configured
  */
 export function waitProblems({ host, waits, runs }: HostDetails, now: number, isUp: boolean): string[] {
   const { identity, state, lastRun } = host;
-  const prefix = `${identity} is ${state}, and`;
+  const prefix = `${identity} is ${state}, but its status`;
   const problems: string[] = [];
-  if (waits.length === 0 && !needsNoWait(host, runs[0], isUp)) problems.push(`${prefix} does not say why`);
+  if (waits.length === 0 && !needsNoWait(host, runs[0], isUp)) problems.push(`${prefix} gives no cause`);
   for (const { cause, until, message } of waits) {
     if (message === '' || message.includes('undefined'))
-      problems.push(`${prefix} says of ${cause}: ${message}`);
-    // A moment that is over in this very turn is as good as one to come.
-    if (until !== undefined && until < now - 1) problems.push(`${prefix} waits for what is over: ${cause}`);
+      problems.push(`${prefix} has an invalid message for ${cause}: ${message}`);
+    // Allow for a deadline that expires in the current tick.
+    if (until !== undefined && until < now - 1) problems.push(`${prefix} has an expired wait: ${cause}`);
   }
   const hasFinished = state === 'BACKING_OFF' || state === 'RELEASED';
   const reason = lastRun?.reason ?? '';
@@ -26,12 +26,12 @@ export function waitProblems({ host, waits, runs }: HostDetails, now: number, is
     !waits.some(({ message }) => message.includes(reason)) &&
     waits.length > 0
   ) {
-    problems.push(`${prefix} does not say that its run failed with ${reason}`);
+    problems.push(`${prefix} omits the failure reason ${reason}`);
   }
   return problems;
 }
 
-/** A run that does something itself waits for nobody; a node that has come up, or was never run, needs nothing. */
+/** An active run needs no wait, nor does a released host whose node is configured or whose run did not fail. */
 function needsNoWait(
   { state }: HostDetails['host'],
   run: HostDetails['runs'][number] | undefined,
@@ -39,6 +39,6 @@ function needsNoWait(
 ): boolean {
   if (state === 'RUNNING') return true;
   if (state !== 'RELEASED') return false;
-  // Where two machines have one name, a run of the one may fail though the other has come up.
+  // If two machines share an identity, a run for one can fail although the other is configured.
   return isUp || run?.outcome !== 'FAILED' || run.confirmation === 'CONFIRMED';
 }

@@ -1,5 +1,4 @@
-// Looks at the disks of all nodes again and again while somebody works on them, as whoever reads them would find them
-// if the machines stopped there and then.
+// Polls all node disks during provisioning, to detect inconsistent states that a crash would leave behind.
 
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
@@ -8,9 +7,9 @@ import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.js';
 export interface DiskObservations {
   /** How many times all disks were read. */
   readonly rounds: number;
-  /** How many of the nodes that were read had something configured. */
+  /** The number of node reads that found a configuration. */
   readonly configured: number;
-  /** What was not of a piece at any moment. */
+  /** Every inconsistency that was seen. */
   readonly problems: readonly string[];
 }
 
@@ -29,7 +28,7 @@ export class DiskMonitor {
         await this.#readDisks();
         return this.#stopped;
       },
-      { what: 'the watch is over', timeoutMs: 600_000, everyMs: 20 },
+      { what: 'the disk monitor is stopped', timeoutMs: 600_000, everyMs: 20 },
     );
     this.#polling.catch(() => {});
   }

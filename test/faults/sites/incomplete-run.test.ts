@@ -1,5 +1,4 @@
-// A node whose connection dies between Configure and Restart: a later run brings it into service, and its history
-// says what happened.
+// Breaks a real node's connection between Configure and Restart, and checks that a later run recovers the node.
 
 import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
@@ -15,7 +14,7 @@ import { startProxy } from './proxy.js';
 
 const identity = 'far.example.net';
 
-/** Where the node is, and where everybody is told that it is: there stands the proxy. */
+/** The node listens on `nodeHost` but advertises `proxyHost`, so calls pass through the proxy. */
 const nodeHost = '127.0.0.2';
 const proxyHost = '127.0.0.3';
 
@@ -25,7 +24,7 @@ interface ProxiedNode {
   readonly state: () => Promise<NodeOnDisk>;
 }
 
-/** Starts a node beyond a line on which each direction takes its time. */
+/** Starts a node behind a proxy that adds latency in each direction. */
 async function startProxiedNode(ms: {
   readonly toNode: number;
   readonly fromNode: number;
@@ -69,39 +68,40 @@ async function untilStage({ state }: ProxiedNode, stage: NodeOnDisk['stage']): P
   return await until(condition, { what: `the node is ${stage}`, timeoutMs: 30_000, everyMs: 5 });
 }
 
-/** Resolves with the first line of that kind about the node, after those that are known. */
-function untilLoggedBy(
+/** Resolves with the node's first log line that has these fields and is not from an excluded run. */
+function untilLogged(
   { stack }: ProxiedNode,
-  msg: string,
+  fields: Readonly<Record<string, string>>,
   excludedRuns: readonly LogLine[] = [],
 ): Promise<LogLine> {
   const known = new Set(excludedRuns.map(({ run_id }) => run_id));
   const matches = (line: LogLine) =>
-    line.identity === identity && line.msg.startsWith(msg) && !known.has(line.run_id);
+    line.identity === identity &&
+    Object.entries(fields).every(([key, value]) => line[key] === value) &&
+    !known.has(line.run_id);
   return untilLine(stack.logFile('provisioner'), matches);
 }
 
-/** The line is good again: a later run does what is to be done, and names the one before it. */
+/** Restores the connection, and expects a later run to provision the node and name the incomplete run. */
 async function expectRecovery(node: ProxiedNode, incomplete: LogLine, how: string): Promise<void> {
   node.proxy.set({ kind: 'PASS' });
-  const recovered = await untilLoggedBy(node, 'run finished: PROVISIONED', [incomplete]);
+  const recovered = await untilLogged(node, { event: 'run_finished', outcome: 'PROVISIONED' }, [incomplete]);
   expect(recovered.message).toBe(`run ${incomplete.run_id} had ${how} it and could not restart it`);
-  const confirmed = await untilLoggedBy(node, 'node came up with its configuration');
+  const confirmed = await untilLogged(node, { event: 'node_confirmed' });
   expect(confirmed.run_id).toBe(recovered.run_id);
   const state = await node.state();
   expect(state).toMatchObject({ confirmed: true, runId: recovered.run_id, problems: [] });
   const warned = linesOf(node.stack.logFile('provisioner')).filter(
-    ({ level, run_id, msg }) =>
-      level === 'warn' && run_id === recovered.run_id && msg.includes(String(incomplete.run_id)),
+    ({ event, run_id }) => event === 'incomplete_run_retried' && run_id === recovered.run_id,
   );
   expect(warned).toHaveLength(1);
 }
 
-test('cut off before Configure is answered: the run fails and says how it left the node, and a later one restarts it', async () => {
+test('a connection reset before the Configure reply fails the run, and a later run restarts the node', async () => {
   const node = await startProxiedNode({ toNode: 0, fromNode: 300 });
   await untilStage(node, 'CONFIGURED');
   node.proxy.set({ kind: 'RESET' });
-  const incomplete = await untilLoggedBy(node, 'run finished: FAILED');
+  const incomplete = await untilLogged(node, { event: 'run_finished', outcome: 'FAILED' });
   expect(incomplete).toMatchObject({ reason: 'RPC_FAILED' });
   expect(incomplete.message).toMatch(/^perhaps configured, and not restarted: /);
   const { status, runId } = await node.state();
@@ -109,16 +109,16 @@ test('cut off before Configure is answered: the run fails and says how it left t
   await expectRecovery(node, incomplete, 'perhaps configured');
 });
 
-test('cut off after Configure is answered: where Restart has gone nobody can say, and a later run restarts the node', async () => {
+test('a connection lost after the Configure reply leaves Restart unsettled, and a later run restarts the node', async () => {
   const node = await startProxiedNode({ toNode: 300, fromNode: 0 });
   await untilStage(node, 'CONFIGURED');
   node.proxy.set({ kind: 'BLACK_HOLE' });
-  const incomplete = await untilLoggedBy(node, 'run finished');
+  const incomplete = await untilLogged(node, { event: 'run_finished' });
   expect(incomplete).toMatchObject({
     outcome: 'PROVISIONED',
-    message: expect.stringContaining('the restart is not settled'),
+    unsettled: true,
   });
-  const missed = await untilLoggedBy(node, 'node did not say that it came up with its configuration');
+  const missed = await untilLogged(node, { event: 'confirmation_missed' });
   expect(missed.run_id).toBe(incomplete.run_id);
   expect((await node.state()).status).toBe('COMMITTED');
   await expectRecovery(node, incomplete, 'configured');

@@ -1,5 +1,5 @@
-// The lines to discovery fail while a fleet is provisioned, that of the nodes and that of the provisioner: nobody is
-// lost, nobody is configured twice, and whoever talks to nobody finds out in time.
+// Breaks the connections to discovery during provisioning. Every node must be configured exactly once, and
+// both ends must detect a dead connection in time.
 
 import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/launch/ports.js';
@@ -13,19 +13,19 @@ import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import type { FaultProxy, ProxyMode } from '../../support/fault-proxy.js';
 import { startProxy } from './proxy.js';
 
-/** So many are there before the lines fail, and as many come while they do. */
+/** This many nodes start before the outage, and as many again during it. */
 const nodes = 25;
 
 /** The keepalive interval (10 s) plus the ping timeout (5 s). */
 const clientNoticesMs = 15_000;
-/** Twenty, and ten more. */
+/** The server's keepalive interval (20 s) plus its ping timeout (10 s). */
 const serverNoticesMs = 30_000;
-/** A clock in another process, and a machine that has other things to do. */
+/** Allows for timers in other processes and for a busy machine. */
 const toleranceMs = 3_000;
 
 interface Site {
   readonly stack: Stack;
-  /** From the nodes to discovery, and from the provisioner. */
+  /** The proxies on the nodes' and the provisioner's connections to discovery. */
   readonly proxies: { readonly nodes: FaultProxy; readonly watch: FaultProxy };
   readonly log: LogLines;
 }
@@ -50,39 +50,36 @@ async function startSite(): Promise<Site> {
   return { stack, proxies, log: new LogLines(stack.logFile('provisioner')) };
 }
 
-/** Resolves with how long it took until the provisioner said the text for so many times. */
-async function untilSaidTimes({ log }: Site, text: string, times: number): Promise<number> {
+/** Resolves with the milliseconds until the provisioner has logged the event `times` times in total. */
+async function untilLoggedTimes({ log }: Site, event: string, times: number): Promise<number> {
   const began = performance.now();
-  const condition = () => log.count(text) >= times;
-  await until(condition, { what: `${text}, ${times} times`, timeoutMs: serverNoticesMs });
+  const condition = () => log.count(`"event":"${event}"`) >= times;
+  await until(condition, { what: `${event} is logged ${times} times`, timeoutMs: serverNoticesMs });
   return performance.now() - began;
 }
-
-const lost = 'lost a discovery service';
-const watching = 'watching a discovery service';
 
 for (const { what, mode, outageMs, noticedWithinMs } of [
   { what: 'are reset', mode: { kind: 'RESET' }, outageMs: 4_000, noticedWithinMs: 0 },
   {
-    what: 'swallow everything',
+    what: 'drop all traffic',
     mode: { kind: 'BLACK_HOLE' },
     outageMs: 8_000,
     noticedWithinMs: clientNoticesMs,
   },
   {
-    what: 'are half open, discovery being gone',
+    what: 'are half-open with the server gone',
     mode: { kind: 'HALF_OPEN', gone: 'SERVER' },
     outageMs: 0,
     noticedWithinMs: clientNoticesMs,
   },
 ] as const satisfies readonly { mode: ProxyMode; [key: string]: unknown }[]) {
-  test(`lines to discovery that ${what}: the watch is resumed in time, and all nodes are provisioned, once`, async () => {
+  test(`if connections to discovery ${what}, the watch resumes in time and each node is provisioned once`, async () => {
     const site = await startSite();
     const { stack, proxies } = site;
     await untilCommitted(stack, nodes / 5);
 
     for (const proxy of [proxies.nodes, proxies.watch]) proxy.set(mode);
-    const lostAfter = untilSaidTimes(site, lost, 1);
+    const lostAfter = untilLoggedTimes(site, 'discovery_lost', 1);
     const late = startAnotherSwarm(stack, {
       name: 'late',
       nodes,
@@ -92,13 +89,16 @@ for (const { what, mode, outageMs, noticedWithinMs } of [
       ],
     });
     const outageEnd = performance.now() + outageMs;
-    await until(() => performance.now() >= outageEnd, { what: 'it is over', timeoutMs: outageMs + 1_000 });
+    await until(() => performance.now() >= outageEnd, {
+      what: 'the outage ends',
+      timeoutMs: outageMs + 1_000,
+    });
     for (const proxy of [proxies.nodes, proxies.watch]) proxy.set({ kind: 'PASS' });
 
     const tookMs = await lostAfter;
-    process.stdout.write(`lines ${what}: noticed after ${Math.round(tookMs)} ms\n`);
+    process.stdout.write(`connections ${what}: detected after ${Math.round(tookMs)} ms\n`);
     expect(tookMs).toBeLessThan(noticedWithinMs + toleranceMs);
-    await untilSaidTimes(site, watching, 2);
+    await untilLoggedTimes(site, 'discovery_connected', 2);
     const swarms = [stack, await late];
     await untilConfirmed(stack, 2 * nodes, 60_000);
     for (const swarm of swarms) {
@@ -113,14 +113,17 @@ for (const { what, mode, outageMs, noticedWithinMs } of [
   });
 }
 
-test('a watcher that vanished without a word is no watcher any more within half a minute', async () => {
+test('discovery drops a watcher with a half-open connection within 30 seconds', async () => {
   const site = await startSite();
   const { stack, proxies } = site;
   const watchers = async () => (await stack.metrics('discovery'))?.sum('slipway_discovery_watchers');
   proxies.watch.set({ kind: 'HALF_OPEN', gone: 'CLIENT' });
   const began = performance.now();
-  await untilSaidTimes(site, watching, 2);
+  await untilLoggedTimes(site, 'discovery_connected', 2);
   expect(await watchers()).toBe(2);
-  await until(async () => (await watchers()) === 1, { what: 'it is noticed', timeoutMs: 60_000 });
+  await until(async () => (await watchers()) === 1, {
+    what: 'discovery drops the watcher',
+    timeoutMs: 60_000,
+  });
   expect(performance.now() - began).toBeLessThan(serverNoticesMs + toleranceMs);
 });

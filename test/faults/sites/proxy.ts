@@ -3,7 +3,7 @@
 import { onTestFinished } from 'vitest';
 import { FaultProxy, type FaultProxyOptions } from '../../support/fault-proxy.js';
 
-/** Starts a proxy; it is closed after the test. */
+/** Starts a proxy and closes it after the test. */
 export async function startProxy(options: FaultProxyOptions): Promise<FaultProxy> {
   const proxy = await FaultProxy.start(options);
   onTestFinished(() => proxy[Symbol.asyncDispose]());

@@ -1,5 +1,5 @@
-// Two provisioners that work on the same nodes, each with a helper of its own: nobody is to run them so, and whoever
-// does must not end with nodes that have a key of one and a token of the other.
+// Runs two provisioners with different helpers against the same nodes. This setup is unsupported, but a node
+// must still never get its key from one and its token from the other.
 
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -22,10 +22,10 @@ import { countRuns } from './run-counts.js';
 const helpers = ['first', 'second'] as const;
 type Helper = (typeof helpers)[number];
 
-/** Of both together: each may be in the other's way, and neither comes back at once. */
+/** The limit for both provisioners together. They can supersede each other, but neither retries immediately. */
 const runLimitPerNode = 6;
 
-/** Command line of what stamps a reply in the name of one of them. */
+/** Returns the command for a helper that stamps its replies with its name. */
 const stampedBy = (helper: Helper) => `${testHelper('stamped-by.sh')} ${helper}`;
 
 class TwoProvisioners {
@@ -39,18 +39,18 @@ class TwoProvisioners {
     this.#logs = logs;
   }
 
-  /** Starts all of a stack, and the second provisioner before the nodes. */
+  /** Starts the stack, with the second provisioner before the nodes. */
   static async start(stack: Stack, settings: Readonly<Record<string, unknown>>): Promise<TwoProvisioners> {
     await stack.start('discovery');
     const first = await stack.start('provisioner');
     const second = await startAnotherProvisioner(stack, settings);
     await stack.start('mock-node', { untilReady: false });
-    // The first node that writes would make it.
+    // The monitor needs the folder before the first node creates it.
     mkdirSync(stack.nodesDirectory, { recursive: true });
     return new TwoProvisioners(stack, [first.logFile, second.logFile]);
   }
 
-  /** All nodes are up, whole, and were whole at every moment; nobody went round in circles for it. */
+  /** Expects all nodes to be configured within the run limit, and their disks to have been consistent throughout. */
   async expectConsistent(nodes: number, what: string): Promise<void> {
     const { stack } = this;
     await untilConfigured(stack, nodes, 90_000);
@@ -58,7 +58,7 @@ class TwoProvisioners {
     const { outcomes, maxRunsPerNode } = countRuns(...this.#logs);
     process.stdout.write(
       `${what}: nodes by helper ${JSON.stringify(this.#byHelper())}, runs ${JSON.stringify(outcomes)}, ` +
-        `at most ${maxRunsPerNode} of one node; ${observed.rounds} looks at all disks\n`,
+        `at most ${maxRunsPerNode} per node; ${observed.rounds} disk scans\n`,
     );
     expect(observed.problems).toEqual([]);
     expect(observed.configured).toBeGreaterThan(0);
@@ -69,7 +69,7 @@ class TwoProvisioners {
     expect(maxRunsPerNode).toBeLessThanOrEqual(runLimitPerNode);
   }
 
-  /** @returns nodes of each helper */
+  /** Counts the nodes that each helper configured. */
   #byHelper(): Record<Helper, number> {
     const count = (helper: Helper) =>
       filesOfNodes(this.stack).filter((node) => isConfiguredBy(node, helper)).length;
@@ -85,7 +85,7 @@ function stampOf(node: NodeFiles): string {
   return node.settings().stamp ?? '';
 }
 
-/** @returns nodes whose token or CA is of another reply than their settings */
+/** Returns the nodes whose token or CA comes from a different helper reply than their settings. */
 function withForeignParts(stack: Stack): string[] {
   const foreign = filesOfNodes(stack).filter((node) => {
     const { collectives } = openCompactToken(node.read('server.jwt')).claims;
@@ -95,18 +95,18 @@ function withForeignParts(stack: Stack): string[] {
 }
 
 for (const { what, second, killed } of [
-  { what: 'of one site', second: {}, killed: false },
-  { what: 'of one site, of which one is killed on the way and started again', second: {}, killed: true },
-  { what: 'of two sites', second: { site: 'elsewhere' }, killed: false },
+  { what: 'for one site', second: {}, killed: false },
+  { what: 'for one site, with one killed and restarted', second: {}, killed: true },
+  { what: 'for two sites', second: { site: 'elsewhere' }, killed: false },
 ]) {
-  test(`two provisioners ${what}: no node ever has a key of one and a token of the other`, async () => {
+  test(`two provisioners ${what}: no node gets its key from one and its token from the other`, async () => {
     const nodes = 200;
     const stack = await prepareStack({
       nodes,
       tls: 'required',
       helper: stampedBy('first'),
       discovery: { interval: '2s' },
-      // One process plays all nodes: on a slow machine it cannot shake hands with twice 64 workers in time.
+      // One process simulates all nodes. On a slow machine, it cannot complete 2 × 64 TLS handshakes in time.
       provisioner: { interval: '2s', identify_timeout: '10s', workers: 16 },
     });
     const two = await TwoProvisioners.start(stack, { helper: stampedBy('second'), ...second });
@@ -121,9 +121,9 @@ for (const { what, second, killed } of [
   });
 }
 
-test('two provisioners with a CA each: no node ever has a key of one and a certificate of the other', async (context) => {
+test('two provisioners with a CA each: no node gets its key from one and its certificate from the other', async (context) => {
   needsOpenssl(context);
-  /** An RSA key takes a while, and is made for each of them. */
+  /** Few nodes, because each needs an RSA key, which is slow to generate. */
   const nodes = 16;
   const folder = temporaryDirectory();
   const caOf = (helper: Helper) => join(folder, helper);
@@ -141,7 +141,7 @@ test('two provisioners with a CA each: no node ever has a key of one and a certi
   await two.expectConsistent(nodes, 'with a CA each');
   for (const node of filesOfNodes(stack)) {
     const helper = helpers.find((each) => isConfiguredBy(node, each));
-    if (helper === undefined) throw new Error(`${node.identity} is of nobody`);
+    if (helper === undefined) throw new Error(`${node.identity} has the stamp of neither helper`);
     const authority = new X509Certificate(readFileSync(join(caOf(helper), 'ca-with-key.pem')));
     const certificate = new X509Certificate(node.read('ssl/certificate.pem'));
     expect([node.identity, certificate.verify(authority.publicKey)]).toEqual([node.identity, true]);

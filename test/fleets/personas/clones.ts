@@ -1,5 +1,5 @@
-// Two machines under one name. The one that has it keeps the other from its turn while it reports and answers; so where
-// both came up, the name has gone from one to the other, and logs say how that came about.
+// Explains why both machines of a cloned pair were configured. The lease holder blocks its clone while it
+// reports and answers probes, so the logs must show why the lease moved.
 
 import type { AppliedDisruption } from './disruption-runner.js';
 import type { History, NodeHistory } from './history.js';
@@ -7,28 +7,25 @@ import { startOf } from './history.js';
 import { isClone, type Machine } from './machine.js';
 
 /**
- * FORGOTTEN: discovery or the swarm was killed or stood still, or a question to the first machine was struck.
- * LEFT: the first one reported no more. UNANSWERED: the first one was asked and did not answer in time, and discovery has
- * said that the second one has the name.
+ * - LEASE_LOST: discovery or the swarm was killed or stalled, or a fault hit an Identify call.
+ * - STOPPED_REPORTING: the first machine had finished repeating its confirmation.
+ * - UNANSWERED: the first machine did not answer a probe in time, and discovery logged the move.
  */
 export const pairCauses = ['LEASE_LOST', 'STOPPED_REPORTING', 'UNANSWERED'] as const;
 
 export type PairCause = (typeof pairCauses)[number];
 
-/** How long a node says that it came up configured: milliseconds. */
+/** How long a configured node repeats its confirmation. */
 const confirmationRepeatMs = 600_000;
 
-/**
- * How old what the provisioner knows of a machine may be when it starts to configure it, while discovery, since, has
- * taken the other one for it: milliseconds.
- */
+/** The maximum age of the sighting that starts a run. The lease may have moved since that sighting. */
 const maxSightingAgeMs = 60_000;
 
 export interface Pairs {
   readonly pairs: number;
-  /** Of each pair of which both machines are configured in the end. */
+  /** One cause for each pair in which both machines were configured. */
   readonly causes: readonly PairCause[];
-  /** Pairs of which both are, and nobody knows why. */
+  /** The pairs in which both machines were configured without a known cause. */
   readonly problems: readonly string[];
 }
 
@@ -49,7 +46,9 @@ export function pairsOf(
     const cause = causeOf(first, second, history.of(identity), disruptions);
     if (cause !== undefined) causes.push(cause);
     else
-      problems.push(`${identity}: run ${second.disk.runId} has configured ${second.name}, which had no turn`);
+      problems.push(
+        `${identity}: run ${second.disk.runId} configured ${second.name} while its clone held the lease`,
+      );
   }
   return { pairs: identities.size, causes, problems };
 }

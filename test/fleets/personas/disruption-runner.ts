@@ -1,4 +1,4 @@
-// Carries out what was planned, one after the other, and remembers when each thing was done.
+// Applies planned disruptions to a stack in sequence, and records when each happened.
 
 import type { ServiceName } from '../../../cli/launch/project.js';
 import type { ServiceProcess } from '../../../cli/launch/service-process.js';
@@ -8,14 +8,13 @@ import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Operator } from './operator.js';
 import type { Disruption } from './plan.js';
 
-/** Something that was done, in Unix milliseconds: until the service was ready again, or went on. */
+/** Times are Unix milliseconds. `to` is when the service was ready again or resumed. */
 export type AppliedDisruption = Omit<Disruption, 'atMs' | 'forMs'> & {
   readonly from: number;
   readonly to: number;
   readonly service?: ServiceName;
 };
 
-/** The processes of a stack as they come and go. */
 export class DisruptionRunner {
   readonly stack: Stack;
   readonly #clock: Clock;
@@ -27,27 +26,27 @@ export class DisruptionRunner {
     this.#clock = clock;
   }
 
-  /** The swarm is not waited for: its nodes come up over a long time. */
+  /** Starts a service. Does not wait for the swarm, whose nodes start over a long period. */
   async start(service: ServiceName): Promise<void> {
     const untilReady = service !== 'mock-node';
     this.#running.set(service, await this.stack.start(service, { untilReady }));
   }
 
-  /** @returns the id of the service's process as it is now */
+  /** Returns the service's current process ID. */
   pidOf(service: ServiceName): number | undefined {
     return this.#running.get(service)?.pid;
   }
 
-  /** @throws ServiceEndedError where a service ended that was not told to */
+  /** @throws ServiceEndedError if a service exited unexpectedly */
   assertAllRunning(): void {
     const { exitedService: lost } = this.stack;
     if (lost !== undefined) throw new ServiceEndedError(lost);
   }
 
   /**
-   * Does one thing after the other, each at its time or, where the one before takes so long, after it.
+   * Applies each disruption at its planned time, or after the previous one if that ends later.
    *
-   * @param durationMs resolves no earlier
+   * @param durationMs the minimum time before this resolves
    */
   async run(plan: readonly Disruption[], operator: Operator, durationMs: number): Promise<void> {
     const began = this.#clock.monotonic();
@@ -73,7 +72,7 @@ export class DisruptionRunner {
         return;
       case 'STALL': {
         const pid = this.pidOf(disruption.service);
-        if (pid === undefined) throw new Error(`${disruption.service} does not run`);
+        if (pid === undefined) throw new Error(`${disruption.service} is not running`);
         process.kill(pid, 'SIGSTOP');
         await pass().finally(() => process.kill(pid, 'SIGCONT'));
         return;

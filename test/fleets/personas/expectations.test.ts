@@ -11,7 +11,7 @@ import { reconfigurationsOf } from './reconfigurations.js';
 import { columnOf } from './result-table.js';
 
 const runId = newRunId();
-/** A minute earlier. */
+/** The ID of a run that started a minute earlier. */
 const before = earlier(runId);
 
 function earlier(id: RunId): RunId {
@@ -62,6 +62,7 @@ function finished(id: RunId, over: Partial<FinishedRun> = {}): FinishedRun {
     outcome: 'PROVISIONED',
     reason: '',
     message: '',
+    unsettled: false,
     startedAt,
     endedAt: startedAt + 10,
     ...over,
@@ -74,7 +75,7 @@ function historyWith(fill: (logged: ReturnType<History['of']>) => void): History
   return history;
 }
 
-test('a healthy node is missed until it is up, and until the provisioner has said so', () => {
+test('a healthy node is pending until both its disk and the log show a confirmation', () => {
   expect(pendingExpectations([machine('healthy')], new History())).toHaveLength(1);
   expect(pendingExpectations([machine('healthy', up)], new History())).toHaveLength(1);
   const history = historyWith((logged) => logged.confirmations.set(runId, [1]));
@@ -83,7 +84,7 @@ test('a healthy node is missed until it is up, and until the provisioner has sai
   expect(columnOf(machine('healthy', up), history)).toBe('CONFIRMED');
 });
 
-test('what must not be is found', () => {
+test('detects each kind of violation', () => {
   const violations = (fill: Parameters<typeof historyWith>[0], of: Machine) =>
     violationsOf([of], historyWith(fill));
   const nothing = () => {};
@@ -105,7 +106,7 @@ test('what must not be is found', () => {
   expect(violations((each) => each.runs.push(...overlapping), machine('healthy', up))).toHaveLength(1);
 });
 
-test('a node that was configured again needs a cause', () => {
+test('reports a reconfiguration that has no known cause', () => {
   const again = machine('healthy', {
     ...up,
     configurations: 2,
@@ -131,7 +132,7 @@ test('a node that was configured again needs a cause', () => {
   ).toHaveLength(1);
 });
 
-test('clones that both came up need a cause', () => {
+test('reports a cloned pair in which both machines were configured without a known cause', () => {
   const pair = [
     machine('cloned', { ...up, runId: before }, '127.1.0.1:7430'),
     machine('cloned', up, '127.1.0.2:7430'),
@@ -149,7 +150,7 @@ test('clones that both came up need a cause', () => {
   expect(pairsOf(pair, moveTo('127.1.0.2:7430'), []).causes).toEqual(['UNANSWERED']);
 });
 
-test('a machine is in the column of what was told most of it, and UNREACHABLE where nothing else was', () => {
+test('classifies a machine by its most frequent reason, and as UNREACHABLE only if there is no other', () => {
   const ended = (reason: string) => finished(newRunId(), { outcome: 'FAILED', reason });
   const columnAfter = (...reasons: string[]) =>
     columnOf(
@@ -162,11 +163,11 @@ test('a machine is in the column of what was told most of it, and UNREACHABLE wh
   expect(columnAfter('RPC_FAILED', 'TOKEN_INVALID', 'RPC_FAILED')).toBe('RPC_FAILED');
 });
 
-test('a service may hold so much of each node; of its processes the last one counts', () => {
+test('applies the memory limits to the last process of each service', () => {
   const memory = { service: 'discovery', pid: 1, first: 110, peak: 900, last: 300, minHeap: 75 } as const;
   expect(memoryProblems([memory], 1_000)).toEqual([]);
   expect(memoryProblems([{ ...memory, minHeap: 90 }], 1_000)).toEqual([
-    'discovery: 90 MiB of heap, where 80 are enough',
+    'discovery: 90 MiB of heap exceeds the limit of 80 MiB',
   ]);
   expect(memoryProblems([{ ...memory, last: 301, minHeap: undefined }], 1_000)).toHaveLength(2);
   expect(memoryProblems([{ ...memory, last: 900 }, memory], 1_000)).toEqual([]);

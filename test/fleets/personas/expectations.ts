@@ -1,11 +1,10 @@
-// What is to be true of each machine when all has come to rest. What is missing may still come; what is wrong is wrong
-// for ever.
+// The expected final state of each persona. A pending expectation may still be met, but a violation is permanent.
 
 import type { MisbehaviourKind } from '../../../services/mock-node/personas/misbehaviour.js';
 import type { History, NodeHistory } from './history.js';
 import { isClone, type Machine, mustBeConfirmed } from './machine.js';
 
-/** What gives a liar away (docs/reference/mock-node.md), where tokens and keys are asked for, and no CSR. */
+/** The failure reason for each misbehaviour, with tokens and keys but no CSR. See docs/reference/mock-node.md. */
 const expectedReasons: Readonly<Record<MisbehaviourKind, string>> = {
   'wrong-signature': 'KEY_PROOF_INVALID',
   'short-key': 'REPLY_INVALID',
@@ -17,7 +16,7 @@ const expectedReasons: Readonly<Record<MisbehaviourKind, string>> = {
   'no-restart': 'CONFIRMATION_MISSED',
 };
 
-/** @returns a line for each machine of which something is not told yet, or not done; empty where all is */
+/** Returns a line for each machine that has not reached its expected state yet. */
 export function pendingExpectations(machines: readonly Machine[], history: History): string[] {
   return machines.flatMap((machine) => {
     const missing = pendingFor(machine, history.of(machine.identity), machines);
@@ -32,29 +31,29 @@ function pendingFor(machine: Machine, logged: NodeHistory, machines: readonly Ma
     case 'slow':
     case 'flapping':
     case 'ageing':
-      if (!disk.confirmed) return `is not up with its configuration: ${disk.status}, ${disk.stage}`;
+      if (!disk.confirmed) return `has not started with its configuration: ${disk.status}, ${disk.stage}`;
       return logged.confirmations.has(disk.runId) ? '' : `run ${disk.runId} is not confirmed`;
     case 'dead':
       return logged.reasons.has('UNREACHABLE') ? '' : 'was never UNREACHABLE';
     case 'looping':
-      return logged.loops > 0 ? '' : 'is no PROVISION_LOOP';
+      return logged.loops > 0 ? '' : 'has no PROVISION_LOOP event';
     case 'lying': {
       const reason = expectedReasons[persona.misbehaviour?.kind ?? 'garbage'];
-      return logged.reasons.has(reason) ? '' : `lies (${persona.kind}), and nobody has said ${reason}`;
+      return logged.reasons.has(reason) ? '' : `misbehaves (${persona.kind}), but ${reason} was never logged`;
     }
     case 'cloned': {
       const pair = machines.filter(({ identity }) => identity === machine.identity);
-      if (!pair.some(({ disk: { confirmed } }) => confirmed)) return 'neither it nor its clone is up';
+      if (!pair.some(({ disk: { confirmed } }) => confirmed)) return 'neither it nor its clone is confirmed';
       const addresses = new Set(pair.map(({ address }) => address));
       const isNamed = logged.conflicts.some(
         ({ address, newcomerAddress }) => addresses.has(address) && addresses.has(newcomerAddress),
       );
-      return isNamed ? '' : 'no NODE_CONFLICT has named both addresses';
+      return isNamed ? '' : 'no NODE_CONFLICT names both addresses';
     }
   }
 }
 
-/** @returns a line for each thing that must not be, of one machine or one run */
+/** Returns a line for each violation by a machine or a run. */
 export function violationsOf(machines: readonly Machine[], history: History): string[] {
   return [
     ...machines.flatMap((machine) =>
@@ -73,38 +72,38 @@ function machineViolations(machine: Machine, logged: NodeHistory): string[] {
     violations.push(...disk.problems);
     const confirmed = [...logged.confirmations.keys()];
     if (confirmed.some((runId) => runId !== disk.runId)) {
-      violations.push(`confirmed for ${confirmed}, and came up with ${disk.runId}`);
+      violations.push(`confirmed for ${confirmed}, but started with ${disk.runId}`);
     }
   } else if (!isClone(machine) && logged.confirmations.size > 0) {
-    violations.push(`is ${persona.name}, and was confirmed`);
+    violations.push(`is ${persona.name}, but was confirmed`);
   } else if (!isClone(machine) && disk.confirmed) {
-    violations.push(`is ${persona.name}, and came up configured`);
+    violations.push(`is ${persona.name}, but started with a configuration`);
   }
   if (persona.name === 'dead') {
-    if (disk.configurations > 0) violations.push('is dead, and was configured');
+    if (disk.configurations > 0) violations.push('is dead, but was configured');
     const others = [...logged.reasons.keys()].filter((reason) => reason !== 'UNREACHABLE');
-    if (others.length > 0) violations.push(`is dead, and its runs end with ${others}`);
+    if (others.length > 0) violations.push(`is dead, but its runs failed with ${others}`);
   }
   if (persona.name !== 'looping' && persona.name !== 'lying' && logged.loops > 0)
-    violations.push('is told as looping');
+    violations.push('has an unexpected PROVISION_LOOP event');
   if (persona.name !== 'cloned' && logged.conflicts.length > 0) {
-    violations.push(`a conflict names it: ${JSON.stringify(logged.conflicts[0])}`);
+    violations.push(`has an unexpected conflict: ${JSON.stringify(logged.conflicts[0])}`);
   }
   return violations;
 }
 
-/** No run is confirmed twice in one life of the provisioner, and no two runs of one node go on at once. */
+/** Checks that no provisioner instance confirms a run twice, and that a node's runs never overlap. */
 function runViolations({ confirmations, runs }: NodeHistory): string[] {
   const violations: string[] = [];
   for (const [runId, instances] of confirmations) {
     if (new Set(instances).size < instances.length)
-      violations.push(`run ${runId} was confirmed twice in one life`);
+      violations.push(`run ${runId} was confirmed twice by one instance`);
   }
   const ordered = [...runs].sort((one, other) => one.startedAt - other.startedAt);
   for (const [at, { runId, startedAt }] of ordered.entries()) {
     const before = ordered[at - 1];
     if (before !== undefined && before.endedAt > startedAt) {
-      violations.push(`run ${runId} began while ${before.runId} went on`);
+      violations.push(`run ${runId} started while ${before.runId} was active`);
     }
   }
   return violations;

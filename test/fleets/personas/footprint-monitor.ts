@@ -1,6 +1,6 @@
-// What the services hold, again and again while they run: written to a file, so that one can see how it went. What has
-// leaked stays in the heap, whereas memory that was freed is given back late: the least heap of a time without faults,
-// which is that after a garbage collection, tells the one from the other.
+// Samples the services' resource use and writes it to a CSV file. Leaks are measured by the minimum heap size
+// after faults stop, which follows a garbage collection. RSS is unsuitable, because freed memory is returned
+// late.
 
 import { appendFileSync, writeFileSync } from 'node:fs';
 import type { ServiceName } from '../../../cli/launch/project.js';
@@ -10,14 +10,14 @@ import { footprintOf } from './footprint.js';
 
 export const services = ['discovery', 'provisioner', 'mock-node'] as const satisfies ServiceName[];
 
-/** Anonymous memory (RssAnon) of one process, MiB. */
+/** The anonymous memory (RssAnon) of one process, in MiB. */
 export interface Memory {
   readonly service: ServiceName;
   readonly pid: number;
   readonly first: number;
   readonly peak: number;
   readonly last: number;
-  /** The least of the heap since faults have ceased; undefined where it was not seen since. */
+  /** The minimum heap size since faults stopped, or undefined if there is no sample. */
   readonly minHeap: number | undefined;
 }
 
@@ -32,7 +32,7 @@ export class FootprintMonitor {
   readonly #memory = new Map<number, Memory>();
   #isRecovering = false;
 
-  /** @param file a line for each service and look: CSV */
+  /** @param file the CSV file, which gets one line per service and sample */
   constructor(runner: DisruptionRunner, clock: Clock, file: string) {
     this.#runner = runner;
     this.#clock = clock;
@@ -41,17 +41,17 @@ export class FootprintMonitor {
     this.#sampling = this.#sampleLoop();
   }
 
-  /** Of each process that there was, in the order of their starts. */
+  /** One entry per process, in start order. */
   get memory(): readonly Memory[] {
     return [...this.#memory.values()];
   }
 
-  /** Faults have ceased: from now on the least heap counts. */
+  /** Starts tracking the minimum heap size. Call this when faults stop. */
   startRecovery(): void {
     this.#isRecovering = true;
   }
 
-  /** Looks once more, and no longer. */
+  /** Stops sampling and takes a final sample. */
   async end(): Promise<void> {
     this.#stop.abort();
     await this.#sampling;
@@ -92,7 +92,7 @@ export class FootprintMonitor {
     }
   }
 
-  /** @returns MiB; undefined where the service does not answer, or has nothing to say yet */
+  /** Returns the heap size in MiB, or undefined if the metric is unavailable. */
   async #heapOf(service: ServiceName): Promise<number | undefined> {
     const samples = await this.#runner.stack.metrics(service);
     const bytes = samples?.sum('nodejs_heap_size_used_bytes');

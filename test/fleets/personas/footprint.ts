@@ -1,22 +1,22 @@
-// What the services hold, as /proc tells it: memory, files, connections, processes.
+// Reads a process's memory use, open files, connections and children from /proc.
 
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
 export interface Footprint {
   readonly rssMiB: number;
-  /** What of it is the process's own, and what are pages of files that it has mapped. */
+  /** The anonymous and file-backed parts of the RSS. */
   readonly anonMiB: number;
   readonly fileMiB: number;
-  /** Open files of all kinds. */
+  /** Open file descriptors of all kinds. */
   readonly files: number;
   readonly sockets: number;
-  /** Both ends of each TCP connection that it has open, its own first. */
+  /** Established TCP connections. */
   readonly connections: readonly (readonly [local: string, remote: string])[];
-  /** Ids of processes that it has started. */
+  /** The IDs of child processes. */
   readonly children: readonly number[];
 }
 
-/** @returns what a process holds now; undefined where it has ended */
+/** Returns undefined if the process has exited. */
 export function footprintOf(pid: number): Footprint | undefined {
   try {
     const links = readdirSync(`/proc/${pid}/fd`).map((name) => linkOf(`/proc/${pid}/fd/${name}`));
@@ -38,7 +38,7 @@ export function footprintOf(pid: number): Footprint | undefined {
   }
 }
 
-/** @param status as in /proc/PID/status */
+/** @param status the content of /proc/PID/status */
 function mibOf(status: string, field: string): number {
   return Number(new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? Number.NaN) / 1024;
 }
@@ -47,14 +47,14 @@ function linkOf(path: string): string {
   try {
     return readlinkSync(path);
   } catch {
-    // It was closed since the folder was read.
+    // The descriptor was closed after the folder was read.
     return '';
   }
 }
 
 const established = '01';
 
-/** @param table as in /proc/net/tcp */
+/** @param table the content of /proc/net/tcp or tcp6 */
 function connectionsIn(table: string, inodes: ReadonlySet<string>): [string, string][] {
   return table
     .trim()
@@ -66,7 +66,7 @@ function connectionsIn(table: string, inodes: ReadonlySet<string>): [string, str
     });
 }
 
-/** @param hex address and port as in /proc/net/tcp; of an IPv6 address, the IPv4 one in it */
+/** Formats a hex endpoint from /proc/net/tcp as `ip:port`. For IPv6, uses the embedded IPv4 address. */
 function endOf(hex: string): string {
   const [address = '', port = ''] = hex.split(':');
   const bytes = Buffer.from(address.slice(-8), 'hex').reverse();
@@ -82,7 +82,7 @@ function childrenOf(pid: number): number[] {
 
 function parentOf(pid: string): number {
   try {
-    // The name before it may hold anything, but its bracket is the last one.
+    // The command name can contain any character, so match the last closing bracket.
     return Number(/^.*\) \S (\d+)/s.exec(readFileSync(`/proc/${pid}/stat`, 'utf8'))?.[1]);
   } catch {
     return Number.NaN;

@@ -1,16 +1,17 @@
-// What the provisioner and the swarm have told of each node, read from their logs. What to think of it is others'
-// matter.
+// Builds each node's history from the logs of the provisioner, discovery and the swarm.
 
 import type { Stack } from '../../../cli/launch/stack.js';
 import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
 
-/** A run that has ended; times are Unix milliseconds. */
+/** Times are Unix milliseconds. */
 export interface FinishedRun {
   readonly runId: string;
   readonly outcome: string;
-  /** Empty where it did not fail. */
+  /** Empty unless the run failed. */
   readonly reason: string;
   readonly message: string;
+  /** True if the node did not acknowledge Restart. */
+  readonly unsettled: boolean;
   readonly startedAt: number;
   readonly endedAt: number;
 }
@@ -18,31 +19,31 @@ export interface FinishedRun {
 export interface Conflict {
   /** Unix milliseconds. */
   readonly at: number;
-  /** Of the machine that has the name. */
+  /** The lease holder's address. */
   readonly address: string;
   readonly newcomerAddress: string;
 }
 
-/** The name went to a machine elsewhere, since the one that had it did not answer. */
+/** A lease that moved to another machine because its holder did not answer a probe. */
 export interface Move {
   /** Unix milliseconds. */
   readonly at: number;
-  /** Of the machine that has the name now. */
+  /** The new lease holder's address. */
   readonly address: string;
 }
 
-/** A fault that struck a call to a node. */
+/** A fault that was injected into a call to a node. */
 export interface InjectedFault {
   readonly at: number;
   readonly rpc: string;
   readonly fault: string;
 }
 
-/** What was told of one identity. */
+/** The logged events of one identity. */
 export class NodeHistory {
-  /** In the order of their ends. */
+  /** Ordered by end time. */
   readonly runs: FinishedRun[] = [];
-  /** Of each confirmed run, in which lives of the provisioner that was said. */
+  /** For each confirmed run ID, the numbers of the provisioner instances that logged the confirmation. */
   readonly confirmations = new Map<string, number[]>();
   /** Runs whose confirmation was missed. */
   readonly missed: string[] = [];
@@ -51,7 +52,7 @@ export class NodeHistory {
   readonly injectedFaults: InjectedFault[] = [];
   loops = 0;
 
-  /** @returns how often each reason was told; that a confirmation was missed is one */
+  /** The count of each failure reason, including CONFIRMATION_MISSED. */
   get reasons(): Map<string, number> {
     const counts = new Map<string, number>();
     for (const { reason } of this.runs) if (reason !== '') counts.set(reason, (counts.get(reason) ?? 0) + 1);
@@ -60,16 +61,16 @@ export class NodeHistory {
   }
 }
 
-/** @returns when a run started, as its id has it: Unix milliseconds */
+/** Returns the start time that is encoded in a run ID, in Unix milliseconds. */
 export function startOf(runId: string): number {
   return Number.parseInt(runId.replace('-', '').slice(0, 12), 16);
 }
 
 export class History {
   readonly #logged = new Map<string, NodeHistory>();
-  /** How often the provisioner was started. */
+  /** The number of provisioner starts. */
   instances = 0;
-  /** Errors that a service has logged, but for their times. */
+  /** The errors that the services logged, without timestamps. */
   readonly errors: string[] = [];
 
   static read(stack: Stack): History {
@@ -80,7 +81,7 @@ export class History {
     return history;
   }
 
-  /** @returns what was told of an identity, if only that it is nothing */
+  /** Returns an identity's history, creating an empty one if necessary. */
   of(identity: string): NodeHistory {
     const known = this.#logged.get(identity) ?? new NodeHistory();
     this.#logged.set(identity, known);
@@ -93,21 +94,21 @@ export class History {
 
   #addProvisionerLine(line: LogLine): void {
     this.#addError(line);
-    if (line.msg === 'starting') this.instances++;
+    if (line.event === 'starting') this.instances++;
     if (typeof line.identity !== 'string') return;
     const logged = this.of(line.identity);
     const runId = String(line.run_id);
-    switch (line.msg) {
-      case 'node came up with its configuration':
+    switch (line.event) {
+      case 'node_confirmed':
         logged.confirmations.set(runId, [...(logged.confirmations.get(runId) ?? []), this.instances]);
         return;
-      case 'node did not say that it came up with its configuration':
+      case 'confirmation_missed':
         logged.missed.push(runId);
         return;
-      case 'node keeps coming back unprovisioned':
+      case 'provision_loop':
         logged.loops++;
         return;
-      case 'two machines speak in the name of one node':
+      case 'node_conflict':
         logged.conflicts.push({
           at: timeOf(line),
           address: String(line.address),
@@ -115,12 +116,13 @@ export class History {
         });
         return;
     }
-    if (!line.msg.startsWith('run finished: ')) return;
+    if (line.event !== 'run_finished') return;
     logged.runs.push({
       runId,
       outcome: String(line.outcome),
       reason: String(line.reason ?? ''),
       message: String(line.message ?? ''),
+      unsettled: line.unsettled === true,
       startedAt: startOf(runId),
       endedAt: timeOf(line),
     });
@@ -128,13 +130,13 @@ export class History {
 
   #addDiscoveryLine(line: LogLine): void {
     this.#addError(line);
-    if (!line.msg.startsWith('a node is at another address')) return;
+    if (line.event !== 'node_moved') return;
     this.of(String(line.identity)).moves.push({ at: timeOf(line), address: String(line.address) });
   }
 
   #addSwarmLine(line: LogLine): void {
     this.#addError(line);
-    if (!line.msg.startsWith('fault: ')) return;
+    if (line.event !== 'fault_injected') return;
     this.of(String(line.identity)).injectedFaults.push({
       at: timeOf(line),
       rpc: String(line.rpc),

@@ -1,4 +1,4 @@
-// What must be gone when a site is at rest: connections to nodes, processes, files that were for a moment only.
+// Detects connections, processes and temporary files that remain when a site is idle.
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,16 +10,16 @@ import { services } from './footprint-monitor.js';
 import type { Machine } from './machine.js';
 
 /**
- * Open files of a service at rest, whatever the number of nodes: those that every process of Node.js has, listeners,
- * the lines between the services, and what the monitor was asked over.
+ * The limit for an idle service, independent of fleet size. It covers the Node.js runtime, listeners,
+ * connections between services and metrics requests.
  */
 const maxFiles = 60;
 
-/** @returns what a site at rest still holds that it should not; empty where nothing is left */
+/** Returns the connections, descriptors and processes that an idle site should have released. */
 export function leakedResources(runner: DisruptionRunner): string[] {
   return services.flatMap((service) => {
     const found = footprintOf(runner.pidOf(service) ?? 0);
-    if (found === undefined) return [`${service} does not run`];
+    if (found === undefined) return [`${service} is not running`];
     return leaksOf(service, found, runner.stack).map((what) => `${service}: ${what}`);
   });
 }
@@ -38,8 +38,9 @@ function leaksOf(service: ServiceName, found: Footprint, { ports }: Stack): stri
 }
 
 /**
- * @param temporary the folder that the services had for what is temporary
- * @returns files that were for a moment only, and are there; empty where there are none
+ * Returns the temporary files that were not removed.
+ *
+ * @param temporary the services' TMPDIR
  */
 export function leakedFiles(stack: Stack, machines: readonly Machine[], temporary: string): string[] {
   const nodeFiles = machines
@@ -56,7 +57,7 @@ export function leakedFiles(stack: Stack, machines: readonly Machine[], temporar
   return [...nodeFiles, ...provisionerFiles, ...filesIn(temporary).map((file) => join(temporary, file))];
 }
 
-/** What the provisioner keeps, by folder. */
+/** The provisioner's persistent files, by folder. */
 const persistentFiles: Readonly<Record<string, readonly string[]>> = {
   'provisioner-data': ['paused.json', 'lock', 'events', 'events.head'],
   'provisioner-data/events': ['data.mdb', 'lock.mdb'],

@@ -1,4 +1,4 @@
-// The machines of a swarm with personas: who each is, and what it has on its disk.
+// Lists the machines of a swarm with their personas and disk state.
 
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/launch/stack.js';
@@ -11,27 +11,27 @@ import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
 export const weights = 'healthy=70,slow=10,dead=8,flapping=5,looping=3,cloned=2,lying=2';
 
 export interface Machine {
-  /** The machine's own, and that of its folder. */
+  /** The machine's unique name, which is also its folder name. */
   readonly name: string;
-  /** As whom it speaks: two clones have one. */
+  /** Both machines of a cloned pair have the same identity. */
   readonly identity: string;
   readonly persona: Persona;
   readonly address: string;
   readonly disk: NodeOnDisk;
 }
 
-/** Those that are to be in service in the end, whatever befalls them. */
+/** Returns true for personas that must end up confirmed despite any fault. */
 export function mustBeConfirmed({ persona: { name } }: Pick<Machine, 'persona'>): boolean {
   return name === 'healthy' || name === 'slow' || name === 'flapping';
 }
 
-/** @returns how many machines of a swarm will be configured in the end: of two clones at least one */
+/** Returns the minimum number of machines that end up configured, counting one per cloned pair. */
 export function minConfigured(nodes: number): number {
   const parts = personasOf(nodes, parseWeights(weights));
   return parts.filter((part) => mustBeConfirmed(part)).length + parts.filter(isClone).length / 2;
 }
 
-/** @returns all machines of the swarm, with their disks as they are now */
+/** Returns all machines of the swarm with their current disk state. */
 export async function machinesOf(stack: Stack, nodes: number): Promise<Machine[]> {
   const machines: Machine[] = [];
   for (const [index, { machine: name, identity, persona }] of personasOf(

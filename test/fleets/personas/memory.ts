@@ -1,35 +1,32 @@
-// How much memory a service may have when a long run is over.
+// The memory limits for each service at the end of the personas test.
 
 import type { ServiceName } from '../../../cli/launch/project.js';
 import type { Memory } from './footprint-monitor.js';
 
 interface Limit {
-  /** Of a process that has done nothing, with room: MiB. */
+  /** MiB for an idle process, with headroom. */
   readonly idle: number;
-  /** For each node, with room: MiB. */
+  /** MiB per node, with headroom. */
   readonly perNode: number;
 }
 
 type Limits = Readonly<Record<ServiceName, Limit>>;
 
-/** Of the heap after a garbage collection: what a service keeps of each node. The swarm is all of its nodes. */
+/** Limits on the heap after garbage collection. The mock node's is higher, because it simulates all nodes. */
 const heap: Limits = {
   discovery: { idle: 60, perNode: 0.02 },
   provisioner: { idle: 60, perNode: 0.02 },
   'mock-node': { idle: 60, perNode: 0.05 },
 };
 
-/** Of anonymous memory: between two collections a busy heap grows to twice what it keeps, and more, and is not given back. */
+/** Limits on anonymous memory. A busy heap more than doubles between collections, and the process keeps that memory. */
 const anonymous: Limits = {
   discovery: { idle: 200, perNode: 0.1 },
   provisioner: { idle: 200, perNode: 0.1 },
   'mock-node': { idle: 200, perNode: 0.2 },
 };
 
-/**
- * @param memory of each process; the last one of a service counts
- * @returns which services hold too much; empty where none does
- */
+/** Returns a line for each exceeded limit. Only the last process of each service counts. */
 export function memoryProblems(memory: readonly Memory[], nodes: number): string[] {
   const last = new Map(memory.map((each) => [each.service, each]));
   return [...last.values()].flatMap(({ service, last: anonMiB, minHeap = Number.POSITIVE_INFINITY }) => [
@@ -48,5 +45,5 @@ function checkLimit(
   const max = idle + perNode * nodes;
   return mib <= max
     ? []
-    : [`${service}: ${Math.round(mib)} MiB ${what}, where ${Math.round(max)} are enough`];
+    : [`${service}: ${Math.round(mib)} MiB ${what} exceeds the limit of ${Math.round(max)} MiB`];
 }

@@ -1,4 +1,4 @@
-// Somebody who pauses a stack's provisioner and lets it go on, with an operator's certificate.
+// Pauses and resumes a stack's provisioner with an operator certificate.
 
 import { onTestFinished } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
@@ -11,7 +11,7 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { TlsFiles } from '../../../shared/tls/tls-files.js';
 import { RotatingTrust } from '../../support/e2e/rotating-trust.js';
 
-/** A provisioner on a busy machine takes its time. */
+/** Generous, to allow for a busy machine. */
 const timeoutMs = 30_000;
 
 export class Operator {
@@ -23,7 +23,7 @@ export class Operator {
     this.#files = files;
   }
 
-  /** @param stack one that trusts somebody */
+  /** @param stack must have TLS enabled */
   static async of(stack: Stack): Promise<Operator> {
     const paths = new RotatingTrust(stack).tlsPaths('operator');
     const files = await TlsFiles.open(paths, { clock: systemClock, log: silentLogger() });
@@ -34,18 +34,18 @@ export class Operator {
   /** @throws RpcError */
   async pause(): Promise<void> {
     await this.#call((client) =>
-      callUnary(client.pause.bind(client), { message: 'the long run' }, { timeoutMs }),
+      callUnary(client.pause.bind(client), { message: 'personas test' }, { timeoutMs }),
     );
   }
 
   /** @throws RpcError */
   async resume(): Promise<void> {
     await this.#call((client) =>
-      callUnary(client.resume.bind(client), { message: 'it goes on' }, { timeoutMs }),
+      callUnary(client.resume.bind(client), { message: 'personas test' }, { timeoutMs }),
     );
   }
 
-  /** Dialled anew for each call: the provisioner may have been killed since the last one. */
+  /** Uses a new connection for each call, because the provisioner may have been killed since the last one. */
   async #call<T>(act: (client: ProvisionerServiceClient) => Promise<T>): Promise<T> {
     const client = new ProvisionerServiceClient(
       `127.0.0.1:${this.#stack.ports.provisioner}`,

@@ -7,7 +7,7 @@ import { sizesOf } from './sizes.js';
 
 const minuteMs = 60_000;
 
-test('the same seed has the same in store, and another one something else', () => {
+test('the seed determines the plan and the random faults', () => {
   const planFrom = (seed: number) => planOf(seededRandom(seed), 8 * minuteMs);
   const faultsFrom = (seed: number) => {
     const random = seededRandom(seed);
@@ -19,7 +19,7 @@ test('the same seed has the same in store, and another one something else', () =
   expect(faultsFrom(8)).not.toEqual(faultsFrom(7));
 });
 
-test('each service is killed several times, in order and in time', () => {
+test('plans several kills of each service, in time order and within the duration', () => {
   const plan = planOf(seededRandom(7), 8 * minuteMs);
   for (const service of ['discovery', 'provisioner', 'mock-node']) {
     const kills = plan.filter((each) => each.kind === 'KILL' && each.service === service);
@@ -30,20 +30,20 @@ test('each service is killed several times, in order and in time', () => {
   expect(Math.max(...times)).toBeLessThan(8 * minuteMs);
 });
 
-test('the mock node understands whatever weather there is', () => {
+test('the mock node can parse every random fault', () => {
   const random = seededRandom(7);
   const lines = Array.from({ length: 2_000 }, () => randomFaults(random)).flat();
   expect(lines.flatMap((line) => parseFaults(line).problems)).toEqual([]);
 });
 
 describe('sizes', () => {
-  test('are those of the environment', () => {
+  test('are read from the environment', () => {
     const env = { PERSONAS_NODES: '300', PERSONAS_MINUTES: '1.5', PERSONAS_SEED: '7' };
     expect(sizesOf(env)).toEqual({ nodes: 300, minutes: 1.5, seed: 7 });
     expect(sizesOf({})).toMatchObject({ nodes: 5_000, minutes: 10 });
   });
 
-  test('that are no numbers are told by name', () => {
+  test('are rejected with the variable name if they are not numbers', () => {
     expect(() => sizesOf({ PERSONAS_NODES: 'many' })).toThrow(
       'PERSONAS_NODES: expected a number above 0, got many',
     );

@@ -1,13 +1,13 @@
-// What befalls the services, and when: decided before anything starts, from sizes and randomness alone.
+// Plans the kills, stalls and pauses of the personas test from a duration and a random source.
 
 import type { ServiceName } from '../../../cli/launch/project.js';
 import type { Random } from '../../../shared/async/random.js';
 import { between } from './seeded-random.js';
 
 export type Disruption = {
-  /** Milliseconds after the beginning. */
+  /** The offset from the start of the test. */
   readonly atMs: number;
-  /** How long the service is down, stands still, or does nothing: milliseconds. */
+  /** How long the service stays down, stalled or paused. */
   readonly forMs: number;
 } & (
   | { readonly kind: 'KILL' | 'STALL'; readonly service: ServiceName }
@@ -17,20 +17,19 @@ export type Disruption = {
 
 type DisruptionSpec = {
   readonly times: number;
-  /** Parts of the time in which it is done. */
+  /** The range of start times, as fractions of the total duration. */
   readonly within: readonly [number, number];
   readonly forMs: readonly [number, number];
 } & ({ readonly kind: 'KILL' | 'STALL'; readonly service: ServiceName } | { readonly kind: 'PAUSE' });
 
-/** The swarm comes up for half of the time after each kill, so that there are new nodes until the end. */
+/**
+ * After each start, the swarm boots its nodes over this fraction of the duration, so new nodes appear until the end.
+ */
 export const swarmStartPart = 0.5;
 
 /**
- * Each service is killed several times and stands still once, and an operator pauses twice; where there is less than
- * two minutes for it, half as often.
- *
- * @param durationMs how long it may take
- * @returns what is done, in order
+ * Returns the disruptions in time order. Each service is killed three times and stalled once, and the
+ * provisioner is paused twice. A duration under two minutes has one kill per service and one pause fewer.
  */
 export function planOf(random: Random, durationMs: number): Disruption[] {
   const often = durationMs < 120_000 ? 1 : 2;

@@ -1,4 +1,4 @@
-// Faults that come and go: every few seconds others befall a few of a hundred calls to the nodes.
+// Injects a changing set of random faults into a small share of the calls to nodes.
 
 import { renameSync, writeFileSync } from 'node:fs';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
@@ -7,7 +7,7 @@ import { between, oneOf } from './seeded-random.js';
 
 const rpcs = ['identify', 'jwt', 'key', 'inventory', 'configure', 'restart', 'status', '*'] as const;
 
-/** Those of a lost or late call, those of a node that dies, and those of a wrong answer. */
+/** Lost or late calls, node crashes and wrong replies. */
 const kinds = [
   'drop-request',
   'drop-reply',
@@ -30,7 +30,7 @@ const kinds = [
 const minFaults = 3;
 const maxFaults = 8;
 
-/** @returns faults as the mock node reads them, one a line: three to eight, each of 1 to 5 % of an RPC's calls */
+/** Returns three to eight lines for the fault file. Each affects 1 to 5 % of an RPC's calls. */
 export function randomFaults(random: Random): string[] {
   return Array.from({ length: Math.floor(between(random, minFaults, maxFaults + 1)) }, () => {
     const percent = Math.floor(between(random, 1, 6));
@@ -39,9 +39,9 @@ export function randomFaults(random: Random): string[] {
 }
 
 /**
- * Changes the faults in the file every two to six seconds until it is told to stop; then there are none.
+ * Replaces the faults in the file every two to six seconds, and clears them when the signal aborts.
  *
- * @returns how often it has changed them
+ * @returns the number of fault sets written
  */
 export async function rotateRandomFaults(
   file: string,
@@ -59,7 +59,7 @@ export async function rotateRandomFaults(
   return changes;
 }
 
-/** Nobody reads half of it. */
+/** Replaces the file atomically. */
 function replace(file: string, faults: readonly string[]): void {
   writeFileSync(`${file}.new`, faults.map((fault) => `${fault}\n`).join(''));
   renameSync(`${file}.new`, file);

@@ -1,5 +1,5 @@
-// Why a node was configured more than once. A node needs a configuration once; another commit needs a cause that logs
-// and disk tell: each run that has committed one, but for the one that the node came up with, must have been cut off.
+// Explains why a node was configured more than once. Every run that committed before the final one must have
+// been interrupted by a cause that the logs show.
 
 import type { AppliedDisruption } from './disruption-runner.js';
 import type { FinishedRun, NodeHistory } from './history.js';
@@ -7,8 +7,10 @@ import { startOf } from './history.js';
 import type { Machine } from './machine.js';
 
 /**
- * KILLED: the provisioner was killed in that run. STRUCK: a fault struck one of the calls in which a run is past its
- * point of no return. DISRUPTED: a service was killed or stood still meanwhile. CRASHED: the node does by its nature.
+ * - KILLED: the provisioner was killed during the run.
+ * - FAULT_INJECTED: a fault hit a call after the point of no return.
+ * - DISRUPTED: a service was killed or stalled during the run.
+ * - CRASHED: the node has the flapping persona.
  */
 export const reconfigurationCauses = ['KILLED', 'FAULT_INJECTED', 'DISRUPTED', 'CRASHED'] as const;
 
@@ -16,14 +18,14 @@ export type ReconfigurationCause = (typeof reconfigurationCauses)[number];
 
 export interface Reconfigurations {
   readonly causes: readonly ReconfigurationCause[];
-  /** Commits without a cause; empty where each has one. */
+  /** The commits without a known cause. */
   readonly problems: readonly string[];
 }
 
-/** Log lines of two processes are not in the very order in which things happened: milliseconds. */
+/** The logs of two processes can order events slightly differently. */
 const toleranceMs = 1_000;
 
-/** @returns what made it necessary to configure a machine again */
+/** Returns the cause of each extra commit on a machine. */
 export function reconfigurationsOf(
   { name, disk, persona }: Machine,
   logged: NodeHistory,
@@ -39,12 +41,10 @@ export function reconfigurationsOf(
     const run = logged.runs.find((each) => each.runId === runId);
     if (cause !== undefined) found.push(cause);
     else
-      problems.push(
-        `${name}: run ${runId} has configured it for nothing, and nobody knows why: ${describeRun(run)}`,
-      );
+      problems.push(`${name}: run ${runId} made an extra commit without a known cause: ${describeRun(run)}`);
   }
   if (disk.configurations > committing.length) {
-    problems.push(`${name}: ${disk.configurations} commits of ${committing.length} runs`);
+    problems.push(`${name}: ${disk.configurations} commits from ${committing.length} runs`);
   }
   return { causes: found, problems };
 }
@@ -71,11 +71,11 @@ function causeOf(
 
 const commitRpcs: readonly string[] = ['configure', 'restart', 'status'];
 
-/** The run itself says that it did not see its node restart. */
-function wasIncomplete({ message }: FinishedRun): boolean {
-  return message.includes('not restarted') || message.includes('the restart is not settled');
+/** Returns true if the run reported that it did not see its node restart. */
+function wasIncomplete({ message, unsettled }: FinishedRun): boolean {
+  return unsettled || message.includes('not restarted');
 }
 
 function describeRun(run: FinishedRun | undefined): string {
-  return run === undefined ? 'it did not end' : `${run.outcome} ${run.reason} ${run.message}`;
+  return run === undefined ? 'it never finished' : `${run.outcome} ${run.reason} ${run.message}`;
 }

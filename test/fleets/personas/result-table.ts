@@ -1,17 +1,16 @@
-// The table of the end: which column a machine is in. Each is in exactly one, that of the first rule that fits it:
+// Tabulates the machines by persona and result. Each machine is in the first column that applies:
 //
-//   CONFIRMED          its disk says that it is up with the configuration of a run, and the provisioner has said so, too
-//   NODE_CONFLICT      a conflict named its address
-//   PROVISION_LOOP     the provisioner has said that it keeps coming back
-//   a reason           the one that was told most of its runs; CONFIRMATION_MISSED is one; of several the last. That it is
-//                      UNREACHABLE everybody is while the swarm is down: it counts where nothing else was told
-//   NOTHING            nothing of all that
+//   CONFIRMED          Its disk and the provisioner's log both show a confirmed run.
+//   NODE_CONFLICT      A conflict named its address.
+//   PROVISION_LOOP     The provisioner reported a provisioning loop.
+//   a failure reason   Its most frequent reason, including CONFIRMATION_MISSED; the last one wins a tie.
+//                      UNREACHABLE counts only if there is no other, because a swarm kill causes it for all.
+//   NOTHING            None of these apply.
 
 import { type PersonaName, personaNames } from '../../../services/mock-node/personas/persona.js';
 import type { History } from './history.js';
 import type { Machine } from './machine.js';
 
-/** @returns the column of a machine */
 export function columnOf(machine: Machine, history: History): string {
   const logged = history.of(machine.identity);
   const { confirmed, runId } = machine.disk;
@@ -27,7 +26,7 @@ export function columnOf(machine: Machine, history: History): string {
   return mostFrequent;
 }
 
-/** How many machines of each persona are in each column. */
+/** The number of machines for each persona and column. */
 export type Table = ReadonlyMap<PersonaName, ReadonlyMap<string, number>>;
 
 export function tableOf(machines: readonly Machine[], history: History): Table {
@@ -41,12 +40,12 @@ export function tableOf(machines: readonly Machine[], history: History): Table {
   return table;
 }
 
-/** @returns all of its machines together */
+/** Returns the total number of machines. */
 export function sumOf(table: Table): number {
   return [...table.values()].flatMap((row) => [...row.values()]).reduce((sum, count) => sum + count, 0);
 }
 
-/** @returns the table as text, with sums */
+/** Formats the table with row and column totals. */
 export function format(table: Table): string {
   const named = ['CONFIRMED', 'PROVISION_LOOP', 'NODE_CONFLICT', 'UNREACHABLE', 'CONFIRMATION_MISSED'];
   const found = new Set([...table.values()].flatMap((row) => [...row.keys()]));

@@ -1,8 +1,8 @@
-// Randomness that can be had again.
+// A reproducible random number generator.
 
 import type { Random } from '../../../shared/async/random.js';
 
-/** @returns numbers in [0, 1), the same for the same seed (mulberry32) */
+/** Returns a mulberry32 generator of numbers in [0, 1). */
 export function seededRandom(seed: number): Random {
   let state = seed >>> 0;
   return () => {
@@ -13,12 +13,11 @@ export function seededRandom(seed: number): Random {
   };
 }
 
-/** @returns a number from `least` on and below `most` */
+/** Returns a number in [min, max). */
 export function between(random: Random, min: number, max: number): number {
   return min + random() * (max - min);
 }
 
-/** @returns one of them */
 export function oneOf<T>(random: Random, [first, ...others]: readonly [T, ...T[]]): T {
   return [first, ...others][Math.floor(random() * (others.length + 1))] ?? first;
 }

@@ -1,18 +1,19 @@
-// How large the long run is, how long, and what its randomness starts from: the environment says.
+// Reads the size, duration and seed of the personas test from the environment.
 
 export interface Sizes {
   readonly nodes: number;
-  /** Faults and kills take four fifths of it; in the last, everything comes to rest. */
+  /** Faults and kills take the first 80 % of this time, and recovery takes the rest. */
   readonly minutes: number;
-  /** The same seed gives the same faults and kills at the same times; what becomes of them is the machine's matter. */
+  /** Determines the faults, kills and their times. Their effects still depend on the machine's timing. */
   readonly seed: number;
 }
 
 const defaults = { nodes: 5_000, minutes: 10 };
 
 /**
- * @param env PERSONAS_NODES, PERSONAS_MINUTES and PERSONAS_SEED; without a seed, a random one
- * @throws Error that names the variable that is no positive number
+ * Reads PERSONAS_NODES, PERSONAS_MINUTES and PERSONAS_SEED. The default seed is random.
+ *
+ * @throws Error if a variable is not a positive number
  */
 export function sizesOf(env: Readonly<Record<string, string | undefined>>): Sizes {
   const read = (name: string, fallback: number) => {

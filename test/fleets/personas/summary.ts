@@ -1,4 +1,4 @@
-// What the long run prints at its end.
+// Formats the summary that the personas test prints.
 
 import { type Pairs, pairCauses } from './clones.js';
 import type { AppliedDisruption } from './disruption-runner.js';
@@ -10,12 +10,12 @@ import { format, type Table } from './result-table.js';
 export interface Findings {
   readonly table: Table;
   readonly history: History;
-  /** Of each machine that settled. */
+  /** One entry for each machine that must be confirmed. */
   readonly reconfigurations: readonly Reconfigurations[];
   readonly pairs: Pairs;
   readonly disruptions: readonly AppliedDisruption[];
   readonly memory: readonly Memory[];
-  /** How often other faults were ordered. */
+  /** The number of random fault sets that were used. */
   readonly faultSets: number;
 }
 
@@ -36,14 +36,14 @@ export function summaryOf({
     '',
     format(table),
     `disruptions: ${listOf(disruptions.map((each) => [each.kind, each.service].join(' ').trim().toLowerCase()))}`,
-    `faults: ${injectedFaults.length} struck in ${faultSets} weathers: ${listOf(injectedFaults.map(({ fault }) => fault))}`,
+    `faults: ${injectedFaults.length} injected from ${faultSets} fault sets: ${listOf(injectedFaults.map(({ fault }) => fault))}`,
     `runs: ${listOf(runs.map(({ outcome, reason }) => `${outcome} ${reason}`.trim()))}`,
-    `configured again: ${all.length} times (${countsOf(reconfigurationCauses, all)})`,
-    `clones: ${pairs.pairs} pairs, of ${pairs.causes.length} both machines came up (${countsOf(pairCauses, pairs.causes)})`,
+    `reconfigured: ${all.length} times (${countsOf(reconfigurationCauses, all)})`,
+    `clones: ${pairs.pairs} pairs, ${pairs.causes.length} with both machines configured (${countsOf(pairCauses, pairs.causes)})`,
     ...memory.map(
       ({ service, pid, first, peak, last, minHeap }) =>
-        `memory of ${service} ${pid}: ${mib(first)} at first, ${mib(peak)} at most, ${mib(last)} at last` +
-        (minHeap === undefined ? '' : `, least heap ${mib(minHeap)}`),
+        `memory of ${service} ${pid}: ${mib(first)} first, ${mib(peak)} peak, ${mib(last)} last` +
+        (minHeap === undefined ? '' : `, minimum heap ${mib(minHeap)}`),
     ),
     '',
   ].join('\n');
@@ -53,7 +53,7 @@ function mib(value: number): string {
   return `${Math.round(value)} MiB`;
 }
 
-/** @returns each of them once, with how often it is there, the most frequent first */
+/** Lists each distinct text with its count, most frequent first. */
 function listOf(texts: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const text of texts) counts.set(text, (counts.get(text) ?? 0) + 1);

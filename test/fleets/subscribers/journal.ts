@@ -1,5 +1,5 @@
-// What a subscriber has dealt with, as a file to which it only adds: a line for each message. The last whole line is
-// its position, so that what it did and how far it came are written in one stroke, and a kill loses or repeats nothing.
+// A subscriber's append-only journal, with one line per message. The last complete line is also the cursor,
+// so a kill cannot lose or repeat events.
 
 import { readFileSync, truncateSync } from 'node:fs';
 
@@ -18,21 +18,21 @@ export type Line =
       readonly reason: number;
     };
 
-/** @returns the lines that are whole; nothing where there is no file */
+/** Returns the complete lines, or none if the file does not exist. */
 export function readJournal(file: string): Line[] {
   const lines = contents(file).split('\n');
   lines.pop();
   return lines.map((line) => JSON.parse(line) as Line);
 }
 
-/** Takes away a line that a kill has cut off. */
+/** Removes a final line that a kill left incomplete. */
 export function dropPartialLine(file: string): void {
   const text = contents(file);
   const whole = text.lastIndexOf('\n') + 1;
   if (whole < text.length) truncateSync(file, whole);
 }
 
-/** Where to resume; undefined where nothing was dealt with yet. */
+/** Returns the cursor to resume from, or undefined if the journal is empty. */
 export function positionOf(
   lines: readonly Line[],
 ): { readonly logId: string; readonly sequence: number } | undefined {

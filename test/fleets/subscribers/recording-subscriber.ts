@@ -1,5 +1,6 @@
-// A subscriber as a program of its own, to be killed: recording-subscriber.ts HOST:PORT FILE. It takes up its record
-// where that ends, and comes back by itself while the provisioner is away.
+// A subscriber process that resumes from its journal and reconnects after errors.
+//
+//   recording-subscriber.ts HOST:PORT FILE
 
 import { appendFileSync } from 'node:fs';
 import { credentials, type ServiceError } from '@grpc/grpc-js';
@@ -53,7 +54,7 @@ function onMessage({ message }: WatchEventsResponse): void {
 
 function write(line: Line): void {
   appendFileSync(file, `${JSON.stringify(line)}\n`);
-  // Whoever is to kill it waits for that.
+  // The test waits for this output before it kills the process.
   process.stdout.write(`${line.kind}\n`);
   position = positionOf([line]) ?? position;
 }

@@ -1,8 +1,9 @@
-// Many subscribers in one program: crowd.ts HOST:PORT READERS STALLED [CERTIFICATES]. The readers note how long after an
-// event they were told of it; of each event no more is decoded than that takes. The stalled ones read one message and
-// then nothing. It says READY once all of them watch, and on a line of input what the readers have noted, as JSON;
-// where the line is ANEW, they note how late events are as if there had been none before. Without a folder of
-// certificates nothing is encrypted.
+// Runs many subscribers in one process. Readers measure event lag, and stalled subscribers stop after one message.
+//
+//   subscriber-pool.ts HOST:PORT READERS STALLED [CERTIFICATES]
+//
+// Prints READY once all are watching, then a LagReport as JSON for each line of input. The line RESET also
+// clears the lag histogram. Connections are insecure unless a certificate folder is given.
 
 import { createInterface } from 'node:readline';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
@@ -15,11 +16,10 @@ import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
 import { operatorFiles } from '../../bench/sides/provision/connections.js';
 
-/** What one crowd has noted. */
 export interface LagReport {
-  /** Events that each reader was told of. */
+  /** The number of events that each reader received. */
   readonly counts: readonly number[];
-  /** Milliseconds from an event to when a reader had it, by rank. */
+  /** Quantiles of the time from an event to its receipt, in milliseconds. */
   readonly p50: number;
   readonly p99: number;
   readonly max: number;
@@ -27,7 +27,7 @@ export interface LagReport {
 
 const maxLagMs = 60_000;
 
-/** How many events came after so many milliseconds. */
+/** A histogram of event counts, indexed by lag in milliseconds. */
 const lags = new Uint32Array(maxLagMs + 1);
 
 if (process.argv.length > 3) await start(process.argv.slice(2));
@@ -77,10 +77,10 @@ function watch(address: string, channelCredentials: ChannelCredentials) {
   return stream;
 }
 
-/** Notes for all events of a message how long ago the oldest happened. @returns how many there are */
+/** Records the oldest event's lag for all events in a message, and returns their count. Decodes only that timestamp. */
 function recordLag(message: Buffer, now: number): number {
   const reader = new BinaryReader(message);
-  // Field 1 of the message is a batch; bookmarks and gaps are others.
+  // Field 1 is a batch of events. Bookmarks and gaps use other fields.
   if (reader.uint32() !== tag(1)) return 0;
   reader.uint32();
   let count = 0;
@@ -98,7 +98,7 @@ function recordLag(message: Buffer, now: number): number {
   return count;
 }
 
-/** Field 3 of an event is its time: seconds and nanoseconds. */
+/** Reads an event's time, which is field 3, as Unix milliseconds. */
 function timeOf(reader: BinaryReader, end: number): number {
   while (reader.pos < end) {
     const field = reader.uint32();

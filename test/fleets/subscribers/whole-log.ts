@@ -1,4 +1,4 @@
-// The log as ListEvents gives it.
+// Reads the whole event log through ListEvents.
 
 import type {
   Event,
@@ -14,7 +14,7 @@ export interface WholeLog {
   readonly gaps: readonly Gap[];
 }
 
-/** Reads everything that the log has, oldest first. */
+/** Returns all events and gaps, oldest first. */
 export async function wholeLog(client: ProvisioningEventServiceClient): Promise<WholeLog> {
   const events: Event[] = [];
   const gaps: Gap[] = [];
