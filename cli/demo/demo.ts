@@ -1,6 +1,7 @@
 // Prepares the demo's services and simulated nodes on loopback, and follows their progress.
 
 import { setTimeout as wait } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { projectRoot } from '../launch/project.js';
 import { quoteWord } from '../launch/quote.js';
 import { ServiceEndedError } from '../launch/service-process.js';
@@ -51,7 +52,7 @@ export async function followDemo(
     const { exitedService } = stack;
     const samples = await stack.metrics('provisioner');
     const latest = samples === undefined ? progress : readProgress(samples);
-    if (JSON.stringify(latest) !== JSON.stringify(progress)) lastChange = performance.now();
+    if (!isDeepStrictEqual(latest, progress)) lastChange = performance.now();
     progress = latest;
     display.show(progress, performance.now() - start);
     // The swarm exits normally once all its nodes have been shut down.

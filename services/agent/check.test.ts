@@ -57,6 +57,8 @@ test.each([
   ['config_dir inside state_dir', {}, { SLIPWAY_CONFIG_DIR: 'state/node' }, 'config_dir'],
   ['a state_dir that cannot be created', {}, { SLIPWAY_STATE_DIR: 'token/state' }, 'state_dir'],
   ['a state_dir that all users can write to', {}, { SLIPWAY_STATE_DIR: '/dev/shm' }, 'state_dir'],
+  ['a wildcard in allowed_paths', {}, { SLIPWAY_ALLOWED_PATHS: '/etc/app/*' }, 'allowed_paths[0]'],
+  ['a tilde in allowed_paths', {}, { SLIPWAY_ALLOWED_PATHS: 'app,~/app' }, 'allowed_paths[1]'],
   ['an invalid identity', {}, { SLIPWAY_IDENTITY: 'a b' }, 'identity'],
   ['a label that YAML reads as a number', { 'agent.yaml': `${settings}labels: {v: 1.10}` }, {}, 'labels.v'],
   ['labels that are not pairs', {}, { SLIPWAY_LABELS: 'a,b' }, 'labels'],

@@ -50,6 +50,11 @@ const labels = z
     'expected label names of 1 to 63 characters on one line',
   );
 
+const allowedDirectory = path().refine(
+  (directory) => !/\*|\/~(?:\/|$)/.test(directory),
+  'expected a directory without "*" or "~", which are not expanded; its subdirectories are included',
+);
+
 const hook = text('a shell command (put true and false in quotes)').optional();
 
 export const agentSchema = z
@@ -75,7 +80,7 @@ export const agentSchema = z
     /** Holds JSON and YAML files that are merged into the facts. */
     facts_dir: path().optional(),
     /** Directories that a configuration may write to, besides config_dir. */
-    allowed_paths: listOf(path()).default([]),
+    allowed_paths: listOf(allowedDirectory).default([]),
     hooks: z
       .object({
         /** Runs once after the files are installed. */

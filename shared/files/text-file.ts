@@ -11,7 +11,7 @@ export class TextFileError extends Error {
 /**
  * Reads a regular file in UTF-8 or UTF-16, without its byte order mark.
  *
- * @throws TextFileError if it is not a regular file or is larger than `maxBytes`; file system errors
+ * @throws TextFileError if it is not a regular file, is larger than `maxBytes` or has another encoding; file system errors
  */
 export function readTextFile(path: string, maxBytes: number): string {
   // Without O_NONBLOCK, opening a named pipe would block until something writes to it.
@@ -20,7 +20,10 @@ export function readTextFile(path: string, maxBytes: number): string {
     const stats = fstatSync(descriptor);
     if (!stats.isFile()) throw new TextFileError('is not a regular file');
     if (stats.size > maxBytes) throw new TextFileError(`has ${stats.size} bytes; the limit is ${maxBytes}`);
-    return decodeText(readFileSync(descriptor));
+    const text = decodeText(readFileSync(descriptor));
+    // The decoder substitutes U+FFFD for invalid bytes, which would silently change a value.
+    if (text.includes('\ufffd')) throw new TextFileError('is not valid UTF-8 or UTF-16; save it as UTF-8');
+    return text;
   } finally {
     closeSync(descriptor);
   }

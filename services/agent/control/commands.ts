@@ -1,5 +1,8 @@
 // Implements `slipway agent status` and `slipway agent reset`. Both work whether or not the agent is running.
 
+import { statSync } from 'node:fs';
+import { manifestPath } from '../../../shared/agent/state/layout.js';
+import { StartError } from '../../../shared/process/start-error.js';
 import { printableJson } from '../../../shared/telemetry/printable.js';
 import { ControlSocket, send } from './socket.js';
 import { readState, resetState } from './state-dir.js';
@@ -28,6 +31,11 @@ export async function resetCommand(
   if (status?.result.mode === 'activating') notify('Waiting for the running activation to finish.');
   if ((await send(stateDir, 'reset')) !== undefined) return 'The node is in provisioning mode.\n';
   if ((await readState(stateDir)) !== undefined) {
+    // Files written by another user, such as root, would be unreadable for the agent.
+    const { uid } = statSync(manifestPath(stateDir));
+    if (uid !== process.geteuid?.()) {
+      throw new StartError(`the state in ${stateDir} belongs to user ${uid}; run this command as that user`);
+    }
     const lock = await ControlSocket.lock(stateDir);
     await resetState(stateDir).finally(() => lock.close());
   }

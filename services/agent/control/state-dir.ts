@@ -19,11 +19,13 @@ export function newStore(stateDir: string, identity: Identity): NodeStore {
  * Reads the stored state without changing it.
  *
  * @returns undefined if the agent has not stored any
- * @throws StartError if the manifest is damaged; file system errors
+ * @throws StartError if the manifest is unreadable or damaged
  */
 export async function readState(stateDir: string): Promise<NodeState | undefined> {
   const path = manifestPath(stateDir);
-  const manifest = await diskFiles.read(path);
+  const manifest = await diskFiles.read(path).catch((cause: unknown) => {
+    throw new StartError(`cannot read the agent's state: ${messageOf(cause)}`, { cause });
+  });
   try {
     return manifest && decodeManifest(manifest.toString());
   } catch (cause) {

@@ -81,13 +81,22 @@ describe('facts_dir', () => {
       'broken.json': '{"a": ',
       'circular.yaml': 'a: &a {b: *a}',
       'good.yaml': 'ok: true',
+      'latin1.yaml': Buffer.from('city: Z\u00fcrich', 'latin1'),
       'list.yaml': '- 1',
     });
     mkdirSync(join(directory, 'folder.json'));
     execFileSync('mkfifo', [join(directory, 'pipe.yaml')]);
     const { json, warnings } = customFacts(directory);
     expect(json).toBe('{"ok":true}');
-    const names = ['big.json', 'broken.json', 'circular.yaml', 'folder.json', 'list.yaml', 'pipe.yaml'];
+    const names = [
+      'big.json',
+      'broken.json',
+      'circular.yaml',
+      'folder.json',
+      'latin1.yaml',
+      'list.yaml',
+      'pipe.yaml',
+    ];
     expect(warnings).toEqual(names.map((name) => expect.stringContaining(name)));
   });
 

@@ -79,6 +79,6 @@ export class OperatorControl {
 function locationOf(identity: Identity, address: string, host: HostSummary | undefined): NodeLocation {
   if (address !== '') return { kind: 'GIVEN', address };
   if (host !== undefined && host.address !== '') return { kind: 'KNOWN', node: host };
-  const message = `the address of ${identity} is unknown; pass its address`;
+  const message = `the address of ${identity} is unknown; pass it with --address`;
   throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);
 }

@@ -50,7 +50,7 @@ export async function provision(
   }
   if (operatorRequests.provision({ identity, force }) === 'DONE') return;
   if (host === undefined) {
-    const message = `${identity} is unknown; pass its address, or wait until it is sighted`;
+    const message = `${identity} is unknown; pass its address with --address, or wait until it is sighted`;
     throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);
   }
   const identified = await withIdentifiedNode(
