@@ -1,4 +1,4 @@
-// The images and docker-compose.yml as a user gets them: build, bring up, stop and start, tear down.
+// Builds the images and tests docker-compose.yml: start-up, file permissions, restarts and teardown.
 
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../../cli/launch/until.js';
@@ -6,7 +6,7 @@ import { ComposeProject, type ComposeService, findCompose } from './compose.js';
 
 const command = findCompose();
 if (command === undefined) {
-  process.stderr.write('No Docker engine with Compose answers: the container tests are skipped.\n');
+  process.stderr.write('Skipping the container tests: Docker with Compose is not available.\n');
 }
 
 const nodes = 5;
@@ -28,7 +28,7 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     await project.compose('down', '--volumes', '--remove-orphans');
   }, 2 * minute);
 
-  test('brings up services that become healthy and nodes that are all confirmed', async () => {
+  test('starts healthy services and confirms all nodes', async () => {
     await project.compose('up', '--detach');
     await untilHealthy('discovery');
     await untilHealthy('provisioner');
@@ -36,20 +36,20 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     await untilConfirmed(nodes);
   });
 
-  test('every process is that of an ordinary user', async () => {
+  test('runs every service as a non-root user', async () => {
     for (const service of ['discovery', 'provisioner', 'nodes'] as const) {
       expect(await project.inspect(service, '{{.Config.User}}')).toBe('node');
     }
   });
 
-  test('each container holds what it needs, keys for its user alone, and nothing of the others', async () => {
-    expect(await trustOf('discovery')).toEqual([
+  test('gives each container only its own credentials, with private keys readable only by its user', async () => {
+    expect(await trustFiles('discovery')).toEqual([
       'ca.pem 644',
       'discovery-key.pem 600',
       'discovery.pem 644',
       'site.public 644',
     ]);
-    expect(await trustOf('provisioner')).toEqual([
+    expect(await trustFiles('provisioner')).toEqual([
       'ca.pem 644',
       'provisioner-key.pem 600',
       'provisioner.pem 644',
@@ -57,10 +57,10 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
       'site.public 644',
       'site.seed 600',
     ]);
-    expect(await trustOf('nodes')).toEqual(['provisioning.jwt 600']);
+    expect(await trustFiles('nodes')).toEqual(['provisioning.jwt 600']);
   });
 
-  test('nodes have a token that the site has signed, as the command in the image says', async () => {
+  test('gives nodes a server token that `slipway token verify` accepts in the image', async () => {
     const read = (service: ComposeService, path: string) =>
       project.compose('exec', '-T', service, 'cat', path).then((text) => text.trim());
     const key = await read('provisioner', '/etc/slipway/trust/site.public');
@@ -91,20 +91,20 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     await untilConfirmed(nodes);
   });
 
-  test('the nodes stop cleanly, and come up as they were configured', async () => {
+  test('the nodes stop cleanly and keep their configuration after a restart', async () => {
     const before = await runs();
     await restart('nodes');
     await untilConfigured();
     expect(await runs()).toBe(before);
   });
 
-  /** What a container is given to trust: names and modes. */
-  async function trustOf(service: ComposeService): Promise<string[]> {
+  /** Returns the names and modes of the files in a container's trust folder. */
+  async function trustFiles(service: ComposeService): Promise<string[]> {
     const find = ['find', '/etc/slipway/trust', '-type', 'f', '-user', 'node', '-printf', '%f %m\\n'];
     return (await project.compose('exec', '-T', service, ...find)).trim().split('\n').sort();
   }
 
-  /** Stops a service, sees that it ended well and within its grace, and starts it again. */
+  /** Stops a service, checks that it exited with 0 within its grace period, and starts it again. */
   async function restart(service: ComposeService): Promise<void> {
     await project.compose('stop', service);
     expect(await project.inspect(service, '{{.State.Status}} {{.State.ExitCode}}')).toBe('exited 0');
@@ -112,7 +112,7 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     await untilHealthy(service);
   }
 
-  /** Replaces the nodes by ones that were never configured. */
+  /** Replaces the nodes with unconfigured ones. */
   async function freshNodes(): Promise<void> {
     await project.compose('up', '--detach', '--force-recreate', '--no-deps', 'nodes');
   }
@@ -125,7 +125,7 @@ describe.skipIf(command === undefined)('docker-compose.yml', () => {
     });
   }
 
-  /** Until the provisioner has counted so many since its start, and every node says that it is configured. */
+  /** Waits until the provisioner has confirmed `count` nodes since it started, and all nodes are configured. */
   async function untilConfirmed(count: number): Promise<void> {
     await until(
       async () =>

@@ -1,4 +1,4 @@
-// docker-compose.yml as a test drives it: a project of its own, on ports of its own.
+// Runs docker-compose.yml as an isolated Compose project on free ports.
 
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -15,7 +15,7 @@ const monitorPorts: Readonly<Record<ComposeService, number>> = {
   nodes: 7440,
 };
 
-/** Any free port for each that is published. */
+/** Port 0 makes Docker choose a free host port. */
 const freePorts = {
   DISCOVERY_NODES_PORT: '0',
   DISCOVERY_MONITOR_PORT: '0',
@@ -25,14 +25,14 @@ const freePorts = {
   NODES_MONITOR_PORT: '0',
 };
 
-/** @returns the command that is Compose here, or undefined where there is none or no engine answers it */
+/** Returns the Compose command, or undefined if Compose or the Docker engine is unavailable. */
 export function findCompose(): readonly string[] | undefined {
-  if (!answers(['docker', 'info'])) return undefined;
+  if (!succeeds(['docker', 'info'])) return undefined;
   const commands = [['docker', 'compose'], ['docker-compose']];
-  return commands.find((command) => answers([...command, 'version']));
+  return commands.find((command) => succeeds([...command, 'version']));
 }
 
-function answers([program, ...args]: readonly string[]): boolean {
+function succeeds([program, ...args]: readonly string[]): boolean {
   return program !== undefined && spawnSync(program, args, { stdio: 'ignore', timeout: 30_000 }).status === 0;
 }
 
@@ -45,10 +45,14 @@ export class ComposeProject {
     this.#name = name;
   }
 
-  /** @returns what the command printed; @throws Error with what it wrote to stderr where it failed */
+  /**
+   * Runs a Compose command and returns its standard output.
+   *
+   * @throws Error with its standard error if it fails
+   */
   async compose(...args: readonly string[]): Promise<string> {
-    const [program = '', ...words] = this.#command;
-    const { stdout } = await run(program, [...words, '--project-name', this.#name, ...args], {
+    const [program = '', ...baseArgs] = this.#command;
+    const { stdout } = await run(program, [...baseArgs, '--project-name', this.#name, ...args], {
       cwd: projectRoot(),
       env: { ...process.env, ...freePorts },
       maxBuffer: 64 * 1024 * 1024,
@@ -56,14 +60,14 @@ export class ComposeProject {
     return stdout;
   }
 
-  /** @returns one field of what the engine knows of the service's container */
+  /** Runs `docker inspect --format` on the service's container. */
   async inspect(service: ComposeService, format: string): Promise<string> {
     const id = (await this.compose('ps', '--all', '--quiet', service)).trim();
     const { stdout } = await run('docker', ['inspect', '--format', format, id]);
     return stdout.trim();
   }
 
-  /** @returns the service's metrics, or undefined where it does not answer */
+  /** Returns the service's metrics, or undefined if it does not respond. */
   async metrics(service: ComposeService): Promise<Samples | undefined> {
     const published = await this.compose('port', service, String(monitorPorts[service]));
     return scrape(Number(published.trim().split(':').at(-1)));

@@ -19,7 +19,7 @@ import { callUnary } from '../../shared/grpc/client/call.js';
 import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { type Heard, hearEvents } from '../support/e2e/heard-events.js';
+import { type Subscription, subscribe } from '../support/e2e/event-subscription.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { mayMount, SmallDisk } from '../support/small-disk.js';
 
@@ -31,8 +31,8 @@ describe.skipIf(!mayMount)('a full disk', () => {
     const { stack, disk } = await prepareSite();
     await stack.startAll();
     await untilConfirmed(stack, wave, patienceMs);
-    const heard = hearEvents(stack);
-    const before = await untilUpToDate(stack, heard);
+    const subscription = subscribe(stack);
+    const before = await untilUpToDate(stack, subscription);
 
     disk.fill();
     await untilFailing(stack);
@@ -51,20 +51,20 @@ describe.skipIf(!mayMount)('a full disk', () => {
     expect(await slipwayStatus(stack)).toMatch(
       /cannot be written: no space is left[\s\S]*events could not be written and are lost/,
     );
-    expect(heard.gaps).toEqual([]);
+    expect(subscription.gaps).toEqual([]);
 
     disk.empty();
     const { lost } = await untilLog(stack, 'the log is written again', (log) => !log.failing);
     await moreNodes(stack, 'third');
     await untilConfirmed(stack, 3 * wave, patienceMs);
-    await untilUpToDate(stack, heard);
+    await untilUpToDate(stack, subscription);
     expect(await readyz(stack)).toBe('ok');
-    expect(heard.gaps).toHaveLength(1);
-    const [gap] = heard.gaps;
+    expect(subscription.gaps).toHaveLength(1);
+    const [gap] = subscription.gaps;
     expect(gap?.reason).toBe(GapReason.WRITE_FAILED);
     expect(gap?.first).toBeGreaterThan(before);
     expect(BigInt((gap?.last ?? 0) - (gap?.first ?? 0) + 1)).toBe(lost);
-    expect(heard.fault).toBe('');
+    expect(subscription.fault).toBe('');
   });
 
   test('ends no provisioner that is killed and started again, and pausing says that it is not kept', async () => {
@@ -87,10 +87,10 @@ describe.skipIf(!mayMount)('a full disk', () => {
     expect(await readyz(stack)).toMatch(/^ok, but the event log is not written: no space is left/);
     disk.empty();
     await untilLog(stack, 'the log is written again', (log) => !log.failing);
-    const heard = hearEvents(stack);
-    await untilUpToDate(stack, heard);
-    expect(heard.fault).toBe('');
-    expect(heard.last).toBeGreaterThan(Number(last));
+    const subscription = subscribe(stack);
+    await untilUpToDate(stack, subscription);
+    expect(subscription.fault).toBe('');
+    expect(subscription.last).toBeGreaterThan(Number(last));
   });
 
   test('refuses the start where there is no log yet, and says what to do', async () => {
@@ -180,13 +180,13 @@ async function untilLog(stack: Stack, what: string, is: (log: LogStatus) => bool
 }
 
 /** Resolves when the subscriber has been told of all that is in the log. @returns the last number */
-async function untilUpToDate(stack: Stack, heard: Heard): Promise<number> {
+async function untilUpToDate(stack: Stack, subscription: Subscription): Promise<number> {
   await untilLog(
     stack,
     'the subscriber has heard of all',
-    ({ last }) => last > 0n && Number(last) === heard.last,
+    ({ last }) => last > 0n && Number(last) === subscription.last,
   );
-  return heard.last;
+  return subscription.last;
 }
 
 async function readyz(stack: Stack): Promise<string> {

@@ -1,4 +1,4 @@
-// Certificates of every kind for tests: authorities, what they issue, and what nobody should accept.
+// Creates CA and leaf certificates for tests, including invalid ones.
 
 import { webcrypto } from 'node:crypto';
 import {
@@ -16,23 +16,23 @@ export type KeyKind = 'P-256' | 'ED25519' | 'RSA';
 export interface TestCertificateOptions {
   readonly name?: string;
   readonly key?: KeyKind;
-  /** Those of an earlier certificate; new ones where absent. */
+  /** An existing key pair to reuse. By default a new pair is generated. */
   readonly keys?: CryptoKeyPair;
-  /** Self-signed where absent. */
+  /** If omitted, the certificate is self-signed. */
   readonly issuer?: TestCertificate;
   readonly ca?: boolean;
   readonly uris?: readonly string[];
   readonly dns?: readonly string[];
   readonly ips?: readonly string[];
-  /** Extended key usages; no such extension where absent. */
+  /** Extended key usages. If omitted, the certificate has no such extension. */
   readonly usages?: readonly ('serverAuth' | 'clientAuth')[];
-  /** Whether it says which keys it and its issuer have, as most do. Default true. */
+  /** Whether to include subject and authority key identifiers. Default true. */
   readonly keyIds?: boolean;
   readonly notBefore?: Date;
   readonly notAfter?: Date;
 }
 
-/** A certificate and its key; PEM but for what says otherwise. */
+/** A certificate and its key. */
 export interface TestCertificate {
   readonly certificatePem: string;
   readonly keyPem: string;
@@ -60,39 +60,38 @@ export const dayMs = 86_400_000;
 
 let serial = 1;
 
-/** Makes a certificate. */
-export async function makeCertificate(wish: TestCertificateOptions = {}): Promise<TestCertificate> {
-  const algorithm = algorithms[wish.key ?? 'P-256'];
+export async function makeCertificate(options: TestCertificateOptions = {}): Promise<TestCertificate> {
+  const algorithm = algorithms[options.key ?? 'P-256'];
   const keys =
-    wish.keys ?? ((await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair);
+    options.keys ?? ((await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair);
   const names = [
-    ...(wish.uris ?? []).map((value) => ({ type: 'url' as const, value })),
-    ...(wish.dns ?? []).map((value) => ({ type: 'dns' as const, value })),
-    ...(wish.ips ?? []).map((value) => ({ type: 'ip' as const, value })),
+    ...(options.uris ?? []).map((value) => ({ type: 'url' as const, value })),
+    ...(options.dns ?? []).map((value) => ({ type: 'dns' as const, value })),
+    ...(options.ips ?? []).map((value) => ({ type: 'ip' as const, value })),
   ];
-  const subject = `CN=${wish.name ?? 'test'}`;
-  const issuer = wish.issuer && new X509Certificate(wish.issuer.certificatePem);
-  const signingKey = wish.issuer?.keys.privateKey ?? keys.privateKey;
+  const subject = `CN=${options.name ?? 'test'}`;
+  const issuer = options.issuer && new X509Certificate(options.issuer.certificatePem);
+  const signingKey = options.issuer?.keys.privateKey ?? keys.privateKey;
   const issuerKey = issuer?.publicKey ?? keys.publicKey;
   const certificate = await X509CertificateGenerator.create({
     serialNumber: (serial++).toString(16).padStart(4, '0'),
     subject,
     issuer: issuer?.subject ?? subject,
-    notBefore: wish.notBefore ?? new Date(Date.now() - dayMs),
-    notAfter: wish.notAfter ?? new Date(Date.now() + 30 * dayMs),
+    notBefore: options.notBefore ?? new Date(Date.now() - dayMs),
+    notAfter: options.notAfter ?? new Date(Date.now() + 30 * dayMs),
     publicKey: keys.publicKey,
     signingKey,
     signingAlgorithm: { hash: 'SHA-256', ...signingKey.algorithm },
     extensions: [
-      new BasicConstraintsExtension(wish.ca ?? false, undefined, true),
-      ...(wish.keyIds === false
+      new BasicConstraintsExtension(options.ca ?? false, undefined, true),
+      ...(options.keyIds === false
         ? []
         : [
             await SubjectKeyIdentifierExtension.create(keys.publicKey),
             await AuthorityKeyIdentifierExtension.create(issuerKey),
           ]),
       ...(names.length > 0 ? [new SubjectAlternativeNameExtension(names)] : []),
-      ...(wish.usages ? [new ExtendedKeyUsageExtension(wish.usages.map((usage) => usageIds[usage]))] : []),
+      ...(options.usages ? [new ExtendedKeyUsageExtension(options.usages.map((usage) => usageIds[usage]))] : []),
     ],
   });
   const pkcs8 = await webcrypto.subtle.exportKey('pkcs8', keys.privateKey);
@@ -106,7 +105,7 @@ export async function makeCertificate(wish: TestCertificateOptions = {}): Promis
   };
 }
 
-/** Makes an authority. */
-export function makeAuthority(wish: Omit<TestCertificateOptions, 'ca'> = {}): Promise<TestCertificate> {
-  return makeCertificate({ name: 'test CA', ...wish, ca: true });
+/** Creates a CA certificate. */
+export function makeAuthority(options: Omit<TestCertificateOptions, 'ca'> = {}): Promise<TestCertificate> {
+  return makeCertificate({ name: 'test CA', ...options, ca: true });
 }

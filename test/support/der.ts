@@ -1,6 +1,6 @@
-// Writes DER, and what only looks like it, a value at a time.
+// A minimal DER encoder. It does not validate, so tests can also build malformed values.
 
-/** A value: identifier octet, length, and its parts one after the other. */
+/** Encodes one value: the tag, the length and the concatenated parts. */
 export function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   return Buffer.concat([Buffer.of(tag), lengthOf(content.length), content]);
@@ -14,7 +14,7 @@ export function set(...parts: readonly Uint8Array[]): Buffer {
   return der(0x31, ...parts);
 }
 
-/** An OBJECT IDENTIFIER written in dots. */
+/** Encodes an OBJECT IDENTIFIER from dotted notation. */
 export function oid(text: string): Buffer {
   const [first = 0, second = 0, ...rest] = text.split('.').map(Number);
   return der(0x06, ...[first * 40 + second, ...rest].map(base128));

@@ -1,4 +1,4 @@
-// A consumer of events that reads as it is told, and writes down what it hears.
+// A test subscriber to the event log that records the items it receives and can be stalled.
 
 import { CommitNotifier } from '../../services/provisioner/events/watch/commit-notifier.js';
 import { type EventFilter, everyEvent } from '../../services/provisioner/events/watch/filter.js';
@@ -10,7 +10,7 @@ import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FakeClock } from './fakes/fake-clock.js';
 import type { FakeEventLog } from './fakes/fake-event-log.js';
 
-/** What the watches of one log share. */
+/** The dependencies that all watches of one log share. */
 export class WatchHarness {
   readonly log: FakeEventLog;
   readonly clock = new FakeClock();
@@ -28,49 +28,49 @@ export class WatchHarness {
 
 export class EventReader {
   readonly items: WatchItem[] = [];
-  /** How the watch ended. */
+  /** Resolves when the watch ends, with its error if it failed. */
   readonly ended: Promise<unknown>;
-  /** Where it may resume: what a consumer keeps. */
+  /** The position from which a subscriber would resume. */
   position: Position | undefined;
   readonly #stop = new AbortController();
-  #goOn: (() => void) | undefined;
+  #unblock: (() => void) | undefined;
   #stalled = false;
 
   constructor(
-    watching: WatchHarness,
+    harness: WatchHarness,
     start: Start,
     options: { readonly filter?: EventFilter; readonly stalled?: boolean } = {},
   ) {
     this.#stalled = options.stalled ?? false;
     this.ended = watch({
-      ...watching,
-      start: resolveStart(watching.log, start),
+      ...harness,
+      start: resolveStart(harness.log, start),
       filter: options.filter ?? everyEvent,
       signal: this.#stop.signal,
       send: async (item) => {
-        this.#hear(item, watching.log.logId);
-        if (this.#stalled) await new Promise<void>((resolve) => (this.#goOn = resolve));
+        this.#record(item, harness.log.logId);
+        if (this.#stalled) await new Promise<void>((resolve) => (this.#unblock = resolve));
         this.#stop.signal.throwIfAborted();
       },
     }).catch((error: unknown) => error);
   }
 
-  /** Reads no more than what is under way. */
+  /** Stops reading after the next item, until `resume` is called. */
   stall(): void {
     this.#stalled = true;
   }
 
   resume(): void {
     this.#stalled = false;
-    this.#goOn?.();
+    this.#unblock?.();
   }
 
   stop(): void {
     this.#stop.abort(new Error('stopped'));
-    this.#goOn?.();
+    this.#unblock?.();
   }
 
-  /** What it heard since this was last asked, in words: `1 2 3`, `=3` for a bookmark, `RETENTION 1-3`. */
+  /** Returns and clears the received items: `1 2 3` for events, `=3` for a bookmark, `RETENTION 1-3` for a gap. */
   takeReceived(): string[] {
     return this.items.splice(0).map((item) => {
       if (item.kind === 'EVENTS') return item.events.map(sequenceOf).join(' ');
@@ -79,7 +79,7 @@ export class EventReader {
     });
   }
 
-  #hear(item: WatchItem, logId: string): void {
+  #record(item: WatchItem, logId: string): void {
     this.items.push(item);
     if (item.kind === 'BOOKMARK') this.position = item.position;
     else if (item.kind === 'EVENTS' || item.reason !== 'LOG_REPLACED') {
@@ -88,7 +88,7 @@ export class EventReader {
   }
 }
 
-/** Number of a serialised event. */
+/** Returns the sequence number of a serialised event. */
 export function sequenceOf(bytes: Buffer): number {
   return Number(Event.decode(bytes).sequence);
 }

@@ -6,17 +6,17 @@ import { parseHostPort } from '../../shared/net/addresses.js';
 import { FakeClock } from './fakes/fake-clock.js';
 import { FaultProxy, type FaultProxyOptions } from './fault-proxy.js';
 
-/** A side of a connection, and all that it has heard. */
+/** One end of a connection and the data that it has received. */
 class Side {
   readonly socket: Socket;
-  heard = '';
-  /** Open: nothing has been said of an end. */
+  received = '';
+  /** OPEN until a FIN or an RST arrives. */
   state: 'OPEN' | 'ENDED' | 'RESET' = 'OPEN';
 
   constructor(socket: Socket) {
     this.socket = socket;
     socket.on('data', (bytes) => {
-      this.heard += bytes;
+      this.received += bytes;
     });
     socket.on('end', () => {
       this.state = 'ENDED';
@@ -27,12 +27,12 @@ class Side {
     onTestFinished(() => void socket.destroy());
   }
 
-  async hears(text: string): Promise<void> {
-    await until(() => this.heard === text, { what: `${text} is heard`, timeoutMs: 60_000, everyMs: 1 });
+  async receives(text: string): Promise<void> {
+    await until(() => this.received === text, { what: `${text} is received`, timeoutMs: 60_000, everyMs: 1 });
   }
 
   async becomes(state: Side['state']): Promise<void> {
-    await until(() => this.state === state, { what: `it is ${state}`, timeoutMs: 60_000, everyMs: 1 });
+    await until(() => this.state === state, { what: `the socket is ${state}`, timeoutMs: 60_000, everyMs: 1 });
   }
 }
 
@@ -65,15 +65,15 @@ class Harness {
     return new Side(connect({ ...parseHostPort(this.proxy.address), allowHalfOpen: true }));
   }
 
-  /** A connection that both sides have used. */
+  /** Opens a connection and exchanges one message in each direction. */
   async pair(): Promise<{ readonly client: Side; readonly server: Side }> {
     const client = this.connect();
-    const place = this.#accepted.length;
+    const index = this.#accepted.length;
     client.socket.write('hello');
-    const server = await until(() => this.#accepted[place], { what: 'accepted', timeoutMs: 60_000 });
-    await server.hears('hello');
+    const server = await until(() => this.#accepted[index], { what: 'accepted', timeoutMs: 60_000 });
+    await server.receives('hello');
     server.socket.write('welcome');
-    await client.hears('welcome');
+    await client.receives('welcome');
     return { client, server };
   }
 
@@ -82,12 +82,12 @@ class Harness {
   }
 
   swallows(bytes: number): Promise<unknown> {
-    const look = () => this.proxy.counts.swallowed === bytes;
-    return until(look, { what: `${bytes} bytes are swallowed`, timeoutMs: 60_000, everyMs: 1 });
+    const isDone = () => this.proxy.counts.swallowed === bytes;
+    return until(isDone, { what: `${bytes} bytes are swallowed`, timeoutMs: 60_000, everyMs: 1 });
   }
 }
 
-test('what both sides say passes, and is counted', async () => {
+test('forwards and counts bytes in both directions', async () => {
   const harness = await Harness.start();
   await harness.pair();
   await harness.pair();
@@ -101,16 +101,16 @@ test('what both sides say passes, and is counted', async () => {
   });
 });
 
-test('the end of one side is told to the other, which may still speak', async () => {
+test('forwards a half-close, and the other side can still send', async () => {
   const { client, server } = await (await Harness.start()).pair();
   client.socket.end();
   await server.becomes('ENDED');
   server.socket.end(', bye');
-  await client.hears('welcome, bye');
+  await client.receives('welcome, bye');
   await client.becomes('ENDED');
 });
 
-test('a reset of one side reaches the other', async () => {
+test('forwards a reset', async () => {
   const harness = await Harness.start();
   const { client, server } = await harness.pair();
   server.socket.resetAndDestroy();
@@ -118,7 +118,7 @@ test('a reset of one side reaches the other', async () => {
   await until(() => harness.proxy.counts.open === 0, { what: 'nothing is open', timeoutMs: 60_000 });
 });
 
-test('where nobody listens, whoever connects is cut off', async () => {
+test('resets the client if the target is not listening', async () => {
   const harness = await Harness.start();
   harness.server.close();
   await once(harness.server, 'close');
@@ -126,52 +126,52 @@ test('where nobody listens, whoever connects is cut off', async () => {
   await client.becomes('RESET');
 });
 
-test('a latency delays each direction by its own time, and keeps the order when it ends', async () => {
+test('LATENCY delays each direction separately and preserves order when it is switched off', async () => {
   const clock = new FakeClock();
   const harness = await Harness.start({ clock });
   const { client, server } = await harness.pair();
   harness.proxy.set({ kind: 'LATENCY', toServerMs: 100, toClientMs: 0 });
   server.socket.write('!');
-  await client.hears('welcome!');
+  await client.receives('welcome!');
 
   client.socket.write(' a');
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'the data is delayed', timeoutMs: 60_000 });
   harness.proxy.set({ kind: 'PASS' });
   client.socket.end(' b');
   await clock.advance(99);
-  expect([server.heard, harness.proxy.counts.toServer]).toEqual(['hello', 5]);
+  expect([server.received, harness.proxy.counts.toServer]).toEqual(['hello', 5]);
   await clock.advance(1);
-  await server.hears('hello a b');
+  await server.receives('hello a b');
   await server.becomes('ENDED');
 });
 
-test('jitter makes a latency longer, by up to as much as was said', async () => {
+test('LATENCY adds up to jitterMs to the delay', async () => {
   const clock = new FakeClock();
   const harness = await Harness.start({ clock, random: () => 0.5 });
   const { client, server } = await harness.pair();
   harness.proxy.set({ kind: 'LATENCY', toServerMs: 0, toClientMs: 100, jitterMs: 40 });
   server.socket.write('!');
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'the data is delayed', timeoutMs: 60_000 });
   await clock.advance(119);
   expect(harness.proxy.counts.toClient).toBe(7);
   await clock.advance(1);
-  await client.hears('welcome!');
+  await client.receives('welcome!');
 });
 
-test('a sender that is faster than the line waits, and nothing is lost', async () => {
+test('applies backpressure to a fast sender and loses no data', async () => {
   const clock = new FakeClock();
   const harness = await Harness.start({ clock });
   const { client, server } = await harness.pair();
   harness.proxy.set({ kind: 'LATENCY', toServerMs: 10, toClientMs: 0 });
   const bytes = 32 << 20;
   client.socket.end(Buffer.alloc(bytes, 'x'));
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'the data is delayed', timeoutMs: 60_000 });
   expect(client.socket.writableLength).toBeGreaterThan(0);
   while (server.state === 'OPEN') await clock.advance(10);
-  expect(server.heard.length).toBe(bytes + 'hello'.length);
+  expect(server.received.length).toBe(bytes + 'hello'.length);
 });
 
-test('a reset hits both sides, and whoever connects until it is over', async () => {
+test('RESET resets open connections and new ones until the mode changes', async () => {
   const harness = await Harness.start();
   const { client, server } = await harness.pair();
   harness.proxy.set({ kind: 'RESET' });
@@ -183,7 +183,7 @@ test('a reset hits both sides, and whoever connects until it is over', async () 
   await harness.pair();
 });
 
-test('a black hole accepts and swallows, also that a side has ended; and connections that were in it stay there', async () => {
+test('BLACK_HOLE accepts connections and discards data and FINs, and affected connections never recover', async () => {
   const harness = await Harness.start();
   const { client, server } = await harness.pair();
   harness.proxy.set({ kind: 'BLACK_HOLE' });
@@ -195,7 +195,7 @@ test('a black hole accepts and swallows, also that a side has ended; and connect
   client.socket.write('hello?');
   await harness.swallows(20);
   await harness.pair();
-  expect([client.heard, client.state, late.state, server.heard]).toEqual([
+  expect([client.received, client.state, late.state, server.received]).toEqual([
     'welcome',
     'OPEN',
     'OPEN',
@@ -204,21 +204,21 @@ test('a black hole accepts and swallows, also that a side has ended; and connect
   expect(harness.accepted).toBe(2);
 });
 
-test('a black hole in one direction leaves the other as it was', async () => {
+test('BLACK_HOLE in one direction does not affect the other', async () => {
   const harness = await Harness.start();
   const { client, server } = await harness.pair();
   harness.proxy.set({ kind: 'BLACK_HOLE', direction: 'TO_CLIENT' });
   client.socket.write('?');
-  await server.hears('hello?');
+  await server.receives('hello?');
   server.socket.write('!');
   await harness.swallows(1);
   client.socket.end();
   await server.becomes('ENDED');
-  expect([client.heard, client.state]).toEqual(['welcome', 'OPEN']);
+  expect([client.received, client.state]).toEqual(['welcome', 'OPEN']);
 });
 
 for (const gone of ['CLIENT', 'SERVER'] as const) {
-  test(`the ${gone} is gone, and the other side is not told; who comes then is served`, async () => {
+  test(`HALF_OPEN drops the ${gone} without notifying its peer, and serves new connections`, async () => {
     const harness = await Harness.start();
     const pair = await harness.pair();
     const [lost, left] = gone === 'CLIENT' ? [pair.client, pair.server] : [pair.server, pair.client];
@@ -231,25 +231,25 @@ for (const gone of ['CLIENT', 'SERVER'] as const) {
   });
 }
 
-test('what is on its way into a black hole is lost, and its timer is gone', async () => {
+test('BLACK_HOLE discards delayed data and cancels its timer', async () => {
   const clock = new FakeClock();
   const harness = await Harness.start({ clock, mode: { kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 } });
   const client = harness.connect();
   client.socket.write('hello');
-  await until(() => clock.pendingTimers === 1, { what: 'it is on its way', timeoutMs: 60_000 });
+  await until(() => clock.pendingTimers === 1, { what: 'the data is delayed', timeoutMs: 60_000 });
   harness.proxy.set({ kind: 'BLACK_HOLE' });
   expect([clock.pendingTimers, harness.proxy.counts.swallowed]).toEqual([0, 5]);
 });
 
 for (const mode of [{ kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 }, { kind: 'BLACK_HOLE' }] as const) {
-  test(`closing leaves no socket and no timer, also with ${mode.kind}`, async () => {
+  test(`closing the proxy in ${mode.kind} mode leaves no sockets or timers`, async () => {
     const clock = new FakeClock();
     const harness = await Harness.start({ clock });
     const { client, server } = await harness.pair();
     harness.proxy.set(mode);
     client.socket.write('on its way');
     const late = harness.connect();
-    await until(() => harness.proxy.counts.open === 2, { what: 'it is accepted', timeoutMs: 60_000 });
+    await until(() => harness.proxy.counts.open === 2, { what: 'the connection is accepted', timeoutMs: 60_000 });
     await harness.proxy[Symbol.asyncDispose]();
     for (const side of [client, server, late]) await side.becomes('RESET');
     expect([harness.proxy.counts.open, clock.pendingTimers]).toEqual([0, 0]);

@@ -1,5 +1,4 @@
-// A TCP proxy on loopback, to be put between any two parts: what it does to the connections through it can be
-// changed at any moment. What happens to one connection is proxied-connection.ts's matter.
+// A loopback TCP proxy that injects network faults. The mode can be changed at any time.
 
 import { createServer, type Server, type Socket } from 'node:net';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
@@ -7,44 +6,41 @@ import type { Random } from '../../shared/async/random.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
 import { type Direction, type Peer, ProxiedConnection, type Traffic } from './proxied-connection.js';
 
-/** What is done to the connections that are there, and to those that come. */
+/** The fault applied to open and new connections. */
 export type ProxyMode =
   | { readonly kind: 'PASS' }
-  /** Every byte takes so many milliseconds, and up to `jitterMs` more. None overtakes another. */
+  /** Delays data by the given time plus up to `jitterMs`, preserving order. */
   | {
       readonly kind: 'LATENCY';
       readonly toServerMs: number;
       readonly toClientMs: number;
       readonly jitterMs?: number;
     }
-  /** RST to both sides now, and to whoever connects. */
+  /** Resets open connections on both sides, and resets new connections. */
   | { readonly kind: 'RESET' }
   /**
-   * Connections are accepted, and what is said on them is swallowed, in one direction or in both; so is that a side
-   * has closed. A connection that lost something stays deaf in that direction, whatever comes after: TCP has no gaps.
+   * Accepts connections and discards data and FINs, in one direction or both. An affected connection never recovers in
+   * that direction, because a TCP stream cannot have gaps.
    */
   | { readonly kind: 'BLACK_HOLE'; readonly direction?: Direction }
-  /**
-   * That peer vanishes from the connections that are there, and the other one is not told. Those that come are passed:
-   * somebody is there again.
-   */
+  /** Drops one peer of each open connection without notifying the other. New connections work normally. */
   | { readonly kind: 'HALF_OPEN'; readonly gone: Peer };
 
 export interface FaultProxyOptions {
-  /** host:port that it stands before. It need not be there yet. */
+  /** The host:port to forward to. It does not have to be listening yet. */
   readonly target: string;
-  /** host:port; default a free port of 127.0.0.1. */
+  /** The host:port to listen on. Defaults to a free port on 127.0.0.1. */
   readonly listen?: string;
   readonly mode?: ProxyMode;
   readonly clock?: Clock;
   readonly random?: Random;
 }
 
-/** What has gone through since the start. */
+/** Totals since the proxy started. */
 export interface ProxyCounts extends Readonly<Traffic> {
-  /** Connections that clients have made. */
+  /** The number of connections accepted. */
   readonly connections: number;
-  /** Of them, those that have an end that is still open here. */
+  /** The number of connections with at least one open socket. */
   readonly open: number;
 }
 
@@ -62,14 +58,18 @@ export class FaultProxy implements AsyncDisposable {
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => this.#accept(client));
   }
 
-  /** Listens until it is closed. @throws Error where the address is taken */
+  /**
+   * Starts listening.
+   *
+   * @throws Error if the address is in use
+   */
   static async start(options: FaultProxyOptions): Promise<FaultProxy> {
     const proxy = new FaultProxy(options);
     await proxy.#listen(parseHostPort(options.listen ?? '127.0.0.1:0'));
     return proxy;
   }
 
-  /** host:port where it listens. */
+  /** The host:port on which the proxy listens. */
   get address(): string {
     const address = this.#server.address();
     if (address === null || typeof address === 'string') throw new Error('the proxy is closed');
@@ -84,13 +84,13 @@ export class FaultProxy implements AsyncDisposable {
     return { ...this.#traffic, connections: this.#connections, open: this.#open.size };
   }
 
-  /** From now on. What is on its way with a latency keeps it. */
+  /** Changes the mode. Data that is already delayed keeps its delay. */
   set(mode: ProxyMode): void {
     this.#mode = mode;
     for (const connection of this.#open) this.#apply(connection);
   }
 
-  /** Ends what is open, with RST, and listens no more. */
+  /** Resets all open connections and stops listening. */
   async [Symbol.asyncDispose](): Promise<void> {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     for (const connection of this.#open) connection.reset();
@@ -116,8 +116,8 @@ export class FaultProxy implements AsyncDisposable {
     }
     const { target, clock = systemClock } = this.#options;
     const connection = new ProxiedConnection(client, {
-      // Into a black hole nobody is followed.
-      target: isDeaf(this.#mode) ? undefined : parseHostPort(target),
+      // Do not connect to the target if all traffic is discarded.
+      target: discardsBothDirections(this.#mode) ? undefined : parseHostPort(target),
       clock,
       traffic: this.#traffic,
       delayMs: (direction) => this.#delayMs(direction),
@@ -151,6 +151,6 @@ export class FaultProxy implements AsyncDisposable {
   }
 }
 
-function isDeaf(mode: ProxyMode): boolean {
+function discardsBothDirections(mode: ProxyMode): boolean {
   return mode.kind === 'BLACK_HOLE' && mode.direction === undefined;
 }

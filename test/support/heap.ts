@@ -1,4 +1,4 @@
-// How much memory something takes that stays.
+// Measures the heap memory that a value retains.
 
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -6,10 +6,10 @@ import { runInNewContext } from 'node:vm';
 setFlagsFromString('--expose-gc');
 const collect: () => void = runInNewContext('gc');
 
-/** What else the process does meanwhile is not counted: the median of so many. The first run compiles code, and is none. */
+/** The median of several runs filters out unrelated allocations. */
 const runs = 3;
 
-/** @returns bytes of the heap by which what `make` gives, and all that only it holds, has made it larger */
+/** Returns the heap bytes retained by the result of `make`. An extra first call warms up the compiler. */
 export function heapBytesOf(make: () => unknown): number {
   make();
   const [, median = 0] = Array.from({ length: runs }, () => bytesOf(make)).sort((one, other) => one - other);

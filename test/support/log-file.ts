@@ -1,10 +1,10 @@
-// What of the file of an event log is in use: it is longer, so that there is room for what comes.
+// Measures the used part of an event log file, which is preallocated.
 
 import { readFileSync } from 'node:fs';
 
 const pageBytes = 4096;
 
-/** @returns the length of a file without the pages at its end in which nothing is */
+/** Returns the file's length without its trailing zero pages. */
 export function usedBytes(path: string): number {
   const bytes = readFileSync(path);
   let end = bytes.length;

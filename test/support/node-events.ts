@@ -1,4 +1,4 @@
-// Node events as discovery services would tell them, with short names.
+// Builders for the node events that the provisioner receives from discovery.
 
 import type {
   NodeEvent,
@@ -15,21 +15,21 @@ import {
   type RunId,
 } from '../../shared/model/identity.js';
 
-/** @throws where the text is no identity */
+/** @throws Error if the text is not a valid identity */
 export function identity(text: string): Identity {
   const parsed = parseIdentity(text);
-  if (parsed === undefined) throw new Error(`no identity: ${text}`);
+  if (parsed === undefined) throw new Error(`invalid identity: ${text}`);
   return parsed;
 }
 
-/** The boot of that number. */
+/** Returns a deterministic boot ID for the number. */
 export function boot(number: number): BootId {
   const parsed = parseBootId(`00000000-0000-4000-8000-${String(number).padStart(12, '0')}`);
-  if (parsed === undefined) throw new Error(`no boot: ${number}`);
+  if (parsed === undefined) throw new Error(`invalid boot number: ${number}`);
   return parsed;
 }
 
-/** A node, in its first boot and at a usual place unless said otherwise. */
+/** Returns a sighted node, by default in its first boot and at a fixed address. */
 export function node(name: string, bootNumber = 1, over: Partial<SightedNode> = {}): SightedNode {
   return {
     identity: identity(name),

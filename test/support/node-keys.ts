@@ -1,4 +1,4 @@
-// The keys of one node, made and shown as an agent does: for nodes that are faked.
+// Generates keys and CSRs for fake nodes, as a real agent does.
 
 import { createPublicKey, generateKeyPairSync, type KeyObject, webcrypto } from 'node:crypto';
 import type { NodeCsr, NodeKey, NodeToken } from '../../services/provisioner/model/node-agent.js';
@@ -9,16 +9,16 @@ import { Secret } from '../../shared/trust/secret.js';
 import { Pkcs10CertificateRequestGenerator } from '../../shared/trust/x509.js';
 
 export class NodeKeys {
-  /** Its provisioning token. */
+  /** The node's provisioning token. */
   jwt = 'no.token.yet';
   directory = '/etc/node';
   sslDir = '/etc/node/ssl';
-  /** Of the last call for the token. */
+  /** The X25519 pair from the last `getJwt` call. */
   exchange: X25519Pair | undefined;
-  /** Of the last call for a key. */
+  /** The private key from the last `generateKey` call. */
   ed25519: KeyObject | undefined;
 
-  /** Hex; empty before there is a key. */
+  /** The hex public key, or empty if no key has been generated. */
   get publicKey(): string {
     return this.ed25519 === undefined ? '' : rawPublicKey(this.ed25519).toString('hex');
   }

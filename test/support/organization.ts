@@ -1,36 +1,36 @@
-// An organisation for tests, the keys of its chain of issuers always the same, and the token that lets its
-// provisioner issue others.
+// A test organisation with a fixed issuer chain, and the signing token that lets its provisioner issue tokens.
 
 import { sign } from 'node:crypto';
 import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { parseSigningKey, signToken } from '../../shared/trust/signing-key.js';
 import { TrustError } from '../../shared/trust/trust-error.js';
 
-/** Unix seconds, in which everything was issued. */
+/** The issue time of all test tokens, in Unix seconds. */
 export const issuedAt = 1_750_000_000;
 
-/** Hex seeds of those whose keys are in the chain. */
+/** The hex seeds of the keys in the chain. */
 export const seeds = { organization: seedOf(1), provisioner: seedOf(2), node: seedOf(3) };
 
 function seedOf(number: number): string {
   return Buffer.alloc(32, number).toString('hex');
 }
 
-/** @returns hex */
+/** Returns the hex public key for a hex seed. */
 export function publicOf(seed: string): string {
   return rawPublicKey(ed25519KeyFromSeed(Buffer.from(seed, 'hex'))).toString('hex');
 }
 
-/** @returns a signature over a text, hex */
+/** Signs the text and returns the signature in hex. */
 export function signatureBy(seed: string, text: string): string {
   return sign(null, Buffer.from(text), ed25519KeyFromSeed(Buffer.from(seed, 'hex'))).toString('hex');
 }
 
 /**
- * @param organization hex seed of who signs
- * @param holder hex seed of whose token it is
- * @param id a KSUID of that second
- * @returns the claims of a token that lets its holder issue others
+ * Returns the claims of a signing token, which lets its holder issue other tokens.
+ *
+ * @param organization the signer's hex seed
+ * @param holder the holder's hex seed
+ * @param id a KSUID whose timestamp is `issuedAt`
  */
 export function issuerClaims(organization: string, holder: string, id: string) {
   return {
@@ -53,12 +53,12 @@ export const provisionerClaims = issuerClaims(
   '2yY8AB06KFtlxl7ZvFjl4IXobqb',
 );
 
-/** @param own claims that are other than they should be */
-export function signingToken(own: object = {}): Promise<string> {
-  return signToken({ ...provisionerClaims, ...own }, parseSigningKey(seeds.organization));
+/** Returns the provisioner's signing token with the given claim overrides. */
+export function signingToken(overrides: object = {}): Promise<string> {
+  return signToken({ ...provisionerClaims, ...overrides }, parseSigningKey(seeds.organization));
 }
 
-/** @returns 'none' or the fault; whatever else is thrown goes on */
+/** Returns the fault of the TrustError that `attempt` throws, or 'none'. Rethrows other errors. */
 export async function faultOf(attempt: () => unknown): Promise<string> {
   try {
     await attempt();

@@ -1,4 +1,4 @@
-// Events as the provisioner publishes them, one of each type, with short names.
+// Sample provisioning events of every type.
 
 import type { ProvisioningEvent } from '../../services/provisioner/model/event.js';
 import { newRunId, type RunId } from '../../shared/model/identity.js';
@@ -7,7 +7,7 @@ import { boot, identity } from './node-events.js';
 type Type = ProvisioningEvent['type'];
 type OfType<T extends Type> = Extract<ProvisioningEvent, { readonly type: T }>;
 
-/** An event of that type about a node and a run, usual in all that is not given. */
+/** Returns a sample event of the type, with the given overrides. */
 export function event<T extends Type>(type: T, over: Partial<Omit<OfType<T>, 'type'>> = {}): OfType<T> {
   const sample: OfType<Type> = sampleEvents()[type];
   return { ...sample, ...over } as OfType<T>;

@@ -1,5 +1,5 @@
-// One connection through a fault proxy: two sockets, and what is carried from each to the other. A close and a reset
-// are carried like bytes; a peer that is to hear of neither is lost.
+// One connection through a fault proxy: two sockets and a flow in each direction. Forwards FINs and resets as well as
+// data.
 
 import { connect, type Socket } from 'node:net';
 import type { Clock } from '../../shared/async/clock.js';
@@ -8,7 +8,7 @@ import { Flow } from './proxied-flow.js';
 export type Direction = 'TO_SERVER' | 'TO_CLIENT';
 export type Peer = 'CLIENT' | 'SERVER';
 
-/** Bytes that were handed on, and those that were not. */
+/** The numbers of bytes forwarded and discarded. */
 export interface Traffic {
   toServer: number;
   toClient: number;
@@ -16,14 +16,14 @@ export interface Traffic {
 }
 
 export interface ProxiedConnectionOptions {
-  /** Undefined: nobody is connected to. */
+  /** If undefined, no upstream connection is opened. */
   readonly target: { readonly host: string; readonly port: number } | undefined;
   readonly clock: Clock;
-  /** Added to. */
+  /** The counters that this connection increments. */
   readonly traffic: Traffic;
-  /** Asked for each piece that arrives: how long it is on its way. */
+  /** Returns the delay for each chunk. */
   readonly delayMs: (direction: Direction) => number;
-  /** Told once both sockets are closed. */
+  /** Called when both sockets are closed. */
   readonly closed: () => void;
 }
 
@@ -65,7 +65,7 @@ export class ProxiedConnection {
     if (this.#server && this.#toClient) this.#watch(this.#server, this.#toClient, this.#toServer);
   }
 
-  /** RST to both sides. */
+  /** Resets both sockets. */
   reset(): void {
     this.#toServer.stop();
     this.#toClient?.stop();
@@ -73,26 +73,29 @@ export class ProxiedConnection {
     this.#server?.resetAndDestroy();
   }
 
-  /** Nothing comes through any more, not even that a side has closed; in one direction, or in both. */
+  /** Discards all further data and FINs in one direction, or in both if `direction` is undefined. */
   swallow(direction: Direction | undefined): void {
     if (direction !== 'TO_CLIENT') this.#toServer.swallow();
     if (direction !== 'TO_SERVER') this.#toClient?.swallow();
   }
 
-  /** The peer is gone; the other is not told, and talks to nobody. */
+  /** Drops the peer without notifying the other side, whose data is then discarded. */
   lose(peer: Peer): void {
     this.swallow(undefined);
     (peer === 'CLIENT' ? this.#client : this.#server)?.resetAndDestroy();
   }
 
-  /** @param inbound carries from the socket; `outbound`, to it */
+  /**
+   * @param inbound the flow from the socket
+   * @param outbound the flow to the socket
+   */
   #watch(socket: Socket, inbound: Flow, outbound: Flow | undefined): void {
     this.#open++;
-    // Whatever ends a socket, it closes.
+    // Every error is followed by a 'close' event.
     socket.on('error', () => {});
     socket.on('close', () => {
       outbound?.stop();
-      // One that both sides have ended closes by itself.
+      // If both sides have sent a FIN, the other socket closes by itself.
       if (!inbound.ended || !outbound?.ended) inbound.abort();
       if (--this.#open === 0) this.#options.closed();
     });

@@ -1,5 +1,4 @@
-// What one side of a connection through a fault proxy says, on its way to the other: in order, each piece as late as
-// it is told to be, or not at all.
+// One direction of a proxied connection. Forwards chunks in order, delays them or discards them.
 
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../shared/async/clock.js';
@@ -11,114 +10,114 @@ export interface FlowOptions {
   readonly swallowed: (bytes: number) => void;
 }
 
-/** Bytes, or that there are no more of them. */
-type Piece = Buffer | 'END';
+/** Data, or the end of the stream. */
+type Chunk = Buffer | 'END';
 
-/** Beyond this, what is on its way makes the sender wait. */
-const mostOnTheWay = 1 << 20;
+/** The sender is paused while more than this is buffered. */
+const maxBufferedBytes = 1 << 20;
 
 export class Flow {
   readonly #from: Socket;
   readonly #to: Socket | undefined;
   readonly #options: FlowOptions;
-  readonly #waiting: { readonly piece: Piece; readonly dueAt: number }[] = [];
+  readonly #waiting: { readonly chunk: Chunk; readonly dueAt: number }[] = [];
   #waitingBytes = 0;
   #timer: Timer | undefined;
-  #swallows: boolean;
+  #discarding: boolean;
   #ended = false;
 
-  /** @param to undefined: all is swallowed */
+  /** @param to if undefined, all data is discarded */
   constructor(from: Socket, to: Socket | undefined, options: FlowOptions) {
     this.#from = from;
     this.#to = to;
     this.#options = options;
-    this.#swallows = to === undefined;
-    from.on('data', (bytes) => this.#take(bytes));
-    from.on('end', () => this.#take('END'));
-    to?.on('drain', () => this.#goOn());
+    this.#discarding = to === undefined;
+    from.on('data', (bytes) => this.#receive(bytes));
+    from.on('end', () => this.#receive('END'));
+    to?.on('drain', () => this.#resumeIfDrained());
   }
 
-  /** Whether the sender has said that there is no more. */
+  /** Whether the sender has ended the stream. */
   get ended(): boolean {
     return this.#ended;
   }
 
-  /** From now on nothing arrives, also of what is on its way. */
+  /** Discards buffered and future data. */
   swallow(): void {
-    this.#swallows = true;
+    this.#discarding = true;
     this.#options.swallowed(this.#waitingBytes);
-    this.#forget();
+    this.#clearBuffer();
     this.#from.resume();
   }
 
-  /** There is nobody any more to whom anything could be carried. */
+  /** Stops forwarding because the receiver has closed. */
   stop(): void {
-    this.#forget();
-    this.#swallows = true;
+    this.#clearBuffer();
+    this.#discarding = true;
     this.#from.resume();
   }
 
-  /** The sender is gone: so is the receiver, unless nothing reaches it. */
+  /** Resets the receiver because the sender has closed, unless this flow is discarding data. */
   abort(): void {
-    if (this.#swallows) return;
-    this.#forget();
+    if (this.#discarding) return;
+    this.#clearBuffer();
     this.#to?.resetAndDestroy();
   }
 
-  #take(piece: Piece): void {
-    if (this.#swallows) {
-      if (piece !== 'END') this.#options.swallowed(piece.length);
+  #receive(chunk: Chunk): void {
+    if (this.#discarding) {
+      if (chunk !== 'END') this.#options.swallowed(chunk.length);
       return;
     }
-    if (piece === 'END') this.#ended = true;
+    if (chunk === 'END') this.#ended = true;
     const delayMs = this.#options.delayMs();
     if (delayMs <= 0 && this.#waiting.length === 0) {
-      this.#pass(piece);
+      this.#forward(chunk);
     } else {
       const dueAt = this.#options.clock.monotonic() + delayMs;
-      this.#waiting.push({ piece, dueAt: Math.max(dueAt, this.#waiting.at(-1)?.dueAt ?? 0) });
-      this.#waitingBytes += piece === 'END' ? 0 : piece.length;
-      this.#timer ??= this.#wake();
+      this.#waiting.push({ chunk, dueAt: Math.max(dueAt, this.#waiting.at(-1)?.dueAt ?? 0) });
+      this.#waitingBytes += chunk === 'END' ? 0 : chunk.length;
+      this.#timer ??= this.#scheduleNext();
     }
     if (this.#isFull) this.#from.pause();
   }
 
-  #pass(piece: Piece): void {
-    if (piece === 'END') {
+  #forward(chunk: Chunk): void {
+    if (chunk === 'END') {
       this.#to?.end();
       return;
     }
-    this.#options.passed(piece.length);
-    this.#to?.write(piece);
+    this.#options.passed(chunk.length);
+    this.#to?.write(chunk);
   }
 
-  #wake(): Timer | undefined {
+  #scheduleNext(): Timer | undefined {
     const [next] = this.#waiting;
     if (next === undefined) return undefined;
     const { clock } = this.#options;
-    return clock.setTimer(next.dueAt - clock.monotonic(), () => this.#passDue());
+    return clock.setTimer(next.dueAt - clock.monotonic(), () => this.#forwardDue());
   }
 
-  #passDue(): void {
+  #forwardDue(): void {
     const now = this.#options.clock.monotonic();
     for (let next = this.#waiting[0]; next !== undefined && next.dueAt <= now; next = this.#waiting[0]) {
       this.#waiting.shift();
-      this.#waitingBytes -= next.piece === 'END' ? 0 : next.piece.length;
-      this.#pass(next.piece);
+      this.#waitingBytes -= next.chunk === 'END' ? 0 : next.chunk.length;
+      this.#forward(next.chunk);
     }
-    this.#timer = this.#wake();
-    this.#goOn();
+    this.#timer = this.#scheduleNext();
+    this.#resumeIfDrained();
   }
 
   get #isFull(): boolean {
-    return this.#waitingBytes + (this.#to?.writableLength ?? 0) > mostOnTheWay;
+    return this.#waitingBytes + (this.#to?.writableLength ?? 0) > maxBufferedBytes;
   }
 
-  #goOn(): void {
+  #resumeIfDrained(): void {
     if (!this.#isFull) this.#from.resume();
   }
 
-  #forget(): void {
+  #clearBuffer(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#waiting.length = 0;

@@ -1,4 +1,4 @@
-// A configuration schema with one setting of each kind, and ways to load it from a few lines of YAML.
+// A sample configuration schema with one setting of each kind, and helpers to load it from YAML.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ import {
 import { type ConfigSource, loadConfig } from '../../shared/config/load.js';
 import { ConfigError } from '../../shared/config-error.js';
 
-/** What a valid configuration needs at least. */
+/** The smallest valid configuration. */
 export const minimalConfig = 'tls: {mode: insecure}\ndiscovery: [d1.example.net:7412]\n';
 
 export const sampleSchema = z.object({
@@ -40,7 +40,7 @@ export const sampleSchema = z.object({
     .prefault({}),
 });
 
-/** Loads the sample from a source; `choria_insecure` is a key of the original. */
+/** Loads the sample schema from a source. `choria_insecure` is an ignored Choria key. */
 export function loadSample(source: ConfigSource) {
   return loadConfig({
     schema: sampleSchema,
@@ -50,7 +50,7 @@ export function loadSample(source: ConfigSource) {
   });
 }
 
-/** What is wrong: each problem as `path: message`; nothing where loading succeeds. */
+/** Returns each configuration problem as `path: message`, or an empty list if loading succeeds. */
 export function problemsOf(load: () => unknown): string[] {
   try {
     load();
@@ -61,7 +61,7 @@ export function problemsOf(load: () => unknown): string[] {
   }
 }
 
-/** Configuration files in folders of their own, until they are removed. */
+/** Creates configuration files in temporary folders. Call `remove` to delete them. */
 export class ConfigFiles {
   readonly #folders: string[] = [];
 
@@ -71,7 +71,7 @@ export class ConfigFiles {
     return made;
   }
 
-  /** @returns the path of a file with this text */
+  /** Writes a file and returns its path. */
   file(yaml: string): string {
     const file = join(this.folder(), 'provisioner.yaml');
     writeFileSync(file, yaml);

@@ -1,44 +1,44 @@
-// Runs a few lines of TypeScript as a process of its own, for tests of exit codes and signals.
+// Runs a TypeScript snippet in a child process, for tests of exit codes and signals.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-/** The message of a service's log once it runs. */
+/** The message that a service logs once it is running. */
 export const started = 'started';
 
 export interface Ended {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** The messages of the lines that were log lines. */
+  /** The messages of all JSON log lines. */
   readonly messages: readonly string[];
 }
 
 export interface Script {
-  /** The first log line with this message; rejects if the process ends without. */
+  /** Resolves with the first log line that has this message. Rejects if the process exits without logging it. */
   line(message: string): Promise<Record<string, unknown>>;
   kill(signal: NodeJS.Signals): void;
   end(): Promise<Ended>;
 }
 
 /**
- * Starts a script; its log is expected on standard output.
+ * Starts a script that logs to standard output.
  *
- * @param options what process.argv has beside the program, and the environment beside PATH
+ * @param options command-line arguments, and environment variables in addition to PATH
  */
 export function runScript(
   source: string,
   options: { readonly args?: readonly string[]; readonly env?: NodeJS.ProcessEnv } = {},
 ): Script {
-  // The `--` of `node -e` is not in process.argv; a program's own path is, and `-e` has none.
-  const words = [
+  // `node -e` has no script path in process.argv, so insert a placeholder.
+  const nodeArgs = [
     '--import',
     'tsx',
     '--input-type=module',
     '-e',
     `process.argv.splice(1, 0, 'script');${source}`,
   ];
-  const child = spawn(process.execPath, [...words, '--', ...(options.args ?? [])], {
+  const child = spawn(process.execPath, [...nodeArgs, '--', ...(options.args ?? [])], {
     env: { PATH: process.env.PATH, ...options.env },
     stdio: ['ignore', 'pipe', 'pipe'],
     // A script that hangs must not outlive the test that started it.
@@ -54,20 +54,20 @@ export function runScript(
   createInterface({ input: child.stdout }).on('line', (line) => {
     output.stdout += `${line}\n`;
     if (line.startsWith('{')) lines.push(JSON.parse(line));
-    for (const look of waiting) look();
+    for (const check of waiting) check();
   });
   const code = exitOf(child);
   return {
     line: (message) =>
       new Promise((resolve, reject) => {
-        const look = () => {
+        const check = () => {
           const found = lines.find((line) => line.msg === message);
           if (found !== undefined) resolve(found);
         };
-        waiting.add(look);
-        look();
+        waiting.add(check);
+        check();
         void code.then(() => {
-          look();
+          check();
           reject(new Error(`ended without "${message}": ${output.stdout}${output.stderr}`));
         });
       }),
@@ -76,7 +76,7 @@ export function runScript(
   };
 }
 
-/** Resolves when the process is gone and all its output was read. */
+/** Resolves when the process has exited and all its output has been read. */
 function exitOf(child: ChildProcess): Promise<number | null> {
   return new Promise((resolve) => child.on('close', resolve));
 }

@@ -1,4 +1,4 @@
-// The keys of a site for tests: what signs provisioning tokens and verifies them, and what signs server tokens.
+// A test site's key, which signs and verifies provisioning tokens and signs server tokens.
 
 import { randomBytes } from 'node:crypto';
 import type { SigningSource, SigningState } from '../../services/provisioner/enrolment/signing.js';
@@ -21,18 +21,18 @@ export class SiteKeys {
   readonly publicKey = publicOf(this.seed);
   readonly verificationKey: VerificationKey = parseVerificationKey(this.publicKey);
 
-  /** @returns a provisioning token of the site, of that moment in Unix seconds */
-  token(now: number, wish: Partial<NewProvisioningToken> = {}): Promise<string> {
-    const token = { secret: new Secret('s3cret'), ...wish };
+  /** Returns a provisioning token issued at `now`, in Unix seconds. */
+  token(now: number, options: Partial<NewProvisioningToken> = {}): Promise<string> {
+    const token = { secret: new Secret('s3cret'), ...options };
     return mintProvisioningToken(token, parseSigningKey(this.seed), Math.floor(now));
   }
 
-  /** @returns the token that this site, as an organisation, gives to the holder of another key (its seed, hex) */
+  /** Returns a signing token that this site, as the organisation, issues to the key with the given hex seed. */
   signingToken(
     seed: string,
-    wish: { readonly expiresAt: number; readonly purpose?: string },
+    options: { readonly expiresAt: number; readonly purpose?: string },
   ): Promise<string> {
-    const { expiresAt: exp, purpose = 'choria_client_id' } = wish;
+    const { expiresAt: exp, purpose = 'choria_client_id' } = options;
     const claims = issuerClaims(this.seed, seed, newKsuid(issuedAt));
     return signToken({ ...claims, purpose, exp }, parseSigningKey(this.seed));
   }
@@ -50,7 +50,7 @@ export class SiteKeys {
   }
 }
 
-/** Signing credentials that are as a test says. */
+/** A signing source whose state the test controls. */
 export class FakeSigning implements SigningSource {
   state: SigningState;
   asked = 0;

@@ -1,4 +1,4 @@
-// A disk that can be full: a small tmpfs of a test's own. It takes root, and leave, to mount one.
+// Mounts a small tmpfs for full-disk tests. Requires root and permission to mount.
 
 import { execFileSync } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, truncateSync, writeSync } from 'node:fs';
@@ -17,16 +17,20 @@ export class SmallDisk {
     this.#ballast = join(folder, 'ballast');
   }
 
-  /** Mounts one over a folder, which is made where it is missing, until the test is over. @param size as of mount(8) */
+  /**
+   * Mounts a tmpfs on the folder until the test ends, creating the folder if necessary.
+   *
+   * @param size in the syntax of mount(8)
+   */
   static mount(folder: string, size: string): SmallDisk {
     mkdirSync(folder, { recursive: true });
     mount(folder, size);
-    // Also while somebody has a file of it open.
+    // The unmount is lazy, so it works while files are still open.
     onTestFinished(() => unmount(folder));
     return new SmallDisk(folder);
   }
 
-  /** Takes all the room that there is. */
+  /** Fills all free space. */
   fill(): void {
     const file = openSync(this.#ballast, 'a');
     try {
@@ -38,13 +42,13 @@ export class SmallDisk {
     }
   }
 
-  /** Gives back what {@link fill} has taken, or so much of it. */
+  /** Frees the space that {@link fill} used, except for `left` bytes. */
   empty(left = 0): void {
     truncateSync(this.#ballast, left);
   }
 }
 
-/** Whether disks can be mounted here; where not, it says so once. */
+/** Whether this process can mount a tmpfs. If it cannot, a notice is printed once. */
 export const mayMount = tryToMount();
 
 function tryToMount(): boolean {
@@ -54,7 +58,7 @@ function tryToMount(): boolean {
     unmount(folder);
     return true;
   } catch {
-    process.stderr.write('no disk can be mounted here (it takes root): tests of full disks are skipped\n');
+    process.stderr.write('skipping the full-disk tests: cannot mount a tmpfs (requires root)\n');
     return false;
   } finally {
     rmSync(folder, { recursive: true });

@@ -1,4 +1,4 @@
-// A folder with a service's TLS files, which a test changes as an operator does.
+// A temporary folder of TLS files that a test can rotate.
 
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ export class TlsFolder {
     ca: join(this.path, 'ca.pem'),
   };
 
-  /** Writes a certificate, its key, and the authorities that are trusted. */
+  /** Writes a certificate, its key and the trusted CA certificates. */
   put(certificate: TestCertificate, authorities: readonly TestCertificate[]): void {
     this.write('cert', certificate.certificatePem);
     this.write('key', certificate.keyPem);
@@ -26,7 +26,7 @@ export class TlsFolder {
     writeFileSync(this.paths[file], text, { mode: 0o600 });
   }
 
-  /** Puts another file in the place of one. */
+  /** Replaces a file atomically by renaming. */
   replace(file: keyof TlsPaths, text: string): void {
     const fresh = `${this.paths[file]}.new`;
     writeFileSync(fresh, text, { mode: 0o600 });

@@ -1,4 +1,4 @@
-// Views that renderings are tested in: noon of the first day of 2030, in UTC, without colours.
+// A fixed view for rendering tests: noon UTC on 1 January 2030, without colour.
 
 import { calendarOf } from '../../cli/text/calendar.js';
 import type { View } from '../../cli/text/view.js';
@@ -7,7 +7,7 @@ export const noon = Date.UTC(2030, 0, 1, 12, 0, 0);
 
 export const plainView: View = { now: noon, columns: undefined, colour: false, calendar: calendarOf('UTC') };
 
-/** A moment as the wire has it, in seconds from noon. */
+/** Returns the time `seconds` after noon. */
 export function fromNoon(seconds: number): Date {
   return new Date(noon + seconds * 1000);
 }

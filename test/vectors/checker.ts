@@ -1,10 +1,10 @@
-// What a checker of one vector file is: the shape of its cases and what is done with each.
+// Builds checkers, which validate the cases in a vector file against a schema and run each one.
 
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 
 export type Verdict =
-  /** `note` says what of the case was not looked at, the same words for every such case. */
+  /** `note` names a part of the case that was not checked. Cases with identical notes are counted together. */
   | { readonly kind: 'PASSED'; readonly note?: string }
   | { readonly kind: 'FAILED'; readonly message: string }
   | { readonly kind: 'SKIPPED'; readonly why: string };
@@ -14,10 +14,10 @@ export interface CaseResult {
   readonly verdict: Verdict;
 }
 
-/** Takes the content of a vector file and checks every case in it; rejects with MalformedFileError. */
+/** Checks every case in a parsed vector file. Rejects with MalformedFileError. */
 export type Checker = (content: unknown) => Promise<CaseResult[]>;
 
-/** The file is not what its name promises. */
+/** The file does not match the schema for its name. */
 export class MalformedFileError extends Error {
   override readonly name = 'MalformedFileError';
 }
@@ -25,11 +25,11 @@ export class MalformedFileError extends Error {
 const anyFile = z.object({});
 
 /**
- * Makes a checker for a file whose cases all have one shape; other keys are let pass. A case of another shape fails,
- * and the others are checked all the same.
+ * Creates a checker for a list of cases with one schema. Unknown keys are ignored. A case that does not match the
+ * schema fails, and the other cases are still checked.
  *
- * @param check is also given what the file says beside its cases
- * @param file where the cases stand, and the shape of what stands beside them
+ * @param check receives the case and the file's other fields
+ * @param file the key of the case list, and the schema of the file's other fields
  */
 export function checker<S extends z.ZodType, F extends z.ZodType = typeof anyFile>(
   shape: S,
@@ -40,18 +40,18 @@ export function checker<S extends z.ZodType, F extends z.ZodType = typeof anyFil
   const { cases = 'vectors' } = file;
   const fileShape = z.object({ [cases]: z.array(z.unknown()) });
   return async (content) => {
-    const list = wellFormed(fileShape, content)[cases] ?? [];
-    const beside = wellFormed<z.ZodType>(file.shape ?? anyFile, content) as z.output<F>;
+    const list = parseFile(fileShape, content)[cases] ?? [];
+    const fileFields = parseFile<z.ZodType>(file.shape ?? anyFile, content) as z.output<F>;
     const results: CaseResult[] = [];
     for (const [index, vector] of list.entries()) {
       const parsed = shape.safeParse(vector);
       if (parsed.success) {
-        const verdict = await guarded(() => check(parsed.data, beside));
+        const verdict = await guarded(() => check(parsed.data, fileFields));
         results.push({ name: nameOf(parsed.data), verdict });
       } else {
         results.push({
           name: `${cases}[${index}]`,
-          verdict: { kind: 'FAILED', message: inOneLine(parsed.error) },
+          verdict: { kind: 'FAILED', message: formatIssues(parsed.error) },
         });
       }
     }
@@ -59,7 +59,7 @@ export function checker<S extends z.ZodType, F extends z.ZodType = typeof anyFil
   };
 }
 
-/** One checker of several: for a file with several lists of cases. */
+/** Combines checkers, for a file with several case lists. */
 export function together(...checkers: readonly Checker[]): Checker {
   return async (content) => {
     const results: CaseResult[] = [];
@@ -68,28 +68,28 @@ export function together(...checkers: readonly Checker[]): Checker {
   };
 }
 
-/** Gives a checker another content: for cases that stand deeper in the file, or are not in a list there. */
+/** Transforms the content before checking it, for cases that are nested or not in a list. */
 export function within<S extends z.ZodType>(
   shape: S,
   select: (content: z.output<S>) => unknown,
   check: Checker,
 ): Checker {
-  return async (content) => check(select(wellFormed(shape, content)));
+  return async (content) => check(select(parseFile(shape, content)));
 }
 
-function wellFormed<S extends z.ZodType>(shape: S, content: unknown): z.output<S> {
+function parseFile<S extends z.ZodType>(shape: S, content: unknown): z.output<S> {
   const parsed = shape.safeParse(content);
-  if (!parsed.success) throw new MalformedFileError(inOneLine(parsed.error));
+  if (!parsed.success) throw new MalformedFileError(formatIssues(parsed.error));
   return parsed.data;
 }
 
-function inOneLine(error: z.ZodError): string {
+function formatIssues(error: z.ZodError): string {
   return error.issues
     .map(({ path, message }) => `${path.length === 0 ? '' : `${path.join('.')}: `}${message}`)
     .join('; ');
 }
 
-/** Passes where both are the same, however deep. */
+/** Passes if the values are deeply equal. */
 export function same(expected: unknown, got: unknown): Verdict {
   if (isDeepStrictEqual(expected, got)) return { kind: 'PASSED' };
   return { kind: 'FAILED', message: `expected ${show(expected)}, got ${show(got)}` };
@@ -99,7 +99,7 @@ function show(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-/** A checker that breaks fails its case and not the whole run. */
+/** Turns an exception into a failure of that case, so that the run continues. */
 async function guarded(check: () => Verdict | Promise<Verdict>): Promise<Verdict> {
   try {
     return await check();

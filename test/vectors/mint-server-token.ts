@@ -1,5 +1,5 @@
-// Signs a server token as the provisioner does and reads what it says, so that cases are compared with the token
-// itself and not with what was meant to be in it.
+// Signs and decodes a server token as the provisioner would, so that cases are compared with the claims actually
+// issued.
 
 import { sign } from 'node:crypto';
 import { newKsuid } from '../../shared/trust/ksuid.js';
@@ -10,10 +10,10 @@ import { parseSigningKey, signToken } from '../../shared/trust/signing-key.js';
 const signingSeed = '01'.repeat(32);
 const organisationSeed = '02'.repeat(32);
 
-/** Hex, of the node that tokens are signed for. */
+/** The hex public key of the node for which tokens are signed. */
 export const nodePublicKey = publicKeyOf('03'.repeat(32));
 
-/** What of a server token a helper has a say in, named as in the token. */
+/** The claims that a helper can influence, under their names in the token. */
 export interface MintedClaims {
   readonly ou: string;
   readonly collectives: string[];
@@ -24,8 +24,8 @@ export interface MintedClaims {
 
 /**
  * @param now Unix seconds
- * @param issuerExp when the signing token expires, Unix seconds; undefined for a token without a chain
- * @throws Error where the token is not the node's: what a helper says must never change whom it is for
+ * @param issuerExp the signing token's expiry in Unix seconds, or undefined for a token without a chain
+ * @throws Error if the identity, key, purpose or issue time is wrong; a helper must not be able to change these
  */
 export async function mintServerToken(
   claims: ServerTokenClaims,
@@ -34,7 +34,7 @@ export async function mintServerToken(
 ): Promise<MintedClaims> {
   const signingToken = issuerExp === undefined ? undefined : await newSigningToken(now, issuerExp);
   const token = await createServerTokenIssuer(signingSeed, signingToken, now).mint(claims, now);
-  const { identity, public_key, purpose, iss, tcs, issexp, nbf, iat, jti, ...said } = payloadOf(token);
+  const { identity, public_key, purpose, iss, tcs, issexp, nbf, iat, jti, ...helperClaims } = payloadOf(token);
   const fixed = { identity, public_key, purpose, nbf, iat };
   const expected = {
     identity: claims.identity,
@@ -44,12 +44,12 @@ export async function mintServerToken(
     iat: now,
   };
   if (JSON.stringify(fixed) !== JSON.stringify(expected)) {
-    throw new Error(`the token is another one than it should be: ${JSON.stringify(fixed)}`);
+    throw new Error(`the token has unexpected fixed claims: ${JSON.stringify(fixed)}`);
   }
-  return said;
+  return helperClaims;
 }
 
-/** As an organisation gives it to a provisioner. */
+/** Creates the signing token that an organisation issues to a provisioner. */
 function newSigningToken(now: number, exp: number): Promise<string> {
   const jti = newKsuid(now);
   const publicKey = publicKeyOf(signingSeed);

@@ -23,7 +23,7 @@ async function run(dir: string): Promise<{ totals: object; lines: string[] }> {
   return { totals, lines };
 }
 
-/** The command as people call it. */
+/** Runs the command in a child process. */
 function command(...args: string[]): Promise<{ code: number | null; stdout: string; stderr: string }> {
   return new Promise((resolve) => {
     const main = join(ownFolder, 'main.ts');
@@ -45,7 +45,7 @@ test('this build passes the shared cases', async () => {
   expect(lines.at(-1)).toBe('205 passed, 0 failed');
 });
 
-test('a case that does not hold is named with what was expected and what came', async () => {
+test('reports a failing case with its expected and actual values', async () => {
   await write('shellquote.json', {
     vectors: [
       { input: 'a b', words: ['a', 'b'], error: null },
@@ -64,20 +64,20 @@ test('a case that does not hold is named with what was expected and what came', 
   });
 });
 
-test('a file that is not known is said to be ignored', async () => {
+test('reports an unknown file as ignored', async () => {
   await write('version-compare.json', { vectors: [{ a: '1.0~rc1', b: '1.0', expected: -1 }] });
   await write('shoes.json', { vectors: [] });
   expect(await run(folder)).toEqual({
     totals: { passed: 1, failed: 0, skipped: 0, malformed: 0 },
     lines: [
-      'shoes.json: ignored: no vector file that is known',
+      'shoes.json: ignored: unknown vector file',
       'version-compare.json: 1 passed, 0 failed, 0 skipped',
       '1 passed, 0 failed',
     ],
   });
 });
 
-test('a malformed file fails by name, and the others are still checked', async () => {
+test('reports a malformed file by name and still checks the others', async () => {
   await write('durations.json', '{"vectors":');
   await write('helper-replies.json', { vectors: {} });
   await write('shellquote.json', { vectors: [{ input: 'a', words: ['a'] }] });
@@ -88,7 +88,7 @@ test('a malformed file fails by name, and the others are still checked', async (
   expect(lines.at(-1)).toBe('1 passed, 2 failed');
 });
 
-test('a malformed case fails by its place, and the others are still checked', async () => {
+test('reports a malformed case by index and still checks the others', async () => {
   await write('durations.json', {
     vectors: [{ input: '1s', ok: true }, null, { input: '1s', ok: true, ns: '1000000000' }],
   });
@@ -98,13 +98,13 @@ test('a malformed case fails by its place, and the others are still checked', as
   expect(lines[2]).toMatch(/^ {2}FAILED vectors\[1\]: /);
 });
 
-test('a folder that is missing or has no known file is refused', async () => {
+test('rejects a folder that is missing or has no known file', async () => {
   await expect(runVectors(join(folder, 'missing'), () => {})).rejects.toThrow(/cannot read the folder/);
   await write('other.json', {});
-  await expect(runVectors(folder, () => {})).rejects.toThrow(/no vector file that is known/);
+  await expect(runVectors(folder, () => {})).rejects.toThrow(/no known vector file/);
 });
 
-test('the exit code says whether all passed, a case failed, or the folder is unusable', async () => {
+test('exits with 0 if all cases pass, 1 if a case fails, and 2 for unusable input', async () => {
   await write('durations.json', { vectors: [{ input: '1m', ok: true, ns: '60000000000' }] });
   expect(await command(folder)).toMatchObject({
     code: 0,

@@ -1,4 +1,4 @@
-// Runs the checkers over a folder of vector files and says what came of it, a line per file.
+// Runs the checkers on a folder of vector files and prints a summary line for each file.
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -37,9 +37,9 @@ const checkers: ReadonlyMap<string, Checker> = new Map([
 ]);
 
 /**
- * Checks every known file in the folder and ends with a line `N passed, N failed`.
+ * Checks every known file in the folder and prints a final line `N passed, N failed`.
  *
- * @throws VectorsError where the folder cannot be read or has no vector file that is known
+ * @throws VectorsError if the folder cannot be read or has no known vector file
  */
 export async function runVectors(folder: string, print: (line: string) => void): Promise<Totals> {
   const names = await vectorFiles(folder);
@@ -58,7 +58,7 @@ export async function runVectors(folder: string, print: (line: string) => void):
         print(`${name}: cannot be used: ${error.message}`);
       }
     } else {
-      print(`${name}: ignored: no vector file that is known`);
+      print(`${name}: ignored: unknown vector file`);
     }
   }
   const counts = count(all);
@@ -76,7 +76,7 @@ async function vectorFiles(folder: string): Promise<string[]> {
   }
   const names = entries.filter((name) => name.endsWith('.json')).sort();
   if (!names.some((name) => checkers.has(name))) {
-    throw new VectorsError(`no vector file that is known in ${folder} (${[...checkers.keys()].join(', ')})`);
+    throw new VectorsError(`no known vector file in ${folder} (${[...checkers.keys()].join(', ')})`);
   }
   return names;
 }
@@ -93,7 +93,7 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** A line for the file and, below it, one for each case that needs a word. */
+/** Returns the file's summary line, followed by its failures, skipped cases and notes. */
 function describe(file: string, results: readonly CaseResult[]): string[] {
   const lines: string[] = [];
   const notes = new Map<string, number>();

@@ -1,4 +1,4 @@
-// Nodes that do not report themselves: the test does it for them.
+// Sends reports to discovery on behalf of nodes that do not report themselves.
 
 import { randomUUID } from 'node:crypto';
 import { credentials } from '@grpc/grpc-js';
@@ -14,13 +14,13 @@ import { parseHostPort } from '../../../shared/net/addresses.js';
 
 export interface Announced {
   readonly identity: string;
-  /** A boot of its own where absent. */
+  /** Defaults to a random ID. */
   readonly bootId?: string;
   /** host:port. */
   readonly address: string;
 }
 
-/** Reports STARTUP for each of them to the stack's discovery. */
+/** Reports STARTUP for each node to the stack's discovery. */
 export async function announce(stack: Stack, nodes: readonly Announced[]): Promise<void> {
   const registry = connectRegistry(stack);
   for (const { identity, bootId = randomUUID(), address } of nodes) {
@@ -37,7 +37,7 @@ export async function announce(stack: Stack, nodes: readonly Announced[]): Promi
   }
 }
 
-/** @returns a client of the stack's listener for nodes, closed after the test */
+/** Returns a client for discovery's node listener. It is closed after the test. */
 export function connectRegistry(stack: Stack): NodeRegistryServiceClient {
   const registry = new NodeRegistryServiceClient(
     `127.0.0.1:${stack.ports.nodes}`,
@@ -48,9 +48,9 @@ export function connectRegistry(stack: Stack): NodeRegistryServiceClient {
 }
 
 /**
- * Sends bytes as a report.
+ * Sends raw bytes as a report.
  *
- * @throws RpcError where it is refused
+ * @throws RpcError if the report is rejected
  */
 export async function sendReport(registry: NodeRegistryServiceClient, report: Uint8Array): Promise<void> {
   const request = {

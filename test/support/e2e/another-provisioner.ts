@@ -1,5 +1,4 @@
-// A provisioner beside a stack's own, with the same settings but for those that are given: what happens where somebody
-// starts one too many.
+// Starts a second provisioner with the settings of the stack's first, plus overrides.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +10,7 @@ import { launch, type ServiceProcess } from '../../../cli/launch/service-process
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 
-/** Starts it, and resolves when it is ready. It is ended after the test. */
+/** Resolves when the provisioner is ready. It is killed after the test. */
 export async function startAnotherProvisioner(
   stack: Stack,
   settings: Readonly<Record<string, unknown>>,

@@ -1,4 +1,4 @@
-// Swarms beside a stack's own: each a process, with nodes that hold another token or know another CA.
+// Starts additional swarm processes for a stack, for example with a different token or CA.
 
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -7,21 +7,20 @@ import { launch } from '../../../cli/launch/service-process.js';
 import type { Stack } from '../../../cli/launch/stack.js';
 
 export interface AnotherSwarm {
-  /** Names it: the first label of its nodes. */
+  /** The swarm's name, used in the first label of its nodes' identities. */
   readonly name: string;
   readonly nodes: number;
-  /** Where its nodes listen; a free port where absent. */
+  /** The port on which the nodes listen. Defaults to a free port. */
   readonly port?: number;
   readonly flags: readonly string[];
 }
 
-/** Where such a swarm is found. */
 export interface RunningSwarm {
   readonly nodesDirectory: string;
   readonly logFile: string;
 }
 
-/** Starts a swarm whose nodes report to the stack's discovery, until the test is over. */
+/** Starts a swarm that reports to the stack's discovery. It is killed after the test. */
 export async function startAnotherSwarm(stack: Stack, swarm: AnotherSwarm): Promise<RunningSwarm> {
   const { name, nodes, flags } = swarm;
   const nodesDirectory = join(stack.directory, `nodes-${name}`);

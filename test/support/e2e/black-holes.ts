@@ -1,4 +1,4 @@
-// Addresses at which nobody ever says a word. They cover all of 127.0.0.0/8.
+// Ports that never respond, on every address in 127.0.0.0/8.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { connect, createServer, type Socket } from 'node:net';
@@ -6,7 +6,7 @@ import { onTestFinished } from 'vitest';
 import { until } from '../../../cli/launch/until.js';
 import { listenAnywhere } from './listen.js';
 
-/** @returns a port that accepts connections and then is silent */
+/** Returns a port that accepts connections and never sends data. */
 export async function silentPort(): Promise<number> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
@@ -20,8 +20,8 @@ export async function silentPort(): Promise<number> {
   return await listenAnywhere(server, '0.0.0.0');
 }
 
-/** Listens with the shortest queue there is and then stands still: its kernel drops what does not fit. */
-const standstill = `
+/** Listens with a minimal backlog and never accepts, so the kernel drops SYNs once the backlog is full. */
+const blockedListener = `
 const server = require('node:net').createServer();
 server.listen(0, '0.0.0.0', 1, () => {
   require('node:fs').writeSync(1, String(server.address().port) + '\\n');
@@ -30,27 +30,27 @@ server.listen(0, '0.0.0.0', 1, () => {
 });
 `;
 
-/** @returns a port at which connections are neither accepted nor refused: what asks for one is dropped */
+/** Returns a port at which connection attempts are dropped: neither accepted nor refused. */
 export async function droppingPort(): Promise<number> {
-  const child = spawn(process.execPath, ['-e', standstill], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, ['-e', blockedListener], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   const port = await firstNumber(child);
   const held: Socket[] = [];
   onTestFinished(() => {
     for (const socket of held) socket.destroy();
   });
-  await until(async () => !(await connects(port, held)), { what: 'its queue is full', timeoutMs: 10_000 });
+  await until(async () => !(await connects(port, held)), { what: 'the accept backlog is full', timeoutMs: 10_000 });
   return port;
 }
 
 function firstNumber(child: ChildProcess): Promise<number> {
   return new Promise((resolve, reject) => {
     child.stdout?.once('data', (chunk) => resolve(Number(chunk)));
-    child.once('exit', () => reject(new Error('it ended')));
+    child.once('exit', () => reject(new Error('the listener exited before printing its port')));
   });
 }
 
-/** @returns false where the connection is not there within a moment */
+/** Returns false if the connection is not established within 300 ms. */
 function connects(port: number, held: Socket[]): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1');

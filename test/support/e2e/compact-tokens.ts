@@ -1,5 +1,5 @@
-// Tokens as RFC 7515 and Choria write them, read, verified and made by hand: what services make is judged here by
-// code that they do not run.
+// An independent implementation of compact JWS (RFC 7515) and Choria issuer chains. It lets tests verify tokens without
+// using the services' code.
 
 import {
   createPrivateKey,
@@ -14,20 +14,20 @@ import {
 export interface CompactToken {
   readonly header: unknown;
   readonly claims: Readonly<Record<string, unknown>>;
-  /** The bytes that the signature is over. */
+  /** The bytes that the signature covers. */
   readonly signed: Buffer;
   readonly signature: Buffer;
 }
 
-/** @throws Error where the text is not three parts of base64url without padding, two of them JSON */
+/** @throws Error unless the text has three unpadded base64url parts, of which the first two are JSON */
 export function openCompactToken(text: string): CompactToken {
   const parts = text.split('.');
   const [header, claims, signature] = parts.map((part) => {
     const bytes = Buffer.from(part, 'base64url');
-    if (bytes.toString('base64url') !== part) throw new Error(`no base64url: ${part.slice(0, 40)}`);
+    if (bytes.toString('base64url') !== part) throw new Error(`invalid base64url: ${part.slice(0, 40)}`);
     return bytes;
   });
-  if (parts.length !== 3 || !header || !claims || !signature) throw new Error(`${parts.length} parts`);
+  if (parts.length !== 3 || !header || !claims || !signature) throw new Error(`expected 3 token parts, got ${parts.length}`);
   return {
     header: JSON.parse(header.toString()),
     claims: JSON.parse(claims.toString()),
@@ -42,24 +42,24 @@ export function isSignedBy({ signed, signature }: CompactToken, publicKey: strin
 }
 
 /**
- * Follows the chain of issuers of a token.
+ * Verifies a token's issuer chain.
  *
- * @param organisation hex public key
- * @returns hex public key of the issuer, which must have signed the token
- * @throws Error that says which part of the chain does not hold
+ * @param organisation the hex public key at the root of the chain
+ * @returns the issuer's hex public key, with which the caller must verify the token
+ * @throws Error that names the invalid link
  */
 export function issuerInChain({ claims }: CompactToken, organisation: string): string {
-  const [issuerId, issuerKey, ...moreOfIssuer] = String(claims.iss).replace(/^C-/, '').split('.');
-  const [ofOrganisation, ofIssuer, ...moreOfChain] = String(claims.tcs).split('.');
-  if (!issuerId || !issuerKey || !ofOrganisation || !ofIssuer) throw new Error('half a chain');
-  if (moreOfIssuer.length + moreOfChain.length > 0) throw new Error('more than a chain');
-  const holds = (data: string, publicKey: string, signature: string) =>
+  const [issuerId, issuerKey, ...extraIssuerParts] = String(claims.iss).replace(/^C-/, '').split('.');
+  const [organisationSignature, issuerSignature, ...extraChainParts] = String(claims.tcs).split('.');
+  if (!issuerId || !issuerKey || !organisationSignature || !issuerSignature) throw new Error('the issuer chain is incomplete');
+  if (extraIssuerParts.length + extraChainParts.length > 0) throw new Error('the issuer chain has extra parts');
+  const isValid = (data: string, publicKey: string, signature: string) =>
     verify(null, Buffer.from(data), ed25519PublicKey(publicKey), Buffer.from(signature, 'hex'));
-  if (!holds(`${issuerId}.${issuerKey}`, organisation, ofOrganisation)) {
-    throw new Error('the organisation did not sign for the issuer');
+  if (!isValid(`${issuerId}.${issuerKey}`, organisation, organisationSignature)) {
+    throw new Error("the organisation's signature on the issuer is invalid");
   }
-  if (!holds(`${claims.jti}.${ofOrganisation}`, issuerKey, ofIssuer)) {
-    throw new Error('the issuer did not sign for the token');
+  if (!isValid(`${claims.jti}.${organisationSignature}`, issuerKey, issuerSignature)) {
+    throw new Error("the issuer's signature on the token ID is invalid");
   }
   return issuerKey;
 }
@@ -78,7 +78,7 @@ export function newEd25519Pair(): Ed25519Pair {
   return { seed, publicKey: publicKeyOf(seed), key: privateKey };
 }
 
-/** @returns hex public key of a hex seed */
+/** Returns the hex public key for a hex seed. */
 export function publicKeyOf(seed: string): string {
   const der = Buffer.concat([
     Buffer.from('302e020100300506032b657004220420', 'hex'),
@@ -95,7 +95,7 @@ export function ed25519PublicKey(publicKey: string): KeyObject {
 }
 
 /**
- * Makes the token that a chain begins with: the organisation lets the issuer's key sign for nodes.
+ * Creates a signing token, in which the organisation authorises the issuer's key to sign server tokens.
  *
  * @param expiresAt Unix seconds
  * @param now Unix seconds
@@ -129,7 +129,7 @@ export function newSigningToken(
 const ksuidDigits = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 const ksuidEpoch = 1_400_000_000;
 
-/** @returns Unix seconds of a KSUID; NaN where it is none */
+/** Returns the timestamp of a KSUID in Unix seconds, or NaN if the ID is invalid. */
 export function secondsOfKsuid(id: string): number {
   if (!/^[0-9A-Za-z]{27}$/.test(id)) return Number.NaN;
   const value = [...id].reduce((sum, digit) => sum * 62n + BigInt(ksuidDigits.indexOf(digit)), 0n);

@@ -1,9 +1,9 @@
-// Waiting for a fleet, by the provisioner's own counts and by the swarm's.
+// Waits for provisioning progress by polling the metrics of the provisioner and the swarm.
 
 import type { Stack } from '../../../cli/launch/stack.js';
 import { until } from '../../../cli/launch/until.js';
 
-/** Resolves when the provisioner has counted so many confirmed nodes. */
+/** Resolves when the provisioner has confirmed at least `nodes` nodes. */
 export async function untilConfirmed(stack: Stack, nodes: number, timeoutMs: number): Promise<void> {
   let last = 'no answer';
   await until(
@@ -19,7 +19,7 @@ export async function untilConfirmed(stack: Stack, nodes: number, timeoutMs: num
   });
 }
 
-/** Resolves when so many nodes have come up configured, as the swarm counts them. */
+/** Resolves when the swarm has at least `nodes` nodes in configured mode. */
 export async function untilConfigured(stack: Stack, nodes: number, timeoutMs: number): Promise<void> {
   await until(
     async () => {
@@ -30,7 +30,7 @@ export async function untilConfigured(stack: Stack, nodes: number, timeoutMs: nu
   );
 }
 
-/** Resolves when so many configurations were committed, as the swarm counts them. */
+/** Resolves when the swarm has committed at least `count` configurations. */
 export async function untilCommitted(stack: Stack, count: number): Promise<void> {
   await until(
     async () => {

@@ -1,5 +1,4 @@
-// Whether each node of a stack has a key and a token, which were made for one another and for it: judged by code that
-// the services do not run.
+// Checks that each node's key and server token match, without using the services' code.
 
 import { readFileSync } from 'node:fs';
 import type { Stack } from '../../../cli/launch/stack.js';
@@ -10,35 +9,35 @@ export interface NodeCredentials {
   readonly identity: string;
   /** Hex. */
   readonly seed: string;
-  /** Id of the token. */
+  /** The token's ID. */
   readonly jti: string;
-  /** What is wrong with them; empty where nothing is. */
+  /** Empty if the credentials are valid. */
   readonly problem: string;
 }
 
-/** @returns what each node holds, in the order of the nodes; tokens are signed by the stack's own key */
+/** Returns each node's credentials, in node order. Expects tokens to be signed by the stack's own key. */
 export function credentialsOf(stack: Stack): NodeCredentials[] {
   const signer = readFileSync(stack.trust?.verificationKey ?? '', 'utf8').trim();
   return filesOfNodes(stack).map((node) => {
     const { identity } = node;
     if (!node.has('server.seed') || !node.has('server.jwt')) {
-      return { identity, seed: '', jti: '', problem: 'it has no key, or no token' };
+      return { identity, seed: '', jti: '', problem: 'the key or the token is missing' };
     }
     const seed = node.read('server.seed');
     const token = openCompactToken(node.read('server.jwt'));
     const { claims } = token;
-    const fits = claims.public_key === publicKeyOf(seed) && claims.identity === identity;
-    const problem = fits ? '' : 'the token is for another';
+    const matches = claims.public_key === publicKeyOf(seed) && claims.identity === identity;
+    const problem = matches ? '' : 'the token is for a different key or identity';
     return {
       identity,
       seed,
       jti: String(claims.jti),
-      problem: isSignedBy(token, signer) ? problem : 'forged',
+      problem: isSignedBy(token, signer) ? problem : 'the token signature is invalid',
     };
   });
 }
 
-/** @returns what is wrong with nodes that should all have key and token, each its own; empty where nothing is */
+/** Returns one message for each missing, invalid or shared key or token. */
 export function credentialProblems(stack: Stack): string[] {
   const credentials = credentialsOf(stack);
   const shared = (value: 'seed' | 'jti') =>

@@ -1,4 +1,4 @@
-// A stack's event service, as a subscriber calls it.
+// Connects to a stack's event service.
 
 import { credentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
@@ -6,7 +6,7 @@ import type { Stack } from '../../../cli/launch/stack.js';
 import { ProvisioningEventServiceClient } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 
-/** A client of a stack without TLS, until the test is over. */
+/** Returns a plaintext client that is closed after the test. */
 export function eventsOf(stack: Stack): ProvisioningEventServiceClient {
   const address = `127.0.0.1:${stack.ports.provisioner}`;
   const client = new ProvisioningEventServiceClient(

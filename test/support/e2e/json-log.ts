@@ -1,4 +1,4 @@
-// What the processes of a stack said, line by line.
+// Parses the JSON logs of a stack's processes and waits for matching lines.
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
@@ -7,35 +7,35 @@ import type { Stack } from '../../../cli/launch/stack.js';
 
 export type LogLine = Readonly<Record<string, unknown>> & { readonly level: string; readonly msg: string };
 
-/** @returns the lines of a log so far; what is no JSON is left out */
+/** Returns the log's lines so far, skipping those that are not JSON. */
 export function linesOf(file: string): LogLine[] {
   return readFileSync(file, 'utf8')
     .split('\n')
     .flatMap((line) => (line.startsWith('{') && line.endsWith('}') ? [JSON.parse(line)] : []));
 }
 
-/** Resolves with the first line that fits, once it is there. */
+/** Waits for a matching line and returns the first one. */
 export async function untilLine(
   file: string,
-  fits: (line: LogLine) => boolean,
+  matches: (line: LogLine) => boolean,
   timeoutMs = 30_000,
 ): Promise<LogLine> {
   let found: LogLine | undefined;
   await expect
     .poll(
       () => {
-        found = linesOf(file).find(fits);
+        found = linesOf(file).find(matches);
         return found;
       },
       { timeout: timeoutMs, interval: 50, message: `a line in ${file}` },
     )
     .toBeDefined();
-  if (found === undefined) throw new Error('the line is gone');
+  if (found === undefined) throw new Error('no matching log line');
   return found;
 }
 
-/** Resolves with the line that says how a node's run ended. */
+/** Waits for the provisioner's `run_finished` line for the node. */
 export function untilRunEnded(stack: Stack, identity: string): Promise<LogLine> {
   const log = stack.logFile('provisioner' satisfies ServiceName);
-  return untilLine(log, (line) => line.identity === identity && line.msg.startsWith('run finished'));
+  return untilLine(log, (line) => line.identity === identity && line.event === 'run_finished');
 }

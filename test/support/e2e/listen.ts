@@ -1,9 +1,9 @@
-// Listeners of a test's own.
+// Starts a test server on a free port.
 
 import type { Server } from 'node:net';
 import { onTestFinished } from 'vitest';
 
-/** Makes a server listen until the test is over. @returns its port */
+/** Listens on a free port until the test ends, and returns the port. */
 export async function listenAnywhere(server: Server, host: string): Promise<number> {
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
@@ -11,6 +11,6 @@ export async function listenAnywhere(server: Server, host: string): Promise<numb
   });
   onTestFinished(() => void server.close());
   const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('a listener without a port');
+  if (address === null || typeof address === 'string') throw new Error('the listener has no TCP port');
   return address.port;
 }

@@ -1,39 +1,34 @@
-// What a process of a stack has said so far, and waiting for it to say more.
+// Searches a process's log file for text, and waits for text to appear.
 
 import { readFileSync } from 'node:fs';
 import { until } from '../../../cli/launch/until.js';
 
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 export class LogLines {
   readonly #file: string;
 
-  /** @param file that the process writes its log to */
   constructor(file: string) {
     this.#file = file;
   }
 
-  /** @returns how many lines have the text */
+  /** Returns the number of occurrences of the text. */
   count(text: string): number {
     return readFileSync(this.#file, 'utf8').split(text).length - 1;
   }
 
-  /** Resolves once it has said the text. */
+  /** Resolves once the log contains the text. */
   async untilLogged(text: string): Promise<void> {
-    await until(() => this.count(text) > 0, { what: `${this.#file} says: ${text}`, timeoutMs: patienceMs });
+    await until(() => this.count(text) > 0, { what: `${this.#file} contains: ${text}`, timeoutMs });
   }
 
-  /**
-   * Does something that makes the process say the text.
-   *
-   * @returns a promise that resolves once it was said again
-   */
+  /** Runs `act` and resolves when the log contains a new occurrence of the text. */
   async untilLoggedBy(text: string, act: () => unknown): Promise<void> {
     const before = this.count(text);
     await act();
     await until(() => this.count(text) > before, {
-      what: `${this.#file} says once more: ${text}`,
-      timeoutMs: patienceMs,
+      what: `${this.#file} contains another: ${text}`,
+      timeoutMs,
     });
   }
 }

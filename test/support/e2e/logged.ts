@@ -1,11 +1,11 @@
-// Looks for what must not be told in what the processes of a stack have printed.
+// Searches the logs of a stack for leaked secrets.
 
 import { readFileSync } from 'node:fs';
 import type { Stack } from '../../../cli/launch/stack.js';
 
 const services = ['discovery', 'provisioner', 'mock-node'] as const;
 
-/** @returns which of these texts a process has printed, and which one has */
+/** Returns `service: text` for each text that appears in a service's log. */
 export function loggedOf(stack: Stack, texts: readonly string[]): string[] {
   return services.flatMap((service) => {
     const log = readFileSync(stack.logFile(service), 'utf8');
@@ -13,7 +13,7 @@ export function loggedOf(stack: Stack, texts: readonly string[]): string[] {
   });
 }
 
-/** @returns what nodes boot with, and the secret in it */
+/** Returns the stack's provisioning secret and provisioning token. */
 export function secretsOf({ trust }: Stack): string[] {
   if (trust === undefined) return [];
   return [trust.secret, trust.provisioningToken].map((path) => readFileSync(path, 'utf8').trim());

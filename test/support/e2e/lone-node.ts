@@ -1,4 +1,4 @@
-// One node as a process of its own, with the token of a stack's nodes, beside the stack's swarm.
+// Runs a single mock node in its own process, with the stack's provisioning token.
 
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -7,15 +7,15 @@ import type { Stack } from '../../../cli/launch/stack.js';
 
 export interface LoneNode {
   readonly identity: string;
-  /** Where the node listens; default 127.0.0.1. */
+  /** The address to listen on. Defaults to 127.0.0.1. */
   readonly host?: string;
   readonly port: number;
-  /** host:port that it reports to. */
+  /** The host:port to send reports to. */
   readonly discovery: string;
   readonly flags?: readonly string[];
 }
 
-/** Starts a node, encrypted; its folder is among those of the swarm. It is ended after the test. */
+/** Starts a node with TLS, with its folder in the swarm's directory. It is killed after the test. */
 export async function launchNode(stack: Stack, node: LoneNode): Promise<ServiceProcess> {
   const launched = await launch({
     service: 'mock-node',
@@ -33,7 +33,7 @@ export async function launchNode(stack: Stack, node: LoneNode): Promise<ServiceP
   return launched;
 }
 
-/** @returns where a lone node's log is */
+/** Returns the path of the node's log file. */
 export function logOfNode(stack: Stack, identity: string): string {
   return join(stack.directory, `${identity}.log`);
 }

@@ -1,4 +1,4 @@
-// The files of nodes as they are on disk, read without the services' code.
+// Reads the files of mock nodes directly from disk, without using the services' code.
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,19 +26,19 @@ export class NodeFiles {
     return readFileSync(this.path(name), 'utf8');
   }
 
-  /** @returns permissions, as in 0600 */
+  /** Returns the permissions in octal, such as `0600`. */
   mode(name: string): string {
     return `0${(statSync(this.path(name)).mode & 0o777).toString(8)}`;
   }
 
-  /** @returns the settings of server.conf, which has one `key = value` in each line */
+  /** Parses server.conf, which has one `key = value` per line. */
   settings(): Record<string, string> {
     const lines = this.read('server.conf').trimEnd().split('\n');
     return Object.fromEntries(lines.map((line) => line.split(/ = (.*)/).slice(0, 2)));
   }
 }
 
-/** @returns every node that has a folder, in the order of their numbers */
+/** Returns every node that has a folder, sorted by identity. */
 export function filesOfNodes(stack: Pick<Stack, 'nodesDirectory'>): NodeFiles[] {
   return readdirSync(stack.nodesDirectory)
     .sort()

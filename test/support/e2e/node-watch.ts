@@ -1,4 +1,4 @@
-// Somebody who watches a stack's discovery, with a certificate of the site.
+// Lists and watches the nodes of a stack's discovery over mutual TLS.
 
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
@@ -18,7 +18,7 @@ import { serviceCredentials } from '../../../shared/grpc/client/service-credenti
 import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { TlsFiles, type TlsPaths } from '../../../shared/tls/tls-files.js';
 
-/** @returns a client of the stack's discovery that shows these files, closed after the test */
+/** Returns a discovery client that uses the given TLS files. It is closed after the test. */
 export async function connectDiscovery(stack: Stack, paths: TlsPaths): Promise<NodeDiscoveryServiceClient> {
   const files = await TlsFiles.open(paths, { clock: systemClock, log: silentLogger() });
   const client = new NodeDiscoveryServiceClient(
@@ -33,7 +33,11 @@ export async function connectDiscovery(stack: Stack, paths: TlsPaths): Promise<N
   return client;
 }
 
-/** Asks for the nodes, a page of them. @throws RpcError */
+/**
+ * Returns the first page of nodes.
+ *
+ * @throws RpcError
+ */
 export function listNodes(client: NodeDiscoveryServiceClient): Promise<ListNodesResponse> {
   const request = { pageSize: 0, pageToken: '', filter: undefined };
   return callUnary(client.listNodes.bind(client), request, { timeoutMs: 10_000 });
@@ -41,47 +45,46 @@ export function listNodes(client: NodeDiscoveryServiceClient): Promise<ListNodes
 
 export class NodeWatch {
   readonly #stream: ClientReadableStream<WatchNodesResponse>;
-  /** All that was streamed. */
+  /** All events received. */
   readonly events: NodeEvent[] = [];
-  /** Identities that came up configured. */
+  /** The identities for which a PROVISIONED event was received. */
   readonly #provisioned = new Set<string>();
   #synced = false;
   #last: bigint | undefined;
-  /** What is wrong with the stream: that it has ended, or that an event is missing. */
   #fault = '';
 
   private constructor(stream: ClientReadableStream<WatchNodesResponse>) {
     this.#stream = stream;
     stream.on('data', ({ message }: WatchNodesResponse) => {
-      if (message?.$case === 'event') this.#take(message.value);
+      if (message?.$case === 'event') this.#record(message.value);
       else if (message?.$case === 'synced') {
         this.#synced = true;
         this.#last = message.value.position?.revision;
       }
     });
     stream.on('error', (error) => {
-      this.#fault ||= `it failed: ${error.message}`;
+      this.#fault ||= `the stream failed: ${error.message}`;
     });
     stream.on('end', () => {
-      this.#fault ||= 'it has ended';
+      this.#fault ||= 'the stream ended';
     });
   }
 
-  /** Resolves when the watch follows. */
+  /** Resolves when the watch has synced or failed. */
   static async open(client: NodeDiscoveryServiceClient): Promise<NodeWatch> {
     const stream = client.watchNodes({ resume: undefined, filter: undefined });
     const watch = new NodeWatch(stream);
     onTestFinished(() => watch.#stream.cancel());
-    await until(() => watch.#synced || watch.fault !== '', { what: 'the watch stands', timeoutMs: 10_000 });
+    await until(() => watch.#synced || watch.fault !== '', { what: 'the watch is synced', timeoutMs: 10_000 });
     return watch;
   }
 
-  /** Why it is not the watch any more that it was; empty where nothing is wrong. */
+  /** The first problem with the stream (an error, its end or a missing event), or empty. */
   get fault(): string {
     return this.#fault;
   }
 
-  /** Resolves when so many nodes whose identities begin so have come up configured. */
+  /** Resolves when `nodes` nodes with the identity prefix have reported PROVISIONED. */
   async untilProvisioned(prefix: string, nodes: number, timeoutMs: number): Promise<void> {
     const count = () => [...this.#provisioned].filter((identity) => identity.startsWith(prefix)).length;
     await until(() => count() >= nodes || this.#fault !== '', {
@@ -90,10 +93,10 @@ export class NodeWatch {
     }).catch((error: Error) => {
       throw new Error(`${error.message}; ${count()} did`);
     });
-    if (this.#fault !== '') throw new Error(`the watch: ${this.#fault}`);
+    if (this.#fault !== '') throw new Error(`the watch failed: ${this.#fault}`);
   }
 
-  #take(event: NodeEvent): void {
+  #record(event: NodeEvent): void {
     const { type, revision, node } = event;
     this.events.push(event);
     if (this.#last !== undefined && revision !== this.#last + 1n) {

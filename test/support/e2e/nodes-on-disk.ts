@@ -1,4 +1,4 @@
-// The whole swarm as its files tell it: what came of each node, and that nothing is of two pieces.
+// Reads the on-disk state of every node in a swarm and checks it for consistency.
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ export async function nodesOnDisk(stack: Pick<Stack, 'nodesDirectory'>): Promise
   return nodes;
 }
 
-/** @returns what is wrong with nodes that should all be up with one whole configuration; empty where nothing is */
+/** Returns one message for each node that is not confirmed, and for each inconsistency in a node's files. */
 export function stateProblems(nodes: ReadonlyMap<string, NodeOnDisk>): string[] {
   return [...nodes].flatMap(([name, node]) => [
     ...(node.confirmed ? [] : [`${name} is not confirmed: ${node.status}, ${node.stage}`]),
@@ -21,7 +21,7 @@ export function stateProblems(nodes: ReadonlyMap<string, NodeOnDisk>): string[] 
   ]);
 }
 
-/** @returns identities whose parts carry different stamps (helpers/stamped.sh) */
+/** Returns the nodes whose files have stamps from different helper replies (see test/e2e/helpers/stamped.sh). */
 export async function mixedStamps(
   stack: Pick<Stack, 'nodesDirectory'>,
   nodes: ReadonlyMap<string, NodeOnDisk>,

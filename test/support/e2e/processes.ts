@@ -1,10 +1,10 @@
-// What runs on this machine, as /proc tells it.
+// Inspects running processes through /proc.
 
 import { readdirSync, readFileSync } from 'node:fs';
 
 export interface RunningProcess {
   readonly pid: number;
-  /** Its command line, words separated by blanks. */
+  /** The command line, with arguments separated by spaces. */
   readonly command: string;
 }
 
@@ -16,12 +16,12 @@ export function processesWith(marker: string): RunningProcess[] {
     .filter(({ command }) => command.includes(marker));
 }
 
-/** @returns the most memory that a process ever held, in MiB; NaN where it has ended */
+/** Returns the peak resident memory of a process in MiB, or NaN if it has exited. */
 export function peakMemoryMiB(pid: number): number {
   return Number(/VmHWM:\s+(\d+)/.exec(read(`/proc/${pid}/status`))?.[1] ?? Number.NaN) / 1024;
 }
 
-/** What has ended has nothing to read. */
+/** Returns an empty string if the process has exited. */
 function read(file: string): string {
   try {
     return readFileSync(file, 'utf8');

@@ -1,5 +1,5 @@
-// How strangers speak: messages and clients made from the .proto files at run time, over channels with Node's own
-// TLS. None of it is the services' code, and it checks nothing that the services check.
+// A gRPC client that loads the .proto files at run time. It shares no code with the services and validates nothing, so
+// tests can send requests that the real clients would not.
 
 import { join } from 'node:path';
 import {
@@ -45,14 +45,14 @@ function typeOf(name: string): MessageTypeDefinition<Message, Message> {
 
 export type MetadataEntries = Readonly<Record<string, string>>;
 
-/** A call that was refused. */
+/** A call that failed with a gRPC status. */
 export class RefusedCall extends Error {
   override readonly name = 'RefusedCall';
   /** gRPC status code. */
   readonly code: number;
-  /** The reason in the google.rpc.ErrorInfo that came with it; empty without one. */
+  /** The reason from google.rpc.ErrorInfo, or empty if there is none. */
   readonly reason: string;
-  /** As it came, to be passed on. */
+  /** The original error, for proxies to forward. */
   readonly original: ServiceError;
 
   constructor(error: ServiceError) {
@@ -61,12 +61,12 @@ export class RefusedCall extends Error {
     this.original = error;
     const [details = ''] = error.metadata.get('grpc-status-details-bin');
     const text = Buffer.from(details).toString('latin1');
-    // Between the two stand the numbers and lengths of fields.
+    // Skip the field tags and lengths between the type URL and the reason.
     this.reason = /google\.rpc\.ErrorInfo.{4,5}?([A-Z_]+)/s.exec(text)?.[1] ?? '';
   }
 }
 
-/** A channel of a stranger's to one address, closed after the test. */
+/** A channel to one address. It is closed after the test. */
 export class RawChannel {
   readonly #client: Client;
 
@@ -81,9 +81,9 @@ export class RawChannel {
   }
 
   /**
-   * Sends bytes to a method, whatever they are.
+   * Sends raw bytes to a method.
    *
-   * @param path as in `/slipway.node.v1.NodeAgentService/Identify`
+   * @param path for example `/slipway.node.v1.NodeAgentService/Identify`
    * @throws RefusedCall
    */
   send(path: string, request: Buffer, entries: MetadataEntries = {}): Promise<Buffer> {
@@ -114,7 +114,7 @@ export class RawChannel {
     return decode(`${namespace}.${name}Response`, reply);
   }
 
-  /** Opens a stream of messages. */
+  /** Starts a server-streaming call. */
   follow(path: string, request: Buffer): ClientReadableStream<Buffer> {
     return this.#client.makeServerStreamRequest<Buffer, Buffer>(
       path,

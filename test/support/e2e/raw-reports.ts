@@ -1,5 +1,4 @@
-// What strangers tell discovery: reports in anybody's name, signed by whoever, with any bearer; and what discovery
-// then says of the nodes, as an operator sees it.
+// Sends reports with any identity, signer and bearer token, and observes the result in discovery as an operator.
 
 import { createPrivateKey, randomUUID, sign, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -14,22 +13,22 @@ export const reportTypes = ['STARTUP', 'ALIVE', 'PROVISIONED', 'UPGRADED', 'SHUT
 
 export type ReportType = (typeof reportTypes)[number];
 
-/** The certificate of a boot and its key. */
+/** A boot's certificate and key. */
 export type Signer = Pick<TestCertificate, 'certificatePem' | 'keyPem' | 'sha256'>;
 
-/** A report as it goes over the wire. */
+/** A report in its wire format. */
 export interface Envelope {
   readonly report: Buffer;
   readonly certificate: Buffer;
   readonly signature: Buffer;
 }
 
-/** @returns a certificate of nobody's, as each boot makes one */
+/** Creates a self-signed certificate, as each boot does. */
 export function newSigner(): Promise<Signer> {
   return makeCertificate({ name: 'a boot' });
 }
 
-/** @returns what a stack's trust holds under that name in its folder of certificates, PEM */
+/** Reads a PEM file from the stack's certificate folder. */
 export function readCertFile(stack: Stack, name: string): Buffer {
   return readFileSync(join(stack.trust?.certificates ?? '', name));
 }
@@ -39,35 +38,35 @@ export function fleetToken(stack: Stack): string {
   return readFileSync(stack.trust?.provisioningToken ?? '', 'utf8').trim();
 }
 
-/** One of the names in discovery's certificate, whatever address is dialled. */
-const asDiscovery = { 'grpc.ssl_target_name_override': 'localhost' };
+/** Verifies the server as `localhost`, a name in discovery's certificate, regardless of the address dialled. */
+const nameOverride = { 'grpc.ssl_target_name_override': 'localhost' };
 
-/** @param address of a listener that leads to discovery's for nodes */
+/** @param address discovery's node listener, or a proxy in front of it */
 export function registryAt(stack: Stack, address: string): RawChannel {
-  return new RawChannel(address, credentials.createSsl(readCertFile(stack, 'ca.pem')), asDiscovery);
+  return new RawChannel(address, credentials.createSsl(readCertFile(stack, 'ca.pem')), nameOverride);
 }
 
-/** Someone who reports. */
+/** The identity and credentials with which reports are sent. */
 export interface Reporter {
   readonly registry: RawChannel;
   readonly identity: string;
-  /** The address that the report comes from where it is undefined. */
+  /** If omitted, discovery uses the report's source address. */
   readonly host?: string;
   readonly port: number;
   readonly bootId: string;
   readonly signer: Signer;
-  /** None where it is undefined. */
+  /** The bearer token. If undefined, none is sent. */
   readonly token: string | undefined;
 }
 
 let sequence = 2n ** 63n;
 
-/** @returns the bytes of a report with a sequence that nobody has reached */
+/** Encodes a report with a sequence number higher than that of any real node. */
 export function reportBytes(
-  voice: Omit<Reporter, 'registry' | 'signer' | 'token'>,
+  reporter: Omit<Reporter, 'registry' | 'signer' | 'token'>,
   type: ReportType,
 ): Buffer {
-  const { identity, host = '', port, bootId } = voice;
+  const { identity, host = '', port, bootId } = reporter;
   return encode('slipway.discovery.v1.NodeReport', {
     event_id: randomUUID(),
     type: `REPORT_TYPE_${type}`,
@@ -92,8 +91,8 @@ export function signEnvelope(report: Buffer, { certificatePem, keyPem }: Signer)
 }
 
 /** @throws RefusedCall */
-export function submitReport(voice: Reporter, type: ReportType): Promise<Message> {
-  return deliver(voice, signEnvelope(reportBytes(voice, type), voice.signer));
+export function submitReport(reporter: Reporter, type: ReportType): Promise<Message> {
+  return deliver(reporter, signEnvelope(reportBytes(reporter, type), reporter.signer));
 }
 
 /** @throws RefusedCall */
@@ -102,7 +101,7 @@ export function deliver({ registry, token }: Pick<Reporter, 'registry' | 'token'
   return registry.call('discovery.v1.NodeRegistryService/Report', { ...envelope }, bearer);
 }
 
-/** A node as discovery has it. */
+/** A node as discovery lists it. */
 export interface SeenNode {
   readonly identity: string;
   readonly address: string;
@@ -116,15 +115,15 @@ export interface SeenEvent {
   readonly newcomer: SeenNode | null;
 }
 
-/** An operator who looks at discovery. */
+/** Lists and watches nodes with the operator's certificate. */
 export class DiscoveryObserver {
   readonly events: SeenEvent[] = [];
   readonly #channel: RawChannel;
 
   constructor(stack: Stack) {
     const pem = (name: string) => readCertFile(stack, name);
-    const known = credentials.createSsl(pem('ca.pem'), pem('operator-key.pem'), pem('operator.pem'));
-    this.#channel = new RawChannel(`127.0.0.1:${stack.ports.consumers}`, known, asDiscovery);
+    const operator = credentials.createSsl(pem('ca.pem'), pem('operator-key.pem'), pem('operator.pem'));
+    this.#channel = new RawChannel(`127.0.0.1:${stack.ports.consumers}`, operator, nameOverride);
     const stream = this.#channel.follow('/slipway.discovery.v1.NodeDiscoveryService/WatchNodes', Buffer.of());
     stream.on('data', (bytes: Buffer) => {
       const { event } = decode('slipway.discovery.v1.WatchNodesResponse', bytes) as { event?: SeenEvent };
@@ -141,7 +140,7 @@ export class DiscoveryObserver {
     return new Map((nodes as SeenNode[]).map((node) => [node.identity, node]));
   }
 
-  /** @returns addresses of incumbent and newcomer in the conflicts over a name, each pair once */
+  /** Returns the distinct `incumbent newcomer` address pairs from the conflicts over an identity. */
   conflictsOver(identity: string): string[] {
     const conflicts = this.events.filter(
       ({ type, node }) => type === 'NODE_EVENT_TYPE_CONFLICT' && node.identity === identity,
@@ -149,7 +148,7 @@ export class DiscoveryObserver {
     return [...new Set(conflicts.map(({ node, newcomer }) => `${node.address} ${newcomer?.address}`))];
   }
 
-  /** Resolves when a conflict over the name has had these two addresses in it. */
+  /** Waits for a conflict over the identity between these two addresses. */
   async untilConflict(identity: string, incumbent: string, newcomer: string): Promise<void> {
     await expect
       .poll(() => this.conflictsOver(identity), { timeout: 30_000, interval: 50 })

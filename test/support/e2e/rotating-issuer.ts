@@ -1,4 +1,4 @@
-// What signs server tokens, and changes while it does: a key, and the token with which the organisation lets it sign.
+// Creates issuer keys and signing tokens, for tests that rotate the credentials that sign server tokens.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { type Ed25519Pair, newEd25519Pair, newSigningToken } from './compact-tok
 
 const validSeconds = 90 * 86_400;
 
-/** An issuer of the organisation. */
+/** An issuer's key pair and its signing token. */
 export interface Issuer {
   readonly pair: Ed25519Pair;
   readonly token: string;
@@ -14,12 +14,12 @@ export interface Issuer {
 
 export class RotatingIssuer {
   readonly organisation = newEd25519Pair();
-  /** As in the provisioner's settings. */
+  /** The file paths, keyed by provisioner setting. */
   readonly paths: { readonly jwt_signing_key: string; readonly jwt_signing_token: string };
-  /** Hex public keys of all issuers, in the order in which they came. */
+  /** The hex public keys of all issuers, oldest first. */
   readonly publicKeys: string[] = [];
 
-  /** Begins with an issuer whose files are in the folder. */
+  /** Creates the first issuer and writes its files to the folder. */
   constructor(folder: string) {
     this.paths = {
       jwt_signing_key: join(folder, 'issuer.seed'),
@@ -30,7 +30,7 @@ export class RotatingIssuer {
     writeFileSync(this.paths.jwt_signing_token, token);
   }
 
-  /** @returns another issuer, in no file yet */
+  /** Creates a new issuer without writing its files. */
   next(): Issuer {
     const pair = newEd25519Pair();
     const now = Math.floor(Date.now() / 1000);

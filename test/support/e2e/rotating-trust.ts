@@ -1,4 +1,4 @@
-// What a stack trusts, changed while it runs as operators do it: file by file, each in the place of the one before.
+// Rotates the secrets, certificates and CAs of a running stack, one file at a time, as an operator would.
 
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -14,17 +14,17 @@ import { Secret } from '../../../shared/trust/secret.js';
 import { parseSigningKey } from '../../../shared/trust/signing-key.js';
 import { ed25519PublicKey } from './compact-tokens.js';
 
-/** Puts a file in the place of another, so that nobody reads half of it. */
+/** Replaces a file atomically. */
 export function replaceFile(path: string, text: string): Promise<void> {
   return writeAtomically({ path, text, isPrivate: true }, true);
 }
 
-/** Makes a CA where there is none, and certificates of it, anew where they are there. */
+/** Creates a CA if there is none, and issues or reissues all certificates. */
 export async function makeCertificates(directory: string): Promise<void> {
   await makeDevelopmentCertificates({ directory, days: 30, hosts: [], force: true, now: new Date() });
 }
 
-/** @returns the TLS files of one member of a site: a service, `operator` or `viewer` */
+/** Returns the TLS file paths of a site member: a service, `operator` or `viewer`. */
 export function tlsPathsIn(directory: string, member: string): TlsPaths {
   return {
     cert: join(directory, `${member}.pem`),
@@ -37,11 +37,11 @@ export class RotatingTrust {
   readonly #trust: Trust;
 
   constructor({ trust }: Stack) {
-    if (trust === undefined) throw new Error('the stack trusts nothing');
+    if (trust === undefined) throw new Error('the stack does not use TLS');
     this.#trust = trust;
   }
 
-  /** The provisioning secrets that the provisioner has, newest first. */
+  /** The provisioner's provisioning secrets, newest first. */
   get secrets(): readonly string[] {
     return readFileSync(this.#trust.secret, 'utf8').trim().split('\n');
   }
@@ -50,23 +50,27 @@ export class RotatingTrust {
     return replaceFile(this.#trust.secret, `${secrets.join('\n')}\n`);
   }
 
-  /** Makes a token for nodes that are to come. @param caPem the CA that it names; none where absent */
+  /**
+   * Writes a provisioning token for new nodes.
+   *
+   * @param caPem the CA to pin in the token, if any
+   */
   async makeProvisioningToken(path: string, secret: string, caPem?: string): Promise<void> {
-    const wish = {
+    const options = {
       secret: new Secret(secret),
       provisioningByDefault: true,
       ...(caPem !== undefined && { caSha256: certificateSha256(new X509Certificate(caPem).raw) }),
     };
     const signingKey = parseSigningKey(readFileSync(this.#trust.signingKey, 'utf8'));
     const now = Math.floor(Date.now() / 1000);
-    await replaceFile(path, await mintProvisioningToken(wish, signingKey, now));
+    await replaceFile(path, await mintProvisioningToken(options, signingKey, now));
   }
 
   get verificationKey(): string {
     return this.#trust.verificationKey;
   }
 
-  /** The key that provisioning tokens are verified with, which is there in hex, in PEM. */
+  /** The verification key for provisioning tokens, converted from hex to PEM. */
   get verificationKeyPem(): string {
     const publicKey = ed25519PublicKey(readFileSync(this.#trust.verificationKey, 'utf8').trim());
     return String(publicKey.export({ type: 'spki', format: 'pem' }));
@@ -76,19 +80,19 @@ export class RotatingTrust {
     return tlsPathsIn(this.#trust.certificates, member);
   }
 
-  /** Renews the certificates of all members; of the same CA. */
+  /** Renews the certificates of all members under the same CA. */
   renewCertificates(): Promise<void> {
     return makeCertificates(this.#trust.certificates);
   }
 
-  /** Takes a member's certificate and key from elsewhere. The certificate first: it does not fit the key then. */
+  /** Copies a member's certificate and then its key from another folder, so the two briefly do not match. */
   async takeCertificate(member: string, from: string): Promise<void> {
     const [source, target] = [tlsPathsIn(from, member), this.tlsPaths(member)];
     await replaceFile(target.cert, readFileSync(source.cert, 'utf8'));
     await replaceFile(target.key, readFileSync(source.key, 'utf8'));
   }
 
-  /** PEM of what everybody trusts. */
+  /** The CA bundle that all members trust, in PEM. */
   get authorities(): string {
     return readFileSync(this.tlsPaths('viewer').ca, 'utf8');
   }

@@ -1,4 +1,4 @@
-// A stack of real processes for one test, with a folder of its own, ended whatever happens.
+// Creates a stack of real processes in a temporary folder for one test, and builds helper command lines.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,18 +15,16 @@ export function testHelper(name: string): string {
 }
 
 /**
- * @param env what it finds in its environment, beside that of the provisioner
- * @returns the command line of a helper in examples/helpers
+ * Returns the command line of a helper in examples/helpers.
+ *
+ * @param env variables to add to the environment that the helper inherits from the provisioner
  */
 export function exampleHelper(name: string, env: Readonly<Record<string, string>> = {}): string {
   const settings = Object.entries(env).map(([key, value]) => quoteWord(`${key}=${value}`));
   return ['env', ...settings, quoteWord(join(projectRoot(), 'examples/helpers', name))].join(' ');
 }
 
-/**
- * Prepares a stack. After the test everything is ended; the folder with logs and state stays where the
- * test failed.
- */
+/** Prepares a stack whose processes are stopped after the test. If the test fails, its logs and state are kept. */
 export async function prepareStack(options: Omit<StackOptions, 'directory'>): Promise<Stack> {
   const directory = mkdtempSync(join(tmpdir(), 'slipway-e2e-'));
   const stack = await Stack.prepare({ directory, ...options });

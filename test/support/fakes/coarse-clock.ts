@@ -1,23 +1,22 @@
-// A clock for thousands of nodes: timers fall due together, in steps, and what follows from them is done before the next.
+// A fake clock for thousands of nodes. Fires timers in 20 ms batches and yields to the event loop after each batch.
 
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 
-/** Milliseconds. */
-const step = 20;
+const stepMs = 20;
 
 export class CoarseClock implements Clock {
-  readonly #began: number;
+  readonly #startTime: number;
   #now = 0;
   readonly #due = new Map<number, Set<() => void>>();
 
-  /** @param began what the wall clock says first: Unix milliseconds */
-  constructor(began = 1_800_000_000_000) {
-    this.#began = began;
+  /** @param startTime the initial wall-clock time, in Unix milliseconds */
+  constructor(startTime = 1_800_000_000_000) {
+    this.#startTime = startTime;
   }
 
   now(): number {
-    return this.#began + this.#now;
+    return this.#startTime + this.#now;
   }
 
   monotonic(): number {
@@ -25,7 +24,7 @@ export class CoarseClock implements Clock {
   }
 
   setTimer(ms: number, callback: () => void): Timer {
-    const at = Math.floor((this.#now + Math.max(ms, 0)) / step) + 1;
+    const at = Math.floor((this.#now + Math.max(ms, 0)) / stepMs) + 1;
     const due = this.#due.get(at) ?? new Set();
     this.#due.set(at, due);
     const run = () => callback();
@@ -36,8 +35,8 @@ export class CoarseClock implements Clock {
   async advance(ms: number): Promise<void> {
     const end = this.#now + ms;
     while (this.#now < end) {
-      this.#now += step;
-      const at = this.#now / step;
+      this.#now += stepMs;
+      const at = this.#now / stepMs;
       const due = this.#due.get(at);
       if (due === undefined) continue;
       for (const run of due) run();

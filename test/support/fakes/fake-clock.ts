@@ -1,4 +1,4 @@
-// A clock that moves only when a test says so.
+// A fake clock that only advances when a test calls `advance`.
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 
@@ -13,7 +13,7 @@ export class FakeClock implements Clock {
   #wall: number;
   #order = 0;
   readonly #pending = new Set<Pending>();
-  /** Lets what was started come to an end before time moves on: more than promises, where work takes a moment. */
+  /** Awaited before time advances. Override it if pending work needs more than one event-loop iteration. */
   settled: () => Promise<void> = settle;
 
   constructor(wall = Date.UTC(2030, 0, 1)) {
@@ -34,12 +34,11 @@ export class FakeClock implements Clock {
     return { cancel: () => this.#pending.delete(entry) };
   }
 
-  /** How many timers wait. */
   get pendingTimers(): number {
     return this.#pending.size;
   }
 
-  /** Moves time on, firing timers in order, and lets promises settle after each. */
+  /** Advances time, firing timers in order and letting promises settle after each. */
   async advance(ms: number): Promise<void> {
     const end = this.#monotonic + ms;
     for (;;) {
@@ -54,7 +53,7 @@ export class FakeClock implements Clock {
     await this.settled();
   }
 
-  /** Moves the wall clock alone, as an operator or NTP does. */
+  /** Changes only the wall clock, as an operator or NTP would. */
   jumpWall(ms: number): void {
     this.#wall += ms;
   }
@@ -80,7 +79,7 @@ export class FakeClock implements Clock {
   }
 }
 
-/** Lets every promise that can settle do so. */
+/** Waits one event-loop iteration, so that pending promise callbacks run. */
 export function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

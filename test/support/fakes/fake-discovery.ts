@@ -1,4 +1,4 @@
-// A discovery service that says what a test has it say, over real gRPC on loopback.
+// A scriptable fake discovery service, served over real gRPC on loopback.
 
 import { once } from 'node:events';
 import { Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
@@ -16,11 +16,11 @@ import { toDuration } from '../../../shared/grpc/time.js';
 type WatchStream = ServerWritableStream<WatchNodesRequest, Buffer>;
 
 export class FakeDiscovery {
-  /** What watches asked for, oldest first. */
+  /** The WatchNodes requests received, oldest first. */
   readonly watches: WatchNodesRequest[] = [];
-  /** Cycles that were asked for. */
+  /** The number of Discover calls received. */
   discovers = 0;
-  /** Says what a new watch gets at once; by default an empty snapshot that is complete. */
+  /** Returns the initial messages for a new watch. The default is a complete, empty snapshot. */
   greet: (request: WatchNodesRequest) => WatchNodesResponse[] = () => [synced()];
   readonly #server = new Server();
   readonly #open = new Set<WatchStream>();
@@ -28,8 +28,8 @@ export class FakeDiscovery {
   #port = 0;
 
   /**
-   * @param port 0 for any free one
-   * @param credentials in the clear where absent
+   * @param port 0 for any free port
+   * @param credentials plaintext by default
    */
   static async start(port = 0, credentials = ServerCredentials.createInsecure()): Promise<FakeDiscovery> {
     const fake = new FakeDiscovery();
@@ -45,22 +45,22 @@ export class FakeDiscovery {
     return `127.0.0.1:${this.#port}`;
   }
 
-  /** Resolves when so many watches have been opened, those that ended since included. */
+  /** Resolves when `times` watches have been opened, including those that have ended. */
   async watched(times: number): Promise<void> {
     while (this.watches.length < times) await once(this.#changed, 'watch');
   }
 
-  /** Resolves when so many cycles have been asked for. */
+  /** Resolves when Discover has been called `times` times. */
   async asked(times: number): Promise<void> {
     while (this.discovers < times) await once(this.#changed, 'discover');
   }
 
-  /** Sends a message, or bytes in place of one, to every open watch. */
+  /** Sends a message or raw bytes to every open watch. */
   send(message: WatchNodesResponse | Buffer): void {
     for (const stream of this.#open) stream.write(encode(message));
   }
 
-  /** Ends every open watch as a service does that stops. */
+  /** Ends every open watch with UNAVAILABLE, as a stopping service does. */
   drop(): void {
     for (const stream of this.#open) {
       stream.emit('error', { code: status.UNAVAILABLE, details: 'the server is stopping' });
@@ -117,7 +117,7 @@ export function synced(revision = 0n, epoch = 'epoch-1', intervalMs = 60_000): W
   };
 }
 
-/** A node as discovery would describe it. */
+/** Builds a Node message with the given overrides. */
 export function wireNode(over: Partial<Node> = {}): Node {
   return {
     identity: 'a.example.net',
@@ -148,7 +148,7 @@ export function wireEvent(over: Partial<NodeEvent> = {}): NodeEvent {
   };
 }
 
-/** An event as a watch sends it. */
+/** Builds a WatchNodes response that contains one event. */
 export function eventMessage(over: Partial<NodeEvent> = {}): WatchNodesResponse {
   return { message: { $case: 'event', value: wireEvent(over) } };
 }

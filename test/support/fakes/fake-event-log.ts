@@ -1,4 +1,4 @@
-// A log of events in memory, whose commits, retention and failures are the test's.
+// An in-memory event log. The test controls commits, retention and write failures.
 
 import type {
   EventHeader,
@@ -15,7 +15,7 @@ export class FakeEventLog implements EventLogReader {
   #last = 0;
   #removed = 0;
   readonly #listeners = new Set<() => void>();
-  /** How often it was read. */
+  /** The number of calls to `read`. */
   reads = 0;
 
   get first(): number {
@@ -26,7 +26,11 @@ export class FakeEventLog implements EventLogReader {
     return this.#last;
   }
 
-  /** Commits events. @param size bytes that each has at least */
+  /**
+   * Commits events.
+   *
+   * @param size the minimum size of each event, in bytes
+   */
   append(headers: readonly Partial<EventHeader>[], size = 0): void {
     for (const header of headers) {
       this.#last += 1;
@@ -40,14 +44,14 @@ export class FakeEventLog implements EventLogReader {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Commits that so many events could not be written. */
+  /** Commits a gap for `count` events that could not be written. */
   lose(count: number): void {
     this.#items.push(gap(this.#last + 1, this.#last + count, 'WRITE_FAILED'));
     this.#last += count;
     for (const listener of this.#listeners) listener();
   }
 
-  /** Removes everything up to a number. */
+  /** Removes all items up to and including `sequence`. */
   removeUpTo(sequence: number): void {
     this.#removed = Math.max(this.#removed, Math.min(sequence, this.#last));
     this.#items = this.#items.filter((item) => endOf(item) > this.#removed);
@@ -78,13 +82,13 @@ export class FakeEventLog implements EventLogReader {
     return () => this.#listeners.delete(listener);
   }
 
-  /** How many listen. */
+  /** The number of commit listeners. */
   get listeners(): number {
     return this.#listeners.size;
   }
 }
 
-/** So many events that differ in nothing but their number. */
+/** Returns `count` default event headers. */
 export function plain(count: number): Partial<EventHeader>[] {
   return Array.from({ length: count }, () => ({}));
 }

@@ -1,4 +1,4 @@
-// A helper that answers what a test says.
+// A fake helper that records its inputs and returns a scripted reply.
 
 import type {
   AskOptions,
@@ -9,7 +9,7 @@ import type {
 
 export class FakeHelper implements Helper {
   readonly inputs: HelperInput[] = [];
-  /** What it answers; or how it fails, or waits. */
+  /** Produces the reply. Replace it to make the helper fail or block. */
   answer: (signal: AbortSignal, options: AskOptions) => Promise<HelperReply> = async (_signal, options) => {
     options.onStart?.();
     return helperReply();
@@ -20,7 +20,7 @@ export class FakeHelper implements Helper {
     return this.answer(signal, options);
   }
 
-  /** Answers every node the same. */
+  /** Sets the reply for all nodes. */
   replies(reply: Partial<HelperReply>): void {
     this.answer = async (_signal, options) => {
       options.onStart?.();
@@ -29,7 +29,7 @@ export class FakeHelper implements Helper {
   }
 }
 
-/** A reply that configures its node, but for what is said. */
+/** Returns a reply that configures the node, with the given overrides. */
 export function helperReply(reply: Partial<HelperReply> = {}): HelperReply {
   return {
     defer: false,

@@ -1,5 +1,4 @@
-// A node for tests of the sequence: it does what an agent does, counts what was asked of it, and fails as it
-// is told. No network.
+// An in-memory node agent for tests of the provisioning steps. It records calls and supports fault injection.
 
 import { randomBytes } from 'node:crypto';
 import type { Configuration } from '../../../services/provisioner/model/configuration.js';
@@ -42,15 +41,14 @@ export type FakeRpc =
   | 'reprovision'
   | 'getRunStatus';
 
-/** What happens to one call. */
+/** A fault injected into one call. */
 export type Fault =
-  /** Nothing. */
   | { readonly kind: 'NONE' }
-  /** It fails without having been done. */
+  /** The call fails without taking effect. */
   | { readonly kind: 'FAIL'; readonly failure: CallFailure }
-  /** It is done, and its reply lost. */
+  /** The call takes effect, but its reply is lost. */
   | { readonly kind: 'LOSE_REPLY'; readonly failure: CallFailure }
-  /** Nobody answers until the caller gives up. */
+  /** The call hangs until it times out or is aborted. If `done` is true, it takes effect first. */
   | { readonly kind: 'HANG'; readonly done?: boolean };
 
 interface RunRecord {
@@ -70,11 +68,10 @@ export class FakeNode {
   challenge: Uint8Array = randomBytes(32);
   provisioning = true;
   version = '1.0.0';
-  /** What it shows, hex; empty without TLS. */
+  /** The hex SHA-256 of the node's certificate, or empty without TLS. */
   certificateSha256 = '';
   features: NodeFeatures = { jwt: true, ed25519: true, pki: true, upgrades: true, files: false };
   readonly keys = new NodeKeys();
-  /** What GetInventory gives. */
   inventory: Inventory = {
     version: '1.0.0',
     upgradable: false,
@@ -86,28 +83,28 @@ export class FakeNode {
     machinesJson: '[]',
     factsJson: '{"os":"linux"}',
   };
-  /** The secret that a caller must know; undefined accepts any. */
+  /** The secret that callers must prove. If undefined, any caller is accepted. */
   secret: string | undefined;
-  /** Nobody is there: connections are refused. */
+  /** If true, connections are refused. */
   gone = false;
-  /** The greatest fence seen, and by which run. */
+  /** The highest fence seen, and the run that sent it. */
   fence: { value: bigint; runId: RunId | undefined; idleSeconds: string } | undefined;
   readonly records = new Map<RunId, RunRecord>();
   /** Configurations that were committed, in order. */
   readonly committed: Configuration[] = [];
-  /** Releases that it changed to, in order. */
+  /** The releases that the node upgraded to, in order. */
   readonly upgrades: Release[] = [];
-  /** Upgrades take long: those that were begun are still going on. */
+  /** If true, an accepted upgrade stays in the UPGRADING stage. */
   upgradeInProgress = false;
   readonly calls: RecordedCall[] = [];
-  /** Called before each call is looked at. */
+  /** Called before each call is handled. */
   onCall: ((call: RecordedCall) => void) | undefined;
   openChannels = 0;
-  /** Calls that it is about to answer. */
+  /** The number of calls being handled. */
   working = 0;
-  /** Why its address may not be dialled. */
+  /** If set, dialling fails with this message. */
   refuseDial: string | undefined;
-  /** What the digest of a commit is said to be, where not its own. */
+  /** If set, Configure returns this instead of the real digest. */
   digestOverride: string | undefined;
   restarts = 0;
   readonly #clock: Clock;
@@ -120,7 +117,7 @@ export class FakeNode {
     this.#clock = clock;
   }
 
-  /** What happens to the next calls of one RPC, in order; after that nothing does. */
+  /** Queues faults for the next calls of an RPC, one per call. */
   fault(rpc: FakeRpc, ...faults: readonly Fault[]): void {
     this.#faults.set(rpc, [...(this.#faults.get(rpc) ?? []), ...faults]);
   }
@@ -129,7 +126,7 @@ export class FakeNode {
     return this.calls.filter((call) => call.rpc === rpc).length;
   }
 
-  /** Another boot: configured where a configuration was committed, unless told otherwise. */
+  /** Starts a new boot. By default it is configured if a configuration was committed. */
   reboot(options: { readonly configured?: boolean } = {}): void {
     const last = [...this.records].findLast(([, record]) => record.configurationDigest !== '');
     this.bootId = newBootId();
@@ -141,13 +138,12 @@ export class FakeNode {
     if (configured && last !== undefined) last[1].stage = 'CONFIRMED';
   }
 
-  /** Opens a channel to it, whoever it turns out to be. */
+  /** Opens a channel without a pinned certificate. */
   readonly meet: FirstContact = (address) => {
     const agent = this.dial({ address, certificateSha256: '' });
     return { agent, certificateSha256: () => this.certificateSha256 };
   };
 
-  /** Opens a channel to it. */
   readonly dial: Dial = () => {
     if (this.refuseDial !== undefined) {
       throw new NodeCallError({ kind: 'NOT_SENT', code: 'UNAVAILABLE', message: this.refuseDial });
@@ -279,7 +275,7 @@ export class FakeNode {
     return configurationDigest;
   }
 
-  /** What was committed before is withdrawn. A repeat joins. */
+  /** Withdraws any committed configuration and starts the upgrade. A repeated call joins the pending upgrade. */
   #updateRelease({ runId }: Caller, release: Release): void {
     if (this.#pending?.rpc !== 'updateRelease') {
       for (const record of this.records.values()) record.configurationDigest = '';
@@ -304,7 +300,7 @@ export class FakeNode {
   }
 }
 
-/** Another boot of the node answers at its address, with a certificate of its own. */
+/** A different boot, with a different certificate, is listening at the node's address. */
 export const anotherCertificate: CallFailure = {
   kind: 'NOT_SENT',
   code: 'UNAVAILABLE',
@@ -312,20 +308,19 @@ export const anotherCertificate: CallFailure = {
   anotherCertificate: true,
 };
 
-/** Connections are refused: the call was certainly not sent. */
+/** The connection was refused, so the call was certainly not sent. */
 export const refused: CallFailure = {
   kind: 'NOT_SENT',
   code: 'UNAVAILABLE',
   message: 'No connection established',
 };
 
-/** The connection broke while the call was under way. */
+/** The connection dropped during the call. */
 export const dropped: CallFailure = status('UNAVAILABLE', { message: 'Connection dropped' });
 
-/** Nobody answered in time. */
 export const timedOut: CallFailure = status('DEADLINE_EXCEEDED', { message: 'Deadline exceeded' });
 
-/** A status as a node, or somebody on the way, answers it. */
+/** Builds a failure with a gRPC status from the node or the transport. */
 export function status(
   code: CallCode,
   options: {
@@ -335,7 +330,7 @@ export function status(
     readonly metadata?: Readonly<Record<string, string>>;
   } = {},
 ): CallFailure {
-  const { reason = '', message = 'as the test says', retryAfterMs, metadata = {} } = options;
+  const { reason = '', message = 'injected failure', retryAfterMs, metadata = {} } = options;
   return { kind: 'STATUS', code, reason, message, retryAfterMs, metadata };
 }
 

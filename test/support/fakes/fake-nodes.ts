@@ -1,5 +1,5 @@
-// Nodes over real gRPC on loopback: one listener that plays the node at each 127.x.y.z that is dialled. They
-// take any configuration and check nothing; what a test wants to go wrong it puts in their way.
+// Fake node agents served over real gRPC. One listener serves a different node at each 127.x.y.z address. The nodes
+// accept any configuration. Tests inject delays and bad replies.
 
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { type Metadata, Server, ServerCredentials, type ServerUnaryCall, status } from '@grpc/grpc-js';
@@ -20,29 +20,29 @@ import type { TestCertificate } from '../certificates.js';
 import { boot } from '../node-events.js';
 import { NodeKeys } from '../node-keys.js';
 
-/** What a call is answered with: bytes as they are, fields over those that are right, or either made for the request. */
+/** A reply override: raw bytes, fields to merge into the normal reply, or a function that returns either. */
 export type Answer = object | Buffer | ((request: never, runId: string) => object | Buffer);
 
-/** One node, and what it was asked. */
+/** The state and recorded calls of one node. */
 export class FakeNode {
   readonly identity: string;
   bootNumber = 1;
-  /** Calls in the order in which they came. */
+  /** The names of the methods called, in order. */
   readonly calls: string[] = [];
   configurationJson = '';
   configurationDigest: Buffer = Buffer.alloc(0);
   runId = '';
   stage: RunStage = RunStage.NONE;
-  /** Waited for before a call of that name is answered. */
+  /** Promises to await before replying, by method name. */
   readonly delays = new Map<string, Promise<void>>();
-  /** What a call of that name is answered with, over what is right: bytes go out as they are. */
+  /** Reply overrides, by method name. */
   readonly answers = new Map<string, Answer>();
   readonly keys = new NodeKeys();
   serverJwt = '';
-  /** What a caller has to prove that it knows; without it any proof is taken. */
+  /** The secret that callers must prove. If undefined, any proof is accepted. */
   secret: string | undefined;
   features = { jwt: true, ed25519: true, pki: true, upgrades: false };
-  readonly #waiting: { readonly call: string; readonly heard: () => void }[] = [];
+  readonly #waiting: { readonly call: string; readonly resolve: () => void }[] = [];
 
   constructor(identity: string) {
     this.identity = identity;
@@ -52,23 +52,22 @@ export class FakeNode {
     return boot(this.bootNumber);
   }
 
-  /** Resolves when a call of that name has come, now or earlier. */
+  /** Resolves once the method has been called, including by an earlier call. */
   called(call: string): Promise<void> {
     if (this.calls.includes(call)) return Promise.resolve();
-    return new Promise((heard) => this.#waiting.push({ call, heard }));
+    return new Promise((resolve) => this.#waiting.push({ call, resolve }));
   }
 
-  async take(call: string): Promise<void> {
+  async recordCall(call: string): Promise<void> {
     this.calls.push(call);
-    for (const { call: awaited, heard } of this.#waiting) if (awaited === call) heard();
+    for (const { call: awaited, resolve } of this.#waiting) if (awaited === call) resolve();
     await this.delays.get(call);
   }
 }
 
 export class FakeNodes {
-  /** Connections that are open. */
   readonly sockets = new Set<Socket>();
-  /** Hex SHA-256 of their certificate; empty without one. */
+  /** The hex SHA-256 of the shared certificate, or empty without TLS. */
   readonly certificateSha256: string;
   readonly #server = new Server({ 'grpc.max_send_message_length': -1 });
   readonly #nodes = new Map<string, FakeNode>();
@@ -79,14 +78,14 @@ export class FakeNodes {
     this.certificateSha256 = certificateSha256;
   }
 
-  /** @param certificate one for all of them; without it they speak in the clear */
+  /** @param certificate shared by all nodes; without it, they serve plaintext */
   static async start(certificate?: TestCertificate): Promise<FakeNodes> {
     const nodes = new FakeNodes(certificate?.sha256 ?? '');
     await nodes.#listen(credentialsOf(certificate));
     return nodes;
   }
 
-  /** Brings up a node at an address of its own. */
+  /** Adds a node at its own address. */
   add(identity: string): FakeNode {
     const node = new FakeNode(identity);
     const number = this.#nodes.size + 1;
@@ -107,7 +106,7 @@ export class FakeNodes {
 
   async #listen(credentials: ServerCredentials): Promise<void> {
     const { updateRelease: _, reprovision: __, ...served } = NodeAgentServiceService;
-    this.#server.addService(mapValues(served, passingBytes), {
+    this.#server.addService(mapValues(served, withRawReplies), {
       getJwt: this.#serve('GetJwt', (node) => {
         const { jwt, ecdhPublic } = node.keys.getJwt();
         return { jwt: jwt.reveal(), ecdhPublic };
@@ -189,17 +188,17 @@ export class FakeNodes {
     return (call: ServerUnaryCall<Req, object>, callback: (error: object | null, reply?: object) => void) => {
       const node = this.#nodes.get(call.getHost());
       if (node === undefined) {
-        callback({ code: status.UNAVAILABLE, details: 'nobody lives here' });
+        callback({ code: status.UNAVAILABLE, details: 'no node at this address' });
         return;
       }
       const runId = String(call.metadata.get('slipway-run')[0] ?? '');
       const reply = async () => {
-        await node.take(name);
+        await node.recordCall(name);
         if (name !== 'Identify') this.#checkProof(node, call.metadata);
-        const right = await answer(node, call.request, runId);
+        const normal = await answer(node, call.request, runId);
         const given = node.answers.get(name);
-        const other = typeof given === 'function' ? given(call.request as never, runId) : given;
-        return Buffer.isBuffer(other) ? other : { ...right, ...other };
+        const override = typeof given === 'function' ? given(call.request as never, runId) : given;
+        return Buffer.isBuffer(override) ? override : { ...normal, ...override };
       };
       void reply().then(
         (value) => callback(null, value),
@@ -222,8 +221,8 @@ function mapValues<T extends object>(object: T, map: (value: T[keyof T]) => T[ke
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, map(value)])) as T;
 }
 
-/** The same method, but a reply of bytes goes out as it is. */
-function passingBytes<M extends { readonly responseSerialize: (reply: never) => Buffer }>(method: M): M {
+/** Wraps a method definition so that Buffer replies are sent without encoding. */
+function withRawReplies<M extends { readonly responseSerialize: (reply: never) => Buffer }>(method: M): M {
   const serialize = method.responseSerialize as (reply: unknown) => Buffer;
   return {
     ...method,

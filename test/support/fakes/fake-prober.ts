@@ -1,4 +1,4 @@
-// Agents that answer probes, or do not, as a test says.
+// A fake prober. The test decides which agent, if any, responds at each address.
 
 import type { ProbeResult, Prober } from '../../../services/discovery/model/prober.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
@@ -7,7 +7,7 @@ export interface FakeAgent {
   readonly identity: Identity;
   readonly bootId: BootId;
   readonly provisioning?: boolean;
-  /** Of the certificate that it serves; none where absent. */
+  /** The hash of the agent's certificate. Omit it for an agent without TLS. */
   readonly certificateSha256?: string;
 }
 
@@ -18,21 +18,21 @@ export class FakeProber implements Prober {
   readonly #held: (() => void)[] = [];
   #holding = false;
   #waiting = 0;
-  /** The most probes that were under way at once. */
+  /** The highest number of concurrent probes so far. */
   maxConcurrent = 0;
 
-  /** Who answers at an address from now on; nobody where undefined. */
+  /** Sets the agent at an address, or removes it if `agent` is undefined. */
   place(address: string, agent: FakeAgent | undefined): void {
     if (agent === undefined) this.#agents.delete(address);
     else this.#agents.set(address, agent);
   }
 
-  /** Probes wait from now on, until {@link release}. */
+  /** Blocks probes until {@link release} is called. */
   hold(): void {
     this.#holding = true;
   }
 
-  /** Lets all probes that wait, and those that come, get their answer. */
+  /** Unblocks waiting and future probes. */
   release(): void {
     this.#holding = false;
     for (const go of this.#held.splice(0)) go();

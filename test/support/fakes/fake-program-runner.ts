@@ -1,4 +1,4 @@
-// A ProgramRunner that runs nothing: a test says how each program ends.
+// A ProgramRunner that starts no processes. The test decides how each program ends.
 
 import { Bytes } from '../../../services/provisioner/helper/spawner/bytes.js';
 import type { ProgramRunner } from '../../../services/provisioner/helper/spawner/client.js';
@@ -11,11 +11,10 @@ import type { ProgramEnd } from '../../../services/provisioner/helper/spawner/pr
 export interface FakeProgram {
   readonly input: string;
   readonly signal: AbortSignal;
-  /** Ends the program. */
   end(how: ProgramEnd, stdout?: string, stderr?: string): void;
-  /** Of a long-lived program: whether it may be asked again; undefined where nobody has said. */
+  /** For a persistent program, whether it may be reused. Undefined until the caller releases it. */
   readonly fits: boolean | undefined;
-  /** The spawner dies under it. */
+  /** Simulates the spawner exiting while the program runs. */
   lose(): void;
 }
 

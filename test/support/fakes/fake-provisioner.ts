@@ -1,4 +1,4 @@
-// A provisioner and a discovery service that answer what a test has them answer, over real gRPC on loopback.
+// Scriptable fakes of the provisioner and discovery services, served over real gRPC on loopback.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
@@ -26,7 +26,7 @@ export interface FakeServices {
   readonly credentials?: ServerCredentials;
 }
 
-/** Serves all three on one port, until the test is over; what is not given is unimplemented. */
+/** Serves all three services on one port until the test ends. Methods without a handler return UNIMPLEMENTED. */
 export async function startFakeServices(given: FakeServices): Promise<RunningServer> {
   const server = await startServer({
     listen: given.listen ?? '127.0.0.1:0',
@@ -42,7 +42,7 @@ export async function startFakeServices(given: FakeServices): Promise<RunningSer
   return server;
 }
 
-/** Answers one RPC; what it is asked is kept. */
+/** Returns a unary handler and the list of requests that it receives. */
 export function answering<Req, Res>(
   answer: (request: Req) => Res | Promise<Res>,
 ): { readonly handler: ReturnType<typeof unary<Req, Res>>; readonly requests: Req[] } {

@@ -1,4 +1,4 @@
-// Runs that end when and how a test says, in place of the sequence.
+// Fake provisioning runs. The test decides when each run ends and with which outcome.
 
 import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
 import type { Interruption, Outcome } from '../../../services/provisioner/model/outcome.js';
@@ -44,7 +44,7 @@ export class FakeRun implements RunInProgress {
     this.graceMs = graceMs;
   }
 
-  /** Ends the run. Its effects are there once promises have settled. */
+  /** Ends the run. The effects are visible after pending promises settle. */
   end(outcome: Outcome, fetched?: Fetched, incomplete?: IncompleteState): void {
     this.ended = true;
     const lastStep = this.progress.step;
@@ -53,7 +53,7 @@ export class FakeRun implements RunInProgress {
 }
 
 export class FakeRuns {
-  /** All that were ever started, oldest first. */
+  /** All runs that were started, oldest first. */
   readonly all: FakeRun[] = [];
 
   readonly start: StartRun = (task) => {
@@ -62,12 +62,12 @@ export class FakeRuns {
     return run;
   };
 
-  /** Those that go on. */
+  /** The runs that have not ended. */
   get open(): FakeRun[] {
     return this.all.filter((run) => !run.ended);
   }
 
-  /** The last that was started. */
+  /** The most recently started run. */
   get last(): FakeRun {
     const run = this.all.at(-1);
     if (run === undefined) throw new Error('no run was started');

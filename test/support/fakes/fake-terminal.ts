@@ -1,4 +1,4 @@
-// Runs the slipway command in this process, with a folder of its own to work in.
+// Runs the `slipway` command in this process with a fake terminal.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,24 +14,24 @@ export interface SlipwayResult {
 }
 
 export interface SlipwayOptions {
-  /** What standard input gives. */
+  /** The content of standard input. */
   readonly input?: string;
   readonly now?: Date;
   readonly env?: Readonly<Record<string, string>>;
-  /** Characters in a line; without, standard output is no terminal. */
+  /** The terminal width. If omitted, standard output is not a terminal. */
   readonly columns?: number;
-  /** Told all that was printed so far, whenever more is. */
+  /** Called after each write with all output so far. */
   readonly onOut?: (out: string) => void;
   readonly onErr?: (err: string) => void;
-  /** Asked whether more may be printed; it always may without. */
+  /** Simulates backpressure: returns a promise while output is blocked. */
   readonly drained?: () => Promise<void> | undefined;
-  /** Stops the command as a signal does. */
+  /** Aborting it stops the command, like a signal. */
   readonly stop?: AbortSignal;
-  /** Told of the service that is to be run. */
+  /** Called instead of starting a service. */
   readonly onService?: (name: ServiceName, flags: readonly string[]) => void;
 }
 
-/** Runs one command to its end. */
+/** Runs one command to completion. */
 export async function slipway(
   words: readonly string[],
   options: SlipwayOptions = {},
@@ -59,7 +59,7 @@ export async function slipway(
   return { code, out, err };
 }
 
-/** @returns a folder that is removed after the test */
+/** Creates a folder that is removed after the test. */
 export function testFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-cli-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

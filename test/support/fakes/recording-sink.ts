@@ -1,4 +1,4 @@
-// Keeps what is published.
+// An event sink that records published events.
 
 import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
 

@@ -1,4 +1,4 @@
-// An event log in a folder of its own, under a fake clock, whose disk fails when it is told to.
+// A test fixture that opens an event log in a temporary folder, with a fake clock and injectable disk faults.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,16 +13,16 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 import { FakeClock } from '../fakes/fake-clock.js';
 import { event } from '../provisioning-events.js';
 
-/** A store that can be told to fail, and to take its time. */
-class Disk implements LogStore {
+/** Wraps a store to inject failures and delays. */
+class FaultyStore implements LogStore {
   isFull = false;
-  /** Records that are written or removed at once, at most. */
+  /** A write fails if it adds or removes more records than this. */
   maxRecordsPerWrite = Number.POSITIVE_INFINITY;
-  /** Whether nothing can be read until something is written, as where the file could not be opened again. */
+  /** If true, reads fail until the next successful write, as if the file could not be reopened. */
   isClosed = false;
-  /** Told when a write is prepared. */
+  /** Called when a write is prepared. */
   preparing: () => void = () => {};
-  /** Told of each write. */
+  /** Called before each write. */
   writing: (change: Change) => void = () => {};
   #held: Promise<void> | undefined;
   readonly #store: LogStore;
@@ -56,7 +56,7 @@ class Disk implements LogStore {
     return this.#store.numbers(...given);
   }
 
-  /** Has writes wait. @returns has them go on */
+  /** Blocks writes until the returned function is called. */
   hold(): () => void {
     let release = () => {};
     this.#held = new Promise((resolve) => (release = resolve));
@@ -68,7 +68,7 @@ class Disk implements LogStore {
 
   async prepare() {
     this.preparing();
-    // A write that is to wait or to fail does so by the clock of the test, and not after the real disk.
+    // Skip the real disk for blocked or failing writes, so that their timing depends only on the fake clock.
     if (!this.isFull && this.#held === undefined) await this.#store.prepare();
   }
 
@@ -90,18 +90,18 @@ class Disk implements LogStore {
   }
 }
 
-/** @returns the path of a new data_dir, which is removed after the test */
+/** Creates a data_dir that is removed after the test. */
 export function dataFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-events-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   return folder;
 }
 
-/** Opens a log, which is closed after the test. It writes at the end of each turn of the event loop. */
+/** Opens a log that is closed after the test. It writes at the end of each event-loop iteration. */
 export async function startEventLog(over: Partial<EventLogOptions> = {}, dataDir = dataFolder()) {
   const clock = new FakeClock();
   const log = silentLogger();
-  const disk = new Disk(await openStore({ dataDir, site: 'lab', clock, log, inspect: checkLog }));
+  const disk = new FaultyStore(await openStore({ dataDir, site: 'lab', clock, log, inspect: checkLog }));
   const retention = { maxCount: 1_000_000, maxAgeMs: 7 * 86_400_000 };
   const encode: EventLogOptions['encode'] = (_event, { sequence }) => Buffer.from(`event ${sequence}`);
   const events = new EventLog({ store: disk, clock, log, encode, retention, lingerMs: 0, ...over });
@@ -115,19 +115,19 @@ export async function startEventLog(over: Partial<EventLogOptions> = {}, dataDir
   return { dataDir, events, clock, disk, publish, committed };
 }
 
-/** Resolves when a commit has made something so. */
-export function untilCommitted(events: EventLog, is: () => boolean): Promise<void> {
-  if (is()) return Promise.resolve();
+/** Resolves when the condition holds. Checks it now and after each commit. */
+export function untilCommitted(events: EventLog, condition: () => boolean): Promise<void> {
+  if (condition()) return Promise.resolve();
   return new Promise((resolve) => {
     const off = events.onCommitted(() => {
-      if (!is()) return;
+      if (!condition()) return;
       off();
       resolve();
     });
   });
 }
 
-/** @returns numbers of events, and reasons and bounds of gaps */
+/** Formats each event as its sequence number, and each gap as `REASON first-last`. */
 export function numbers(items: readonly LogItem[]): string[] {
   return items.map((item) =>
     item.kind === 'EVENT' ? `${item.sequence}` : `${item.reason} ${item.first}-${item.last}`,

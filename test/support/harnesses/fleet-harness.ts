@@ -1,4 +1,4 @@
-// A fleet of which a test holds all the strings: time, runs, and whether incumbents answer.
+// A test fixture that builds a Fleet with a fake clock, fake runs and scripted liveness probes.
 
 import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
 import { Fleet, type FleetOptions } from '../../../services/provisioner/fleet/fleet.js';
@@ -18,16 +18,16 @@ export class FleetHarness {
   readonly runs = new FakeRuns();
   readonly sink = new RecordingSink();
   readonly staleness = new StalenessPolicy(this.clock, intervalMs);
-  /** Incumbents that answer when they are asked. */
+  /** The incumbents that respond to a liveness probe. */
   readonly stillThere: SightedNode[] = [];
   readonly breaker: Breaker;
   readonly fleet: Fleet;
 
-  /** @param breakerLimit failures of the helper in a row that stop all runs */
+  /** @param breakerLimit the number of consecutive helper failures that opens the breaker */
   constructor(over: Partial<FleetOptions> = {}, breakerLimit = 20) {
     const { clock, sink } = this;
     this.staleness.synced('discovery-1:7412', intervalMs);
-    // In the middle: no jitter.
+    // 0.5 is the midpoint, so there is no jitter.
     const random = () => 0.5;
     this.breaker = new Breaker({ limit: breakerLimit, clock, random, sink });
     this.fleet = new Fleet({
@@ -48,13 +48,13 @@ export class FleetHarness {
     });
   }
 
-  /** Ends the run that was started last. */
+  /** Ends the most recently started run. */
   async end(outcome: Outcome, fetched?: Fetched, incomplete?: IncompleteState): Promise<void> {
     this.runs.last.end(outcome, fetched, incomplete);
     await settle();
   }
 
-  /** Whom runs were started for, in order. */
+  /** The identities for which runs were started, in order. */
   get ran(): string[] {
     return this.runs.all.map((run) => run.task.node.identity);
   }

@@ -1,4 +1,4 @@
-// A registry of nodes on a harness: a clock that a test moves, agents that a test places, events that it reads.
+// A test fixture that builds a node registry with a fake clock and a fake prober, and records its events.
 
 import type { Announcement, Outcome } from '../../../services/discovery/model/announcement.js';
 import type { NodeEvent } from '../../../services/discovery/model/node-event.js';
@@ -21,16 +21,16 @@ export interface RegistryHarnessOptions {
   readonly maxNodesPerSource?: number;
   readonly provisionedRetentionMs?: number;
   readonly slots?: number;
-  /** Told of events instead of the harness. */
+  /** If set, receives the events, and the harness does not record them. */
   readonly emit?: (event: NodeEvent) => void;
   readonly onTakeover?: ConflictResolverOptions['onTakeover'];
 }
 
-/** One boot of one machine, which reports. */
+/** One boot of a node that sends reports. */
 export interface Boot {
   readonly identity: Identity;
   readonly bootId: BootId;
-  /** Of the certificate that signs its reports, and that its agent serves; empty for one without. */
+  /** The hash of the certificate that signs its reports and that its agent serves, or empty without TLS. */
   readonly certificateSha256: string;
   readonly address: string;
   sequence: bigint;
@@ -61,34 +61,34 @@ export class RegistryHarness {
     });
   }
 
-  /** A boot whose agent answers probes at its address. */
+  /** Returns a boot whose agent responds to probes at its address. */
   boot(name: string, address?: string, certificateSha256?: string): Boot {
     const boot = this.unreachableBoot(name, address, certificateSha256);
     this.prober.place(boot.address, boot);
     return boot;
   }
 
-  /** A boot whose agent does not answer probes. */
+  /** Returns a boot whose agent does not respond to probes. */
   unreachableBoot(name: string, address = '10.0.0.1:7430', certificateSha256 = ''): Boot {
     const identity = parseIdentity(name);
-    if (identity === undefined) throw new Error(`${name} is no identity`);
+    if (identity === undefined) throw new Error(`invalid identity: ${name}`);
     return { identity, bootId: newBootId(), certificateSha256, address, sequence: 0n };
   }
 
-  /** The boot's next report. */
+  /** Submits the boot's next report. */
   report(boot: Boot, type: Announcement['type'], over: Partial<Announcement> = {}): Outcome {
     boot.sequence = over.sequence ?? boot.sequence + 1n;
     return this.registry.submit(announcement(boot, type, over));
   }
 
-  /** What happened since this was last asked: types, and addresses. */
+  /** Returns and clears the recorded events, formatted as `TYPE identity at host`. */
   takeEvents(): string[] {
     return this.events
       .splice(0)
       .map(({ type, node }) => `${type} ${node.identity} at ${node.address.split(':')[0]}`);
   }
 
-  /** Lets time pass, second by second, as the service's ticker does. */
+  /** Advances time and ticks the registry once per second, as the service does. */
   async advance(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 1000) {
       await this.clock.advance(Math.min(1000, ms - passed));

@@ -1,4 +1,4 @@
-// One node, one runner and all that it needs, none of it real: for tests of the sequence.
+// A test fixture that runs the provisioning steps against a fake node, a fake helper and a fake clock.
 
 import { randomBytes } from 'node:crypto';
 import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
@@ -34,7 +34,7 @@ const intervalMs = 60_000;
 export interface RunHarnessOptions {
   readonly tokens?: readonly string[];
   readonly runTimeoutMs?: number;
-  /** Failures of the helper in a row that stop all runs. Default 20. */
+  /** The number of consecutive helper failures that opens the breaker. Default 20. */
   readonly breakerLimit?: number;
   readonly features?: Partial<RunFeatures>;
   readonly upgrades?: Partial<UpgradeSettings>;
@@ -61,7 +61,7 @@ export class RunHarness {
 
   constructor(options: RunHarnessOptions = {}) {
     const { clock, sink } = this;
-    // In the middle: no jitter.
+    // 0.5 is the midpoint, so there is no jitter.
     const random = () => 0.5;
     this.breaker = new Breaker({ limit: options.breakerLimit ?? 20, clock, random, sink });
     this.startRun = createRunner({
@@ -90,13 +90,13 @@ export class RunHarness {
       enrolment: {
         denyList: parseDenyList(defaultDenyPatterns),
         serverJwtValidityMs: 365 * 24 * 3_600_000,
-        ...this.#counting(options.enrolment),
+        ...this.#trackPending(options.enrolment),
       },
     });
   }
 
-  /** The clock must not run on while something is signed or verified: that takes time of the machine's. */
-  #counting({ tokens, signing, ...others }: Partial<Enrolment> = {}): Partial<Enrolment> {
+  /** Counts pending sign and verify operations. They take real time, so the fake clock must wait for them. */
+  #trackPending({ tokens, signing, ...others }: Partial<Enrolment> = {}): Partial<Enrolment> {
     const counted = async <T>(work: Promise<T>): Promise<T> => {
       this.#working += 1;
       return await work.finally(() => {
@@ -119,7 +119,7 @@ export class RunHarness {
     };
   }
 
-  /** The node as discovery describes it now. */
+  /** The node's current sighting. */
   get sighted(): SightedNode {
     return {
       identity: this.node.identity,
@@ -136,7 +136,7 @@ export class RunHarness {
     return this.startRun({ node: this.sighted, fetched: undefined, ...task });
   }
 
-  /** Runs to the end, however long the clock has to run for it. */
+  /** Starts a run and advances the clock until it finishes. */
   async run(task: Partial<RunTask> = {}): Promise<RunResult> {
     return this.finish(this.start(task));
   }
@@ -147,7 +147,7 @@ export class RunHarness {
       result = ended;
     });
     for (let waited = 0; result === undefined; waited += 100) {
-      if (waited > 3_600_000) throw new Error('the run does not end');
+      if (waited > 3_600_000) throw new Error('the run did not finish within one simulated hour');
       do await settle();
       while (this.#working > 0 || this.node.working > 0);
       if (result === undefined) await this.clock.advance(100);
@@ -155,19 +155,19 @@ export class RunHarness {
     return result;
   }
 
-  /** Runs to the end; at the first call of one RPC, before the node has looked at it, something happens. */
-  async runAnd(rpc: FakeRpc, happens: (run: RunInProgress) => void, task: Partial<RunTask> = {}) {
-    let happened = false;
+  /** Like `run`, but calls `action` just before the node handles the first call of `rpc`. */
+  async runAnd(rpc: FakeRpc, action: (run: RunInProgress) => void, task: Partial<RunTask> = {}) {
+    let called = false;
     this.node.onCall = (call) => {
-      if (happened || call.rpc !== rpc) return;
-      happened = true;
-      happens(run);
+      if (called || call.rpc !== rpc) return;
+      called = true;
+      action(run);
     };
     const run = this.start(task);
     return await this.finish(run);
   }
 
-  /** Steps that were completed, and failed attempts as `STEP code reason`. */
+  /** The completed steps, and the failed attempts as `STEP code reason`. */
   get steps(): string[] {
     return this.sink.events.flatMap((event) => {
       if (event.type === 'STEP_COMPLETED') return [event.step];
@@ -177,7 +177,7 @@ export class RunHarness {
   }
 }
 
-/** A node at 1.0.0 whose helper wants 2.0.0. */
+/** Returns a harness whose node is at 1.0.0 and whose helper requests an upgrade. */
 export function upgradeHarness(options: RunHarnessOptions = {}, upgrade = '2.0.0'): RunHarness {
   const harness = new RunHarness({ ...options, features: { upgrades: true, ...options.features } });
   harness.node.inventory = { ...harness.node.inventory, upgradable: true };

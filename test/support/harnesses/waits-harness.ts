@@ -1,4 +1,4 @@
-// Hosts that stand here or there, and what is said of why they do.
+// Test data and a builder for the explanations of why a host is waiting.
 
 import type {
   HostHistory,
@@ -18,7 +18,7 @@ import { boot, identity } from '../node-events.js';
 export const now = Date.UTC(2030, 0, 1);
 export const until = now + 240_000;
 
-const quiet: WaitContext = {
+const defaultContext: WaitContext = {
   now,
   pause: undefined,
   breaker: { failuresInRow: 0, reason: '', message: '', open: undefined },
@@ -30,7 +30,7 @@ const quiet: WaitContext = {
   queueIsFull: false,
   helper: { slots: 4, waiting: 9, timeoutMs: 10_000 },
 };
-/** The helper fails for every node. */
+/** An open breaker. */
 export const breaker: WaitContext['breaker'] = {
   failuresInRow: 22,
   reason: 'HELPER_EXIT',
@@ -81,7 +81,7 @@ export interface Case {
 }
 
 export function waits({ situation, runs = [], past, subject, under }: Case): Wait[] {
-  const known: HostHistory = {
+  const history: HostHistory = {
     identity: identity('a.example.net'),
     runs,
     released: undefined,
@@ -95,11 +95,11 @@ export function waits({ situation, runs = [], past, subject, under }: Case): Wai
       lastSightedAt: now - 5_000,
       isStale: false,
       failuresInRow: 0,
-      past: known,
+      past: history,
       pending: undefined,
       ...subject,
     },
-    { ...quiet, ...under },
+    { ...defaultContext, ...under },
   );
 }
 

@@ -1,4 +1,4 @@
-// What /metrics of a service gives, as series with labels, and those that Prometheus adds.
+// Parses the Prometheus text format and evaluates selectors against it.
 
 import type { Matcher, Selector } from './promql.js';
 
@@ -9,7 +9,7 @@ export interface Series {
 }
 
 export interface Exposition {
-  /** By the names that `# TYPE` has. */
+  /** Metric types, keyed by the names in the `# TYPE` lines. */
   readonly types: ReadonlyMap<string, string>;
   readonly series: readonly Series[];
 }
@@ -26,14 +26,14 @@ export function readExposition(text: string, added: Readonly<Record<string, stri
   return { types, series };
 }
 
-/** The series that a selector selects. */
+/** Returns the series that match a selector. */
 export function selectedFrom(series: readonly Series[], { metric, matchers }: Selector): Series[] {
   return series.filter(
     ({ name, labels }) => name === metric && matchers.every((one) => matches(labels, one)),
   );
 }
 
-/** The metric that a series belongs to: that of a histogram for its buckets, its sum and its count. */
+/** Returns the metric name of a series. Strips the `_bucket`, `_sum` and `_count` suffixes of histograms. */
 export function metricOf(name: string, types: Exposition['types']): string {
   if (types.has(name)) return name;
   return name.replace(/_(bucket|sum|count)$/, '');
@@ -41,7 +41,7 @@ export function metricOf(name: string, types: Exposition['types']): string {
 
 function readSeries(line: string, added: Readonly<Record<string, string>>): Series {
   const [, name, labels = '', value] = /^([\w:]+)(?:\{(.*)\})? (\S+)$/.exec(line) ?? [];
-  if (name === undefined || value === undefined) throw new Error(`no series: ${line}`);
+  if (name === undefined || value === undefined) throw new Error(`invalid series line: ${line}`);
   const pairs = [...labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)].map(([, label, of]) => [label, of]);
   return { name, labels: { ...Object.fromEntries(pairs), ...added }, value: numberOf(value) };
 }

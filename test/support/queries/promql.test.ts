@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { readQuery } from './promql.js';
 
-/** What a query selects, as `function metric`. */
+/** Returns the query's selectors as `function metric`. */
 function selected(text: string): string[] {
   return readQuery(text).selectors.map(({ function: name, metric }) => `${name} ${metric}`.trim());
 }
@@ -13,7 +13,7 @@ function grouped(text: string): [readonly string[], string[]][] {
   ]);
 }
 
-describe('a query is read for', () => {
+describe('readQuery', () => {
   test.each<[string, string[]]>([
     ['up', ['up']],
     ['up == 0', ['up']],
@@ -23,11 +23,11 @@ describe('a query is read for', () => {
     ['(a + b) / c', ['a', 'b', 'c']],
     ['count(a) or vector(0)', ['count a']],
     ['a == bool 1', ['a']],
-  ])('what it selects: %s', (text, wanted) => {
+  ])('finds the selectors of %s', (text, wanted) => {
     expect(selected(text.replace('$__rate_interval', '1m'))).toEqual(wanted);
   });
 
-  test('matchers', () => {
+  test('parses label matchers', () => {
     expect(readQuery('a{x="1", y!="", z=~"b|c", w!~"d.*"}').selectors[0]?.matchers).toEqual([
       { label: 'x', operator: '=', value: '1' },
       { label: 'y', operator: '!=', value: '' },
@@ -36,7 +36,7 @@ describe('a query is read for', () => {
     ]);
   });
 
-  test('what it groups by, before and behind', () => {
+  test('finds grouping labels before and after the arguments', () => {
     expect(grouped('sum by (x, y) (rate(a[1m]))')).toEqual([[['x', 'y'], ['a']]]);
     expect(grouped('sum(a) by (x) / sum by (y) (b)')).toEqual([
       [['x'], ['a']],
@@ -48,7 +48,7 @@ describe('a query is read for', () => {
     ]);
   });
 
-  test('what it joins on', () => {
+  test('finds the labels of a join', () => {
     expect(grouped('a > 9 unless on (site, job) b == 1')).toEqual([
       [
         ['site', 'job'],
@@ -60,11 +60,11 @@ describe('a query is read for', () => {
 });
 
 test.each<[string, RegExp]>([
-  ['sum(a', /token 4 should be more, and is nothing/],
-  ['a b', /token 2 should be the end, and is b/],
-  ['a{x~"1"}', /character 4 cannot be read/],
+  ['sum(a', /token 4 should be another token, but is missing/],
+  ['a b', /token 2 should be the end, but is b/],
+  ['a{x~"1"}', /character 4 is invalid/],
   ['a{x>"1"}', /token 4 should be =/],
   ['* 2', /token 1 should be a metric/],
-])('what is no query is refused: %s', (text, message) => {
+])('rejects the invalid query %s', (text, message) => {
   expect(() => readQuery(text)).toThrow(message);
 });

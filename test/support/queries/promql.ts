@@ -1,5 +1,5 @@
-// Reads PromQL as far as tests ask: which series a query selects, through which functions, and by which labels it
-// groups. What it gives, and the order of operators, it leaves to Prometheus.
+// A partial PromQL parser that extracts a query's selectors, functions and grouping labels. It ignores operator
+// precedence and does not evaluate the query.
 
 export interface Matcher {
   readonly label: string;
@@ -10,11 +10,11 @@ export interface Matcher {
 export interface Selector {
   readonly metric: string;
   readonly matchers: readonly Matcher[];
-  /** The function or aggregation that it is given to at once; empty where there is none. */
+  /** The innermost function or aggregation around the selector, or empty if there is none. */
   readonly function: string;
 }
 
-/** Labels that all series of the selectors need to have, or the query means something else than it says. */
+/** Labels that every selected series must have for the grouping or join to work. */
 export interface Grouping {
   readonly labels: readonly string[];
   readonly selectors: readonly Selector[];
@@ -29,12 +29,12 @@ const token =
   /\s*(?:("(?:[^"\\]|\\.)*")|([a-zA-Z_:][\w:]*)|([\d.]+\w*)|(=~|!~|[=!<>]=|[-+*/%^<>=(){}[\],]))/y;
 const operators = ['+', '-', '*', '/', '%', '^', '==', '!=', '<', '>', '<=', '>=', 'and', 'or', 'unless'];
 
-/** @throws Error that says what cannot be read, and where */
+/** @throws Error with the position of the syntax error */
 export function readQuery(text: string): Query {
-  return new Reader(text).query();
+  return new Parser(text).query();
 }
 
-class Reader {
+class Parser {
   readonly #text: string;
   readonly #tokens: readonly string[];
   readonly #selectors: Selector[] = [];
@@ -106,7 +106,7 @@ class Reader {
     this.#selectors.push({ metric, matchers, function: within });
   }
 
-  /** The labels behind by, on, ignoring or group_left; of those that name what does not count: none. */
+  /** Parses the label list after by, on, ignoring or group_left. Returns no labels for `ignoring`. */
   #modifier(): string[] {
     const word = this.#take();
     const labels: string[] = [];
@@ -127,15 +127,15 @@ class Reader {
   }
 
   #take(): string {
-    const next = this.#next ?? this.#fail('more');
+    const next = this.#next ?? this.#fail('another token');
     this.#at += 1;
     return next;
   }
 
   #accept(wanted: string): boolean {
-    const there = this.#next === wanted;
-    if (there) this.#at += 1;
-    return there;
+    const matches = this.#next === wanted;
+    if (matches) this.#at += 1;
+    return matches;
   }
 
   #expect(wanted: string): void {
@@ -143,8 +143,8 @@ class Reader {
   }
 
   #fail(wanted: string, back = 0): never {
-    const found = this.#tokens[this.#at + back] ?? 'nothing';
-    throw new Error(`${this.#text}: token ${this.#at + back + 1} should be ${wanted}, and is ${found}`);
+    const found = this.#tokens[this.#at + back] ?? 'missing';
+    throw new Error(`${this.#text}: token ${this.#at + back + 1} should be ${wanted}, but is ${found}`);
   }
 }
 
@@ -154,7 +154,7 @@ function tokensOf(text: string): string[] {
   while (token.lastIndex < text.trimEnd().length) {
     const at = token.lastIndex;
     const match = token.exec(text);
-    if (match === null) throw new Error(`${text}: character ${at + 1} cannot be read`);
+    if (match === null) throw new Error(`${text}: character ${at + 1} is invalid`);
     tokens.push(match[0].trim());
   }
   return tokens;

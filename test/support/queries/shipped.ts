@@ -1,4 +1,4 @@
-// What deploy/ has for Prometheus and Grafana, as tests look at it: every query, with the place where it stands.
+// Loads the Prometheus and Grafana files in deploy/ and lists their queries.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,11 +7,11 @@ import { z } from 'zod';
 import { projectRoot } from '../../../cli/launch/project.js';
 
 export interface ShippedQuery {
-  /** Where it stands, for messages. */
+  /** The alert or panel that contains the query, for failure messages. */
   readonly where: string;
-  /** Without variables. */
+  /** The query with Grafana variables substituted. */
   readonly expr: string;
-  /** Labels that its result is expected to have, as texts beside it name them. */
+  /** The result labels that the annotations or the legend refer to. */
   readonly named: readonly string[];
 }
 
@@ -35,7 +35,7 @@ const prometheusSchema = z.object({
   ),
 });
 
-/** The data source that whoever imports the dashboard chooses. */
+/** The data source is a variable, so that users can select it when they import the dashboard. */
 const datasourceSchema = z.strictObject({
   type: z.literal('prometheus'),
   uid: z.string().regex(/^\$\{datasource\}$/),
@@ -62,7 +62,7 @@ const variableSchema = z.discriminatedUnion('type', [
 const dashboardSchema = z.object({
   uid: z.string(),
   title: z.string(),
-  // Older ones Grafana takes apart as it thinks best.
+  // Grafana migrates older schema versions, with unpredictable results.
   schemaVersion: z.number().min(36),
   templating: z.object({ list: z.tuple([variableSchema], variableSchema) }),
   panels: z.array(panelSchema),
@@ -82,7 +82,7 @@ export function dashboardPanels(): Panel[] {
   return dashboardSchema.parse(JSON.parse(read('deploy/grafana/dashboards/slipway.json'))).panels;
 }
 
-/** All queries of alerts and dashboard. */
+/** Returns the queries of all alerts and dashboard panels. */
 export function shippedQueries(): ShippedQuery[] {
   const alerts = alertRules().map(({ alert, expr, annotations }) => ({
     where: `alert ${alert}`,

@@ -11,25 +11,25 @@ async function verdictOn(sample: { csr?: string; expected: string; reason?: stri
   return result?.verdict;
 }
 
-test('a rejection holds only for its own reason', async () => {
+test('passes a rejection only if the reason matches', async () => {
   expect(await verdictOn({ expected: 'reject', reason: 'denied: bob.choria' })).toEqual({ kind: 'PASSED' });
   for (const reason of ['denied: alice.choria', 'signature invalid', 'bad name', 'trailing data']) {
     expect(await verdictOn({ expected: 'reject', reason })).toMatchObject({
       kind: 'FAILED',
       message: expect.stringMatching(
-        `expected it to be rejected for ${reason}, and it was rejected as DENIED`,
+        `expected it to be rejected for ${reason}, but it was rejected as DENIED`,
       ),
     });
   }
 });
 
-test('a hint that is not known is not compared, which is said', async () => {
+test('passes with a note if the reason hint is unknown', async () => {
   expect(await verdictOn({ expected: 'reject', reason: 'the moon' })).toMatchObject({
     note: expect.anything(),
   });
 });
 
-test('what should be accepted, or rejected, must be', async () => {
+test('fails if acceptance or rejection differs from the expectation', async () => {
   expect(await verdictOn({ expected: 'accept' })).toMatchObject({ kind: 'FAILED' });
   const fine = makeCsr();
   expect(await verdictOn({ csr: fine, expected: 'accept' })).toEqual({ kind: 'PASSED' });

@@ -1,4 +1,4 @@
-// csr.json: certificate signing requests of nodes under a deny list. What is rejected must be so for its own reason.
+// Checks csr.json: certificate signing requests against a deny list. Each rejection must have the expected reason.
 
 import { z } from 'zod';
 import { checkCsr } from '../../../services/provisioner/enrolment/csr.js';
@@ -11,7 +11,7 @@ const shape = z.object({
   identity: z.string(),
   csr: z.string(),
   expected: z.enum(['accept', 'reject']),
-  /** A hint for people: it names the rule and quotes no message. */
+  /** A human-readable hint that names the rule. It is not an exact message. */
   reason: z.string(),
 });
 
@@ -22,28 +22,28 @@ export const csr = checker(shape, ({ name }) => name, check, {
   shape: z.object({ deny_list: z.array(z.string()) }),
 });
 
-/** Which faults a hint stands for; the first that fits counts, so that the closer ones come first. */
-const hints: readonly { readonly words: RegExp; readonly faults: readonly CsrFault[] }[] = [
-  // It also names the name, which the message must do too.
-  { words: /^denied/, faults: ['DENIED'] },
-  { words: /more than one PEM|two PEM/i, faults: ['PEM'] },
-  { words: /trailing/, faults: ['TRAILING_DATA'] },
-  { words: /duplicate extension/, faults: ['DUPLICATE_EXTENSION', 'EXTENSION_ATTRIBUTE'] },
-  { words: /extension (attribute|request)/, faults: ['EXTENSION_ATTRIBUTE'] },
-  { words: /extension|CA:TRUE|basic constraints|key usage/i, faults: ['EXTENSION'] },
-  { words: /exactly one CN|no CN|empty subject/i, faults: ['COMMON_NAME_COUNT'] },
-  { words: /cn mismatch/i, faults: ['COMMON_NAME'] },
-  { words: /sha-?1|md5|signature algorithm|weak/i, faults: ['SIGNATURE_ALGORITHM'] },
-  { words: /signature/, faults: ['SIGNATURE'] },
-  { words: /key/, faults: ['KEY'] },
-  { words: /bad name|host name|wildcard/i, faults: ['NAME', 'NAME_TYPE'] },
+/** Maps hints to faults. The first match wins, so specific patterns come first. */
+const hints: readonly { readonly pattern: RegExp; readonly faults: readonly CsrFault[] }[] = [
+  // This hint includes the denied name, which the error message must also contain.
+  { pattern: /^denied/, faults: ['DENIED'] },
+  { pattern: /more than one PEM|two PEM/i, faults: ['PEM'] },
+  { pattern: /trailing/, faults: ['TRAILING_DATA'] },
+  { pattern: /duplicate extension/, faults: ['DUPLICATE_EXTENSION', 'EXTENSION_ATTRIBUTE'] },
+  { pattern: /extension (attribute|request)/, faults: ['EXTENSION_ATTRIBUTE'] },
+  { pattern: /extension|CA:TRUE|basic constraints|key usage/i, faults: ['EXTENSION'] },
+  { pattern: /exactly one CN|no CN|empty subject/i, faults: ['COMMON_NAME_COUNT'] },
+  { pattern: /cn mismatch/i, faults: ['COMMON_NAME'] },
+  { pattern: /sha-?1|md5|signature algorithm|weak/i, faults: ['SIGNATURE_ALGORITHM'] },
+  { pattern: /signature/, faults: ['SIGNATURE'] },
+  { pattern: /key/, faults: ['KEY'] },
+  { pattern: /bad name|host name|wildcard/i, faults: ['NAME', 'NAME_TYPE'] },
   {
-    words: /\b(san|name) type|only dns|not (a )?dns|\b(ip|uri|email|other) ?(san|address|name)?\b/i,
+    pattern: /\b(san|name) type|only dns|not (a )?dns|\b(ip|uri|email|other) ?(san|address|name)?\b/i,
     faults: ['NAME_TYPE'],
   },
-  { words: /PEM/i, faults: ['PEM'] },
-  { words: /too (large|big|long)|size/i, faults: ['TOO_LARGE'] },
-  { words: /malformed|parse|syntax|der|asn/i, faults: ['MALFORMED', 'PEM'] },
+  { pattern: /PEM/i, faults: ['PEM'] },
+  { pattern: /too (large|big|long)|size/i, faults: ['TOO_LARGE'] },
+  { pattern: /malformed|parse|syntax|der|asn/i, faults: ['MALFORMED', 'PEM'] },
 ];
 
 function check(sample: Sample, file: { readonly deny_list: readonly string[] }): Verdict {
@@ -55,17 +55,17 @@ function check(sample: Sample, file: { readonly deny_list: readonly string[] }):
     return rejected(sample, error);
   }
   if (sample.expected === 'accept') return { kind: 'PASSED' };
-  return { kind: 'FAILED', message: `expected it to be rejected (${sample.reason}), and it was accepted` };
+  return { kind: 'FAILED', message: `expected it to be rejected (${sample.reason}), but it was accepted` };
 }
 
 function rejected({ expected, reason }: Sample, { fault, message }: CsrError): Verdict {
   const got = `it was rejected as ${fault}: ${message}`;
-  if (expected === 'accept') return { kind: 'FAILED', message: `expected it to be accepted, and ${got}` };
-  const hint = hints.find(({ words }) => words.test(reason));
+  if (expected === 'accept') return { kind: 'FAILED', message: `expected it to be accepted, but ${got}` };
+  const hint = hints.find(({ pattern }) => pattern.test(reason));
   if (hint === undefined)
-    return { kind: 'PASSED', note: 'a hint of a reason that is not known was not compared' };
+    return { kind: 'PASSED', note: 'the rejection reason was not compared because its hint is unknown' };
   const denied = /^denied: (.+)$/.exec(reason)?.[1];
   const named = denied === undefined || message.includes(JSON.stringify(denied));
   if (hint.faults.includes(fault) && named) return { kind: 'PASSED' };
-  return { kind: 'FAILED', message: `expected it to be rejected for ${reason}, and ${got}` };
+  return { kind: 'FAILED', message: `expected it to be rejected for ${reason}, but ${got}` };
 }

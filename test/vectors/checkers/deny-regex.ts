@@ -1,4 +1,4 @@
-// deny-regex.json: names against patterns of the deny list.
+// Checks deny-regex.json: names against deny list patterns.
 
 import { z } from 'zod';
 import { DenyListError, parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
@@ -8,7 +8,7 @@ const shape = z.object({
   name: z.string(),
   patterns: z.array(z.string()),
   denied: z.boolean(),
-  /** A pattern does not compile. `denied` then says what the original does, which goes on without it. */
+  /** True if a pattern does not compile. `denied` is then the result in Choria, which skips such patterns. */
   invalid: z.boolean().optional(),
 });
 
@@ -16,12 +16,12 @@ export const denyRegex = checker(
   shape,
   ({ name, patterns }) => `${JSON.stringify(name)} under ${JSON.stringify(patterns)}`,
   ({ name, patterns, denied, invalid }) =>
-    same(invalid ? 'refused' : denied ? 'denied' : 'let pass', judge(name, patterns)),
+    same(invalid ? 'refused' : denied ? 'denied' : 'allowed', evaluate(name, patterns)),
 );
 
-function judge(name: string, patterns: readonly string[]): string {
+function evaluate(name: string, patterns: readonly string[]): string {
   try {
-    return parseDenyList(patterns).match(name) === undefined ? 'let pass' : 'denied';
+    return parseDenyList(patterns).match(name) === undefined ? 'allowed' : 'denied';
   } catch (error) {
     if (error instanceof DenyListError) return 'refused';
     throw error;

@@ -1,4 +1,4 @@
-// durations.json: durations in configuration.
+// Checks durations.json: the parsing of durations in settings.
 
 import { z } from 'zod';
 import { DurationError, parseDuration } from '../../../shared/config/durations.js';

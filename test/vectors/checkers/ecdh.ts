@@ -1,4 +1,4 @@
-// ecdh.json: X25519 exchanges, points that none may be made with, and keys encrypted under what came of one.
+// Checks ecdh.json: X25519 key exchange, invalid public keys, and private keys encrypted with the shared secret.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { z } from 'zod';
@@ -40,7 +40,7 @@ const refused = checker(
   z.object({ a_private: z.string(), b_public: z.string(), why: z.string() }),
   ({ why, b_public: key }) => `refused: ${why} (${key.slice(0, 8)})`,
   ({ a_private: own, b_public: theirs }) => {
-    // As bytes where it can be, which is how a call carries it: then its length is the exchange's to look at.
+    // Pass valid hex as bytes, as an RPC would, so that sharedSecret itself has to check the length.
     const isHex = /^(?:[0-9a-f]{2})*$/i.test(theirs);
     return refusedFor(['MALFORMED'], () =>
       sharedSecret(privateKey(own), isHex ? Buffer.from(theirs, 'hex') : decodeHex(theirs, 32, 'the key')),
@@ -60,14 +60,14 @@ const encrypted = within(
       const decrypted = same(plain, decryptKey(pem, passphrase).reveal());
       if (decrypted.kind !== 'PASSED') return decrypted;
       const other = await refusedFor(['MALFORMED'], () => decryptKey(pem, Buffer.from(wrong, 'hex')));
-      return other.kind === 'PASSED' ? encryptedAgain(plain, passphrase) : other;
+      return other.kind === 'PASSED' ? checkEncryption(plain, passphrase) : other;
     },
     { cases: 'files', shape: z.object({ plain_pkcs1_pem: z.string(), wrong_passphrase_hex: z.string() }) },
   ),
 );
 
-/** What the service encrypts itself, others read. */
-async function encryptedAgain(plain: string, passphrase: Buffer): Promise<Verdict> {
+/** Checks that Node's crypto module can decrypt a key that Slipway encrypted. */
+async function checkEncryption(plain: string, passphrase: Buffer): Promise<Verdict> {
   const made = await outcome(() => encryptKey(new Secret(plain), passphrase));
   if ('fault' in made) return { kind: 'FAILED', message: `cannot encrypt it again: ${made.fault}` };
   const key = createPrivateKey({ key: made.value, passphrase });

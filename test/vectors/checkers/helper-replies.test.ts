@@ -22,7 +22,7 @@ async function verdictOn(expected: object, change: object = {}, reply: object = 
 
 const serverJwt = { ou: 'choria', collectives: ['mcollective'], exp: 1_800_003_600, exp_rule: 'default' };
 
-test('the token must say what is expected of it, and no more', async () => {
+test('requires the token to have exactly the expected claims', async () => {
   const expected = { outcome: 'configure', server_jwt: serverJwt };
   expect(await verdictOn(expected)).toEqual({ kind: 'PASSED' });
   expect(await verdictOn(expected, {}, { server_claims: { ou: 'acme' } })).toMatchObject({ kind: 'FAILED' });
@@ -36,12 +36,12 @@ test('the token must say what is expected of it, and no more', async () => {
   });
 });
 
-test('under a signing token that expires sooner, so does the token', async () => {
+test("caps the token's expiry at that of the signing token", async () => {
   const clipped = { outcome: 'configure', server_jwt: { ...serverJwt, exp: 1_800_000_600 } };
   expect(await verdictOn(clipped, { issuer_exp: 1_800_000_600 })).toEqual({ kind: 'PASSED' });
 });
 
-test('what follows must be what is expected, and for the same reason', async () => {
+test('requires the expected outcome and reason', async () => {
   const upgrade = { upgrade: '0.30.0' };
   expect(await verdictOn({ outcome: 'upgrade', target: '0.30.0' }, {}, upgrade)).toEqual({ kind: 'PASSED' });
   expect(await verdictOn({ outcome: 'upgrade', target: '0.31.0' }, {}, upgrade)).toMatchObject({

@@ -1,5 +1,4 @@
-// helper-replies.json: how a helper ended, what it wrote, and what follows, down to the claims of the token that is
-// signed for the node.
+// Checks helper-replies.json: the decision for each helper exit status and output, including the server token's claims.
 
 import { z } from 'zod';
 import {
@@ -48,7 +47,7 @@ const fileShape = z.object({
     identity: z.string(),
     features: z.object({ jwt: z.boolean(), ed25519: z.boolean(), upgrades: z.boolean() }),
     server_jwt_validity_seconds: z.number(),
-    /** When the signing token expires; null without one. */
+    /** The expiry of the signing token in Unix seconds, or null if there is none. */
     issuer_exp: z.number().nullable(),
     ecdh_public_known: z.boolean(),
     upgrades_repository: z.string().nullable(),
@@ -63,10 +62,10 @@ type Context = z.output<typeof fileShape>['context'];
 
 export const helperReplies = checker(shape, ({ name }) => name, check, { shape: fileShape });
 
-/** What a case does not mention is not compared. */
+/** Compares only the fields that the case specifies. */
 async function check(vector: Vector, { context }: z.output<typeof fileShape>): Promise<Verdict> {
   const { expected } = vector;
-  const got = await answer(vector, context);
+  const got = await evaluate(vector, context);
   return same(expected, {
     outcome: got.outcome,
     ...(expected.reason !== undefined && { reason: got.reason }),
@@ -77,7 +76,7 @@ async function check(vector: Vector, { context }: z.output<typeof fileShape>): P
   });
 }
 
-async function answer(vector: Vector, context: Context): Promise<Expected> {
+async function evaluate(vector: Vector, context: Context): Promise<Expected> {
   let reply: HelperReply;
   try {
     reply = interpretHelperResult(toRun(vector));
@@ -129,13 +128,13 @@ function toDecisionContext(context: Context): DecisionContext {
   };
 }
 
-/** Which keys are exchanged makes no difference. */
+/** The values of the exchanged keys do not affect the result. */
 function encrypt(key: Secret): EncryptedKey {
   const any = Buffer.alloc(32, 1);
   return { pem: encryptKey(key, any), nodeEcdhPublic: any, provisionerEcdhPublic: any };
 }
 
-/** A case without an exit code was killed by the service at its time limit. */
+/** SIGKILL without an exit code represents a helper that timed out. */
 function toRun({ stdout, exit_code: code, signal }: Vector): HelperRun {
   const timedOut = code === null && signal === 'SIGKILL';
   return {

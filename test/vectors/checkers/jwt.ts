@@ -1,5 +1,4 @@
-// jwt.json: provisioning tokens that a node presents, server tokens as others issued them, ids, and tokens to issue
-// server tokens with.
+// Checks jwt.json: provisioning tokens, server tokens from other implementations, KSUIDs and issuing under a chain.
 
 import { z } from 'zod';
 import { newKsuid } from '../../../shared/trust/ksuid.js';
@@ -17,12 +16,12 @@ import { accepted, refusedFor } from './trust-verdict.js';
 const tokenCase = z.object({
   name: z.string(),
   token: z.string(),
-  /** The form does not matter here: a setting that names a file and one that is the key are read alike. */
+  /** The key's form is ignored, because inline keys and key files are parsed the same way. */
   key: z.object({ value: z.string() }),
   expected: z.enum(['accept', 'reject']),
 });
 
-const beside = z.object({
+const fileShape = z.object({
   now_unix: z.number(),
   keys: z.object({
     chain_signer_seed: z.string(),
@@ -32,7 +31,7 @@ const beside = z.object({
   chain_issuer_token: z.string(),
 });
 
-type Beside = z.output<typeof beside>;
+type FileFields = z.output<typeof fileShape>;
 
 const provisioning = checker(
   tokenCase,
@@ -42,7 +41,7 @@ const provisioning = checker(
     if (expected === 'accept') return accepted(verifying);
     return refusedFor(provisioningFaults(token, key.value, now), verifying);
   },
-  { cases: 'provisioning', shape: beside },
+  { cases: 'provisioning', shape: fileShape },
 );
 
 const server = checker(
@@ -54,16 +53,16 @@ const server = checker(
       return refusedFor(serverFaults(token, key.value, file.now_unix), verifying);
     }
     const verdict = await accepted(verifying);
-    return verdict.kind === 'PASSED' ? minted(token, await verifying(), file) : verdict;
+    return verdict.kind === 'PASSED' ? checkMinting(token, await verifying(), file) : verdict;
   },
-  { cases: 'server', shape: beside },
+  { cases: 'server', shape: fileShape },
 );
 
-/** What is minted with the same id and claims under the same chain says the same, to the last signature. */
-async function minted(
+/** Checks that minting with the same ID, claims and chain reproduces the claims, including the chain signatures. */
+async function checkMinting(
   token: string,
   { expiresAt, pubSubjects = [], permissions, ...claims }: Awaited<ReturnType<typeof verifyServerToken>>,
-  { keys, chain_issuer_token: chain, now_unix: now }: Beside,
+  { keys, chain_issuer_token: chain, now_unix: now }: FileFields,
 ): Promise<Verdict> {
   const theirs = claimsOf(token);
   const { jti, public_key: issuerKey } = claimsOf(chain);
@@ -90,7 +89,7 @@ const ids = checker(
 );
 
 const issuing = within(
-  beside.extend({ chain_issuer_token_expired: z.string() }),
+  fileShape.extend({ chain_issuer_token_expired: z.string() }),
   (file) => ({
     ...file,
     issuing: [
@@ -116,7 +115,7 @@ const issuing = within(
       };
       return faults.length > 0 ? refusedFor(faults, issueAndVerify) : accepted(issueAndVerify);
     },
-    { cases: 'issuing', shape: beside },
+    { cases: 'issuing', shape: fileShape },
   ),
 );
 

@@ -1,4 +1,4 @@
-// shellquote.json: the `helper` setting split into words.
+// Checks shellquote.json: splitting the `helper` setting into words.
 
 import { z } from 'zod';
 import { splitWords, WordsError } from '../../../services/provisioner/helper/words.js';

@@ -1,20 +1,20 @@
-// What is wrong with a token, found with Node's own cryptography and none of the service's code: so that a case
-// that must be refused can be told from one that is refused for something else.
+// Finds the faults in a token using only Node's crypto module. The checkers use it to verify that Slipway rejects a
+// token for the right reason.
 
 import { createPublicKey, type KeyObject, verify, X509Certificate } from 'node:crypto';
 import type { TrustFault } from '../../../shared/trust/trust-error.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** @returns the faults of a provisioning token, none of which another one hides; empty where it is good */
+/** Returns a provisioning token's faults, except those masked by an earlier fault. Empty if it is valid. */
 export function provisioningFaults(token: string, keyText: string, now: number): TrustFault[] {
   const key = readKey(keyText);
   if (typeof key === 'string') return [key];
-  const opened = open(token);
-  if (opened === undefined) return ['MALFORMED'];
-  const { claims } = opened;
-  if (!allows(key, opened.alg)) return ['ALGORITHM'];
-  if (!signedBy(opened, key)) return ['SIGNATURE'];
+  const parsed = parseToken(token);
+  if (parsed === undefined) return ['MALFORMED'];
+  const { claims } = parsed;
+  if (!allows(key, parsed.alg)) return ['ALGORITHM'];
+  if (!signedBy(parsed, key)) return ['SIGNATURE'];
   const texts = ['cht', 'chu', 'chsrv', 'chrd', 'chf', 'chusr', 'chpwd', 'ou'];
   const faults = commonFaults(claims, now, texts, ['chs', 'chpd', 'v2', 'update']);
   if ((claims.purpose || claims.sub) !== 'choria_provisioning') faults.push('PURPOSE');
@@ -22,13 +22,13 @@ export function provisioningFaults(token: string, keyText: string, now: number):
   return faults;
 }
 
-/** @returns the faults of a server token, none of which another one hides; empty where it is good */
+/** Returns a server token's faults, except those masked by an earlier fault. Empty if it is valid. */
 export function serverFaults(token: string, keyText: string, now: number): TrustFault[] {
   const key = readKey(keyText);
   if (typeof key === 'string') return [key];
-  const opened = open(token);
-  if (opened === undefined) return ['MALFORMED'];
-  const { claims } = opened;
+  const parsed = parseToken(token);
+  if (parsed === undefined) return ['MALFORMED'];
+  const { claims } = parsed;
   const chained = String(claims.iss ?? '').startsWith('C-');
   let signer = key;
   if (chained) {
@@ -36,8 +36,8 @@ export function serverFaults(token: string, keyText: string, now: number): Trust
     if (Array.isArray(chainOrFaults)) return chainOrFaults;
     signer = chainOrFaults;
   }
-  if (!allows(signer, opened.alg)) return ['ALGORITHM'];
-  if (!signedBy(opened, signer)) return ['SIGNATURE'];
+  if (!allows(signer, parsed.alg)) return ['ALGORITHM'];
+  if (!signedBy(parsed, signer)) return ['SIGNATURE'];
   const faults = commonFaults(claims, now, ['identity', 'ou'], []);
   if (claims.purpose !== 'choria_server') faults.push('PURPOSE');
   if (claims.tcs && !chained) faults.push('CHAIN');
@@ -45,14 +45,14 @@ export function serverFaults(token: string, keyText: string, now: number): Trust
   return faults;
 }
 
-interface Opened {
+interface ParsedToken {
   readonly alg: string;
   readonly claims: Json;
   readonly data: Buffer;
   readonly signature: Buffer;
 }
 
-function open(token: string): Opened | undefined {
+function parseToken(token: string): ParsedToken | undefined {
   const parts = token.trim().split('.');
   const [header = '', payload = '', signature = ''] = parts;
   if (parts.length !== 3 || parts.some((part) => !/^[\w-]*$/.test(part))) return undefined;
@@ -99,11 +99,11 @@ function allows(key: KeyObject, alg: string): boolean {
   return key.asymmetricKeyType === 'ed25519' ? alg === 'EdDSA' : /^RS(?:256|384|512)$/.test(alg);
 }
 
-function signedBy({ alg, data, signature }: Opened, key: KeyObject): boolean {
+function signedBy({ alg, data, signature }: ParsedToken, key: KeyObject): boolean {
   return verify(alg === 'EdDSA' ? null : `sha${alg.slice(2)}`, data, key, signature);
 }
 
-/** @returns the key of the chain's issuer, or what is wrong */
+/** Returns the key of the chain's issuer, or the chain's faults. */
 function followChain(claims: Json, organization: KeyObject): KeyObject | TrustFault[] {
   const faults: TrustFault[] = [];
   const { jti, iat, exp, issexp, public_key: publicKey, iss, tcs } = claims;

@@ -8,7 +8,7 @@ function refusing(fault: TrustFault) {
   };
 }
 
-test("a refusal passes for one of the case's own faults, and for no other", async () => {
+test('passes a refusal only for one of the expected faults', async () => {
   expect(await refusedFor(['EXPIRED', 'CLAIM'], refusing('CLAIM'))).toEqual({ kind: 'PASSED' });
   expect(await refusedFor(['EXPIRED'], refusing('CLAIM'))).toEqual({
     kind: 'FAILED',
@@ -16,18 +16,18 @@ test("a refusal passes for one of the case's own faults, and for no other", asyn
   });
 });
 
-test('where nobody knows the fault, it must not be that nothing could be read', async () => {
+test('accepts any fault except MALFORMED if the expected fault is unknown', async () => {
   expect(await refusedFor([], refusing('CLAIM'))).toMatchObject({ kind: 'PASSED' });
   expect(await refusedFor([], refusing('MALFORMED'))).toMatchObject({ kind: 'FAILED' });
 });
 
-test('what is let pass must not be refused, and the other way round', async () => {
+test('fails on an unexpected acceptance or refusal', async () => {
   expect(await refusedFor(['EXPIRED'], async () => 'token')).toMatchObject({ kind: 'FAILED' });
   expect(await accepted(async () => 'token')).toEqual({ kind: 'PASSED' });
   expect(await accepted(refusing('CHAIN'))).toMatchObject({ kind: 'FAILED' });
 });
 
-test('what breaks is no refusal', async () => {
+test('rethrows errors other than TrustError', async () => {
   const breaking = () => {
     throw new TypeError('broken');
   };

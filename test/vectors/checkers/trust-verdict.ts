@@ -1,9 +1,9 @@
-// How a case of what is trusted or refused is judged: a refusal must be for the case's own fault.
+// Verdicts for cases that must be accepted, or refused with a specific TrustError fault.
 
 import { TrustError, type TrustFault } from '../../../shared/trust/trust-error.js';
 import type { Verdict } from '../checker.js';
 
-/** @returns what came of it, or with which fault it was refused */
+/** Returns the result of `attempt`, or the fault of the TrustError that it throws. */
 export async function outcome<T>(
   attempt: () => T | Promise<T>,
 ): Promise<{ value: T } | { fault: TrustFault }> {
@@ -16,21 +16,22 @@ export async function outcome<T>(
 }
 
 /**
- * @param own the faults that the case has, as somebody else than the service found them; empty where nobody knows
- *   why it is to be refused: then any fault will do but that it cannot be read
+ * Passes if `attempt` is refused with one of the expected faults.
+ *
+ * @param expected independently determined faults; if empty, any fault except MALFORMED passes
  */
-export async function refusedFor(own: readonly TrustFault[], attempt: () => unknown): Promise<Verdict> {
+export async function refusedFor(expected: readonly TrustFault[], attempt: () => unknown): Promise<Verdict> {
   const got = await outcome(attempt);
   if (!('fault' in got)) return { kind: 'FAILED', message: 'expected a refusal, got none' };
-  if (own.length === 0) {
-    if (got.fault !== 'MALFORMED') return { kind: 'PASSED', note: 'refused; for which fault is not known' };
-    return { kind: 'FAILED', message: 'refused as MALFORMED, and it is not' };
+  if (expected.length === 0) {
+    if (got.fault !== 'MALFORMED') return { kind: 'PASSED', note: 'refused, but the expected fault is unknown' };
+    return { kind: 'FAILED', message: 'refused as MALFORMED, but the input is well formed' };
   }
-  if (own.includes(got.fault)) return { kind: 'PASSED' };
-  return { kind: 'FAILED', message: `expected a refusal for ${own.join(' or ')}, got one for ${got.fault}` };
+  if (expected.includes(got.fault)) return { kind: 'PASSED' };
+  return { kind: 'FAILED', message: `expected a refusal for ${expected.join(' or ')}, got one for ${got.fault}` };
 }
 
-/** Passes where nothing is refused. */
+/** Passes if `attempt` is not refused. */
 export async function accepted(attempt: () => unknown): Promise<Verdict> {
   const got = await outcome(attempt);
   if (!('fault' in got)) return { kind: 'PASSED' };

@@ -1,10 +1,10 @@
-// version-compare.json: the order of releases.
+// Checks version-compare.json: the ordering of release versions.
 
 import { z } from 'zod';
 import { compareReleases } from '../../../services/provisioner/model/release-version.js';
 import { checker, same } from '../checker.js';
 
-/** `expected`: -1 where a is older than b, 0 where they are the same, 1 where it is newer. */
+/** `expected` is -1 if a is older than b, 0 if they are equal, and 1 if a is newer. */
 const shape = z.object({ a: z.string(), b: z.string(), expected: z.literal([-1, 0, 1]) });
 
 export const versionCompare = checker(
