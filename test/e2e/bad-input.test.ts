@@ -10,7 +10,7 @@ import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { listenAnywhere } from '../support/e2e/listen.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
-test('a configuration with mistakes names every one of them, with the nearest key, and exits with 2', () => {
+test('lists every configuration error, suggests the nearest key and exits with 2', () => {
   const { status, stderr } = runWith('provisioner', {
     text: [
       'tls: { mode: insecure }',
@@ -27,7 +27,7 @@ test('a configuration with mistakes names every one of them, with the nearest ke
   expect(stderr).toMatch(/features\.jtw.*jwt/);
 });
 
-test('a capability that this version lacks is refused at start', () => {
+test('rejects unsupported and incomplete settings at startup', () => {
   const { status, stderr } = runWith('provisioner', {
     text: 'discovery: [127.0.0.1:7412]\nhelper: sh x\nfeatures: { jwt: true }\nleader_election: true\n',
   });
@@ -37,13 +37,13 @@ test('a capability that this version lacks is refused at start', () => {
   expect(stderr).toMatch(/tls\.mode.*insecure/);
 });
 
-test('a configuration file that is not there is named', () => {
+test('names a missing configuration file', () => {
   const { status, stderr } = runService('discovery', ['--config', '/nowhere/x.yaml']);
   expect(status).toBe(2);
   expect(stderr).toContain('/nowhere/x.yaml');
 });
 
-describe('a port in use is named, and the service exits with 1', () => {
+describe('names a port that is in use and exits with 1', () => {
   const insecure = 'tls: { mode: insecure }\nmonitor_port: 0\n';
 
   test('discovery', async () => {
@@ -70,7 +70,7 @@ describe('a port in use is named, and the service exits with 1', () => {
   }
 });
 
-test('an unreachable discovery: not ready and says why, then goes on when discovery is there', async () => {
+test('is not ready while discovery is unreachable, names its address and recovers', async () => {
   const stack = await prepareStack({ nodes: 3, helper: testHelper('stamped.sh') });
   await stack.start('provisioner', { untilReady: false });
   const why = await until(
@@ -80,7 +80,7 @@ test('an unreachable discovery: not ready and says why, then goes on when discov
       );
       return response?.status === 503 ? response.text() : undefined;
     },
-    { what: 'the provisioner says that it is not ready', timeoutMs: 15_000 },
+    { what: '/readyz returns 503', timeoutMs: 15_000 },
   );
   expect(why).toContain(`127.0.0.1:${stack.ports.consumers}`);
   await stack.start('discovery');

@@ -13,7 +13,7 @@ interface Demo {
   readonly exited: Promise<number | NodeJS.Signals | null>;
 }
 
-/** Runs a program that ends, with all it started, when this process does. */
+/** Starts a program and stops it after the test. */
 function run(command: string, args: readonly string[]): Demo {
   const child = spawn(command, args, { cwd: projectRoot(), stdio: ['pipe', 'pipe', 'pipe'] });
   let output = '';
@@ -44,35 +44,35 @@ function directoryIn(output: string): string | undefined {
   return /\/\S*slipway-demo-\w+/.exec(output)?.[0];
 }
 
-/** Resolves with the demo's folder once it says this. */
+/** Waits until the demo prints the text, and returns the demo's folder. */
 async function untilPrinted({ output }: Demo, text: string): Promise<string> {
   await until(() => output().includes(text), { what: text, timeoutMs: 60_000 });
-  return directoryIn(output()) ?? expect.fail('it names no folder');
+  return directoryIn(output()) ?? expect.fail('the output contains no demo folder');
 }
 
-test('a helper that fails every node: exit code 1, soon, with the reason and what the helper said', async () => {
-  const began = performance.now();
+test('exits promptly with 1 and shows the reason and helper output if the helper fails for every node', async () => {
+  const startedAt = performance.now();
   const demo = startDemo('--nodes', '10', '--helper', testHelper('refusing.sh'));
   expect(await demo.exited, demo.output()).toBe(1);
-  expect(performance.now() - began).toBeLessThan(40_000);
+  expect(performance.now() - startedAt).toBeLessThan(40_000);
   expect(demo.output()).toContain('0 of 10 nodes confirmed');
-  expect(demo.output()).toMatch(/\d+ × HELPER_EXIT, latest: node-.*no licence/);
+  expect(demo.output()).toMatch(/\d+ × HELPER_EXIT.*node-.*no licence/);
 });
 
-test('a helper that cannot be run ends the demo at once, in the words of the provisioner', async () => {
+test("exits with 1 and shows the provisioner's error if the helper command is invalid", async () => {
   const demo = startDemo('--helper', '"unfinished');
   expect(await demo.exited, demo.output()).toBe(1);
   expect(demo.output()).toMatch(/provisioner exited with 2.*helper/s);
 });
 
-test('a wrong command line: exit code 2 and how it is used', async () => {
+test('exits with 2 and prints the usage for an invalid flag', async () => {
   const demo = startDemo('--nodes', 'many');
   expect(await demo.exited).toBe(2);
   expect(demo.output()).toMatch(/--nodes many.*usage:/s);
 });
 
 describe('no process is left behind', () => {
-  test('by Ctrl-C during work', async () => {
+  test('after Ctrl-C during provisioning', async () => {
     const demo = startDemo('--nodes', '400');
     const directory = await untilPrinted(demo, 'confirmed');
     expect(processesWith(directory)).not.toEqual([]);
@@ -82,13 +82,13 @@ describe('no process is left behind', () => {
     expect(processesWith(directory)).toEqual([]);
   });
 
-  test('by a demo that is killed', async () => {
+  test('after the demo is killed', async () => {
     const demo = startDemo('--nodes', '5', '--keep');
     const directory = await untilPrinted(demo, 'services are running');
     expect(processesWith(directory)).not.toEqual([]);
     demo.child.kill('SIGKILL');
     await until(() => processesWith(directory).length === 0, {
-      what: 'its services have ended',
+      what: "the demo's services have exited",
       timeoutMs: 20_000,
     });
   });

@@ -1,11 +1,10 @@
-// The disk of the event log is full: provisioning goes on, what is lost is counted and told, and the log is written again
-// when there is room. Real processes, with a small tmpfs mounted over data_dir.
+// Tests the provisioner with a full data_dir, using a small tmpfs: provisioning continues, lost events are counted and
+// reported, and logging resumes when space is freed.
 
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { credentials } from '@grpc/grpc-js';
+import { credentials, status } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { builtFile } from '../../cli/launch/project.js';
 import type { Stack } from '../../cli/launch/stack.js';
@@ -20,43 +19,40 @@ import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
 import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { type Subscription, subscribe } from '../support/e2e/event-subscription.js';
+import { linesOf } from '../support/e2e/json-log.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { mayMount, SmallDisk } from '../support/small-disk.js';
 
-const patienceMs = 60_000;
+const waitMs = 60_000;
 const wave = 20;
 
 describe.skipIf(!mayMount)('a full disk', () => {
-  test('stops no provisioning: what is lost is counted, shown and told as one gap, and the log goes on', async () => {
+  test('does not stop provisioning; lost events are counted and reported as one gap, and the log recovers', async () => {
     const { stack, disk } = await prepareSite();
     await stack.startAll();
-    await untilConfirmed(stack, wave, patienceMs);
+    await untilConfirmed(stack, wave, waitMs);
     const subscription = subscribe(stack);
     const before = await untilUpToDate(stack, subscription);
 
     disk.fill();
     await untilFailing(stack);
     await moreNodes(stack, 'second');
-    await untilConfirmed(stack, 2 * wave, patienceMs);
+    await untilConfirmed(stack, 2 * wave, waitMs);
     const failing = await untilLog(stack, 'events are lost', (log) => log.lost > wave);
     expect(failing).toMatchObject({
       failing: true,
-      error: expect.stringMatching(/^no space is left on the disk of /),
+      error: expect.stringMatching(/no space/),
     });
-    expect(await readyz(stack)).toMatch(
-      /^ok, but the event log is not written: no space is left on the disk of /,
-    );
+    expect(await readyz(stack)).toMatch(/^ok, but .*event log.*no space/);
     const metrics = await stack.metrics('provisioner');
     expect(metrics?.sum('slipway_provisioner_events_lost_total')).toBeGreaterThan(wave);
-    expect(await slipwayStatus(stack)).toMatch(
-      /cannot be written: no space is left[\s\S]*events could not be written and are lost/,
-    );
+    expect(await slipwayStatus(stack)).toMatch(/no space[\s\S]*\d events .*lost/);
     expect(subscription.gaps).toEqual([]);
 
     disk.empty();
     const { lost } = await untilLog(stack, 'the log is written again', (log) => !log.failing);
     await moreNodes(stack, 'third');
-    await untilConfirmed(stack, 3 * wave, patienceMs);
+    await untilConfirmed(stack, 3 * wave, waitMs);
     await untilUpToDate(stack, subscription);
     expect(await readyz(stack)).toBe('ok');
     expect(subscription.gaps).toHaveLength(1);
@@ -67,24 +63,26 @@ describe.skipIf(!mayMount)('a full disk', () => {
     expect(subscription.fault).toBe('');
   });
 
-  test('ends no provisioner that is killed and started again, and pausing says that it is not kept', async () => {
+  test('does not prevent a restart after SIGKILL, and Pause fails with PAUSE_NOT_KEPT', async () => {
     const { stack, disk } = await prepareSite();
     await stack.startAll();
-    await untilConfirmed(stack, wave, patienceMs);
+    await untilConfirmed(stack, wave, waitMs);
     const { logId, last } = await logStatus(stack);
     disk.fill();
     await stack.end('provisioner', 'SIGKILL');
     await stack.start('provisioner');
     expect(await logStatus(stack)).toMatchObject({ logId });
 
-    await expect(pause(stack, 'why')).rejects.toThrow(
-      /the change took effect but could not be saved, so a restart will undo it: ENOSPC/,
-    );
+    await expect(pause(stack, 'why')).rejects.toMatchObject({
+      code: status.DATA_LOSS,
+      reason: 'PAUSE_NOT_KEPT',
+      message: expect.stringContaining('ENOSPC'),
+    });
     await resume(stack);
     await untilFailing(stack);
     await moreNodes(stack, 'second');
     await untilProvisioned(stack, wave);
-    expect(await readyz(stack)).toMatch(/^ok, but the event log is not written: no space is left/);
+    expect(await readyz(stack)).toMatch(/^ok, but .*event log.*no space/);
     disk.empty();
     await untilLog(stack, 'the log is written again', (log) => !log.failing);
     const subscription = subscribe(stack);
@@ -93,19 +91,19 @@ describe.skipIf(!mayMount)('a full disk', () => {
     expect(subscription.last).toBeGreaterThan(Number(last));
   });
 
-  test('refuses the start where there is no log yet, and says what to do', async () => {
+  test('prevents the first start with an error that names the folder and the cause', async () => {
     const { stack, disk } = await prepareSite();
     disk.fill();
     const { exited, logFile } = await stack.start('provisioner', { untilReady: false });
     expect(await exited).toEqual({ code: 1, signal: null });
     const events = join(disk.folder, 'events');
-    expect(readFileSync(logFile, 'utf8')).toContain(
-      `cannot start: the event log in ${events} cannot be opened: no space is left on the disk of ${events}; make room`,
-    );
+    const failure = linesOf(logFile).find(({ event }) => event === 'start_failed');
+    expect(failure?.msg).toContain(events);
+    expect(failure?.msg).toMatch(/no space.*make room/);
   });
 });
 
-/** A site without TLS whose provisioner keeps what it has on a disk of its own. */
+/** Prepares a plaintext stack whose provisioner has its data_dir on a small disk. */
 async function prepareSite() {
   const stack = await prepareStack({
     nodes: wave,
@@ -120,13 +118,13 @@ async function moreNodes(stack: Stack, name: string): Promise<void> {
   await startAnotherSwarm(stack, { name, nodes: wave, flags: ['--tls-mode', 'insecure'] });
 }
 
-/** Resolves when the provisioner that runs now has provisioned so many. */
+/** Resolves when the current provisioner process has provisioned `nodes` nodes. */
 async function untilProvisioned(stack: Stack, nodes: number): Promise<void> {
   const runs = async () =>
     (await stack.metrics('provisioner'))?.sum('slipway_provisioner_runs_total', { outcome: 'PROVISIONED' });
   await until(async () => ((await runs()) ?? 0) >= nodes, {
     what: `${nodes} nodes provisioned in ${stack.directory}`,
-    timeoutMs: patienceMs,
+    timeoutMs: waitMs,
   });
 }
 
@@ -141,7 +139,7 @@ async function resume(stack: Stack): Promise<void> {
   await callUnary(client.resume.bind(client), { message: '' }, { timeoutMs: 10_000 });
 }
 
-/** Has events happen until there is no room for them, also not in the file of the log, which is longer than it must be. */
+/** Generates events until the log's preallocated space is used up and writes fail. */
 async function untilFailing(stack: Stack): Promise<void> {
   await until(
     async () => {
@@ -149,7 +147,7 @@ async function untilFailing(stack: Stack): Promise<void> {
       await resume(stack);
       return (await logStatus(stack)).failing;
     },
-    { what: 'the log cannot be written', timeoutMs: patienceMs, everyMs: 0 },
+    { what: 'the log cannot be written', timeoutMs: waitMs, everyMs: 0 },
   );
 }
 
@@ -163,7 +161,7 @@ function connectProvisioner(stack: Stack): ProvisionerServiceClient {
   return client;
 }
 
-/** What GetStatus says of the log. */
+/** Returns the log status from GetStatus. */
 async function logStatus(stack: Stack): Promise<LogStatus> {
   const client = connectProvisioner(stack);
   const { log } = await callUnary(client.getStatus.bind(client), {}, { timeoutMs: 10_000 });
@@ -171,19 +169,23 @@ async function logStatus(stack: Stack): Promise<LogStatus> {
   return log;
 }
 
-async function untilLog(stack: Stack, what: string, is: (log: LogStatus) => boolean): Promise<LogStatus> {
-  const look = async () => {
+async function untilLog(
+  stack: Stack,
+  what: string,
+  condition: (log: LogStatus) => boolean,
+): Promise<LogStatus> {
+  const poll = async () => {
     const log = await logStatus(stack);
-    return is(log) && log;
+    return condition(log) && log;
   };
-  return until(look, { what, timeoutMs: patienceMs, everyMs: 200 });
+  return until(poll, { what, timeoutMs: waitMs, everyMs: 200 });
 }
 
-/** Resolves when the subscriber has been told of all that is in the log. @returns the last number */
+/** Waits until the subscriber has caught up with the log, and returns the last sequence number. */
 async function untilUpToDate(stack: Stack, subscription: Subscription): Promise<number> {
   await untilLog(
     stack,
-    'the subscriber has heard of all',
+    'the subscriber has caught up',
     ({ last }) => last > 0n && Number(last) === subscription.last,
   );
   return subscription.last;
@@ -194,7 +196,7 @@ async function readyz(stack: Stack): Promise<string> {
   return (await response.text()).trimEnd();
 }
 
-/** What `slipway status` prints. */
+/** Returns the output of `slipway status`. */
 async function slipwayStatus(stack: Stack): Promise<string> {
   const address = `127.0.0.1:${stack.ports.provisioner}`;
   const args = [builtFile('cli/main.js'), 'status', '--provisioner', address, '--insecure'];

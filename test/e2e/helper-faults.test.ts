@@ -6,8 +6,8 @@ import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { peakMemoryMiB, processesWith } from '../support/e2e/processes.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
-/** What helpers/faulty-lines.sh does for the node of each number, and how its run ends. */
-const reasonsOfLines: Readonly<Record<string, number>> = {
+/** The expected number of failed runs per reason with helpers/faulty-lines.sh. */
+const expectedFailures: Readonly<Record<string, number>> = {
   HELPER_TIMEOUT: 1, // hangs
   HELPER_EMPTY: 1,
   HELPER_INVALID: 2, // a number for a string; two lines
@@ -15,7 +15,7 @@ const reasonsOfLines: Readonly<Record<string, number>> = {
   HELPER_EXIT: 1,
 };
 
-test('each fault of a helper that lives on fails its node with its reason, and harms no other', async () => {
+test('each fault of a persistent helper fails only its own node, with the matching reason', async () => {
   const marker = `slipway-faulty-${randomUUID()}`;
   const stack = await prepareStack({
     nodes: 40,
@@ -24,17 +24,17 @@ test('each fault of a helper that lives on fails its node with its reason, and h
     discovery: { interval: '10m' },
   });
   const { provisioner } = await stack.startAll();
-  const faults = Object.values(reasonsOfLines).reduce((sum, count) => sum + count, 0);
+  const faults = Object.values(expectedFailures).reduce((sum, count) => sum + count, 0);
   await untilConfirmed(stack, 40 - faults, 60_000);
   const { samples, failed } = await failures(stack, faults);
-  expect(failed).toEqual(reasonsOfLines);
+  expect(failed).toEqual(expectedFailures);
   expect(samples.sum('slipway_provisioner_busy_workers')).toBe(0);
   expect(peakMemoryMiB(provisioner.pid)).toBeLessThan(400);
   await stack.endAll();
   expect(processesWith(marker)).toEqual([]);
 });
 
-/** Once so many runs have failed: what is measured then, and how many failed by reason. */
+/** Waits for `faults` failed runs, and returns the metrics and the failure counts by reason. */
 async function failures(stack: Stack, faults: number) {
   const samples = await until(
     async () => {

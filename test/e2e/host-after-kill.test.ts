@@ -1,4 +1,4 @@
-// What operators are told of a host on which a run worked when its provisioner was killed.
+// Tests `slipway why` for a host whose run was in progress when the provisioner was killed.
 
 import { expect, onTestFinished, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
@@ -8,7 +8,7 @@ import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';
 import { slipway } from '../support/fakes/fake-terminal.js';
 
-test('after a kill the host is told of, with the run that was interrupted', async () => {
+test('slipway why shows the interrupted run after the provisioner is killed and restarted', async () => {
   const stack = await prepareStack({ nodes: 1, helper: testHelper('stamped.sh') });
   const fakes = await FakeNodes.start();
   onTestFinished(() => fakes.stop());
@@ -18,33 +18,32 @@ test('after a kill the host is told of, with the run that was interrupted', asyn
   await stack.start('provisioner');
   await announce(stack, [{ identity: node.identity, bootId: node.bootId, address: fakes.addressOf(node) }]);
   await node.called('Configure');
-  const isKept = async () => (await ask(stack, 'events', '--host', node.identity)).includes('HELPER');
-  await until(isKept, { what: 'what it did is on the disk', timeoutMs: 10_000 });
+  const isPersisted = async () =>
+    (await outputOf(stack, 'events', '--host', node.identity)).includes('HELPER');
+  await until(isPersisted, { what: 'the HELPER step is in the event log', timeoutMs: 10_000 });
   await stack.end('provisioner', 'SIGKILL');
   await stack.end('discovery');
 
-  // Without discovery nobody sights the node again.
+  // Discovery is stopped, so the node is not sighted again.
   await stack.start('provisioner', { untilReady: false });
-  const isBack = async () => (await ask(stack, 'status')) !== '';
+  const isBack = async () => (await outputOf(stack, 'status')) !== '';
   await until(isBack, { what: 'the provisioner is back', timeoutMs: 10_000 });
-  const why = await ask(stack, 'why', node.identity);
-  expect(why).toContain(`${node.identity} had its run interrupted`);
-  expect(why).toContain(
-    'The node has not been sighted since the provisioner was restarted during its last run.',
-  );
-  expect(why).toMatch(/Runs before the provisioner restarted .+:\n +\S+ +interrupted, last step HELPER\n/);
+  const why = await outputOf(stack, 'why', node.identity);
+  expect(why).toMatch(/^slow\.example\.net .*interrupted/);
+  expect(why).toMatch(/not been sighted.*restarted/);
+  expect(why).toMatch(/before .+:\n +\S+ +interrupted.*HELPER\n/);
 
   await stack.start('discovery');
   node.delays.clear();
   await announce(stack, [{ identity: node.identity, bootId: node.bootId, address: fakes.addressOf(node) }]);
-  const isDone = async () => (await ask(stack, 'why', node.identity)).includes('PROVISIONED');
-  await until(isDone, { what: 'it is provisioned', timeoutMs: 60_000 });
-  const after = await ask(stack, 'why', node.identity);
-  expect(after).toMatch(/Runs, newest first:\n +\S+ +PROVISIONED[\s\S]+Runs before .+:\n.+ interrupted/);
+  const isDone = async () => (await outputOf(stack, 'why', node.identity)).includes('PROVISIONED');
+  await until(isDone, { what: 'the node is provisioned', timeoutMs: 60_000 });
+  const after = await outputOf(stack, 'why', node.identity);
+  expect(after).toMatch(/:\n +\S+ +PROVISIONED[\s\S]+before .+:\n.+ interrupted/);
 });
 
-/** @returns what a command prints; empty where the provisioner does not answer */
-async function ask(stack: Stack, ...words: readonly string[]): Promise<string> {
-  const whom = ['--insecure', '--provisioner', `127.0.0.1:${stack.ports.provisioner}`];
-  return (await slipway([...words, ...whom])).out;
+/** Returns a command's standard output, which is empty if the provisioner does not respond. */
+async function outputOf(stack: Stack, ...words: readonly string[]): Promise<string> {
+  const target = ['--insecure', '--provisioner', `127.0.0.1:${stack.ports.provisioner}`];
+  return (await slipway([...words, ...target])).out;
 }

@@ -12,11 +12,11 @@ import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';
 
-test('what junk a node reports is refused, and nodes beside it are provisioned', async () => {
+test('discovery rejects malformed reports and other nodes are still provisioned', async () => {
   const stack = await prepareStack({ nodes: 3, helper: testHelper('stamped.sh') });
   await stack.start('discovery');
   await stack.start('provisioner');
-  await sayNonsense(stack.ports.nodes);
+  await sendGarbage(stack.ports.nodes);
   const registry = connectRegistry(stack);
   const reportOf = (identity: string) =>
     NodeReport.encode(NodeReport.fromPartial({ type: ReportType.STARTUP, identity })).finish();
@@ -39,18 +39,18 @@ test('what junk a node reports is refused, and nodes beside it are provisioned',
   );
 });
 
-test('whatever junk nodes answer, each fails with its reason, and others go on', async () => {
+test('each invalid node reply fails with its own reason and other nodes are still provisioned', async () => {
   const nodes = 5;
   const stack = await prepareStack({
     nodes,
     helper: testHelper('stamped.sh'),
-    // One turn each.
+    // A long interval, so that each node is run only once.
     discovery: { interval: '10m' },
     provisioner: { interval: '10m' },
   });
   await stack.start('discovery');
   await stack.start('provisioner');
-  await announceOddNodes(stack);
+  await announceBadNodes(stack);
   await stack.start('mock-node');
   await untilConfirmed(stack, nodes, 60_000);
   expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
@@ -73,32 +73,32 @@ async function failures(stack: Stack): Promise<Map<string, number>> {
   return new Map([...(failed ?? [])].sort());
 }
 
-/** Nodes that answer one call each as no node should. */
-async function announceOddNodes(stack: Stack): Promise<void> {
+/** Announces nodes that each return one invalid reply. */
+async function announceBadNodes(stack: Stack): Promise<void> {
   const fakes = await FakeNodes.start();
   onTestFinished(() => fakes.stop());
-  const odd: Readonly<Record<string, readonly [call: string, answer: object | Buffer]>> = {
+  const badReplies: Readonly<Record<string, readonly [call: string, answer: object | Buffer]>> = {
     'no-message': ['Identify', Buffer.alloc(200, 0xff)],
     'no-boot': ['Identify', { bootId: '' }],
-    'somebody-else': ['Identify', { identity: 'elsewhere.example.net' }],
+    'wrong-identity': ['Identify', { identity: 'elsewhere.example.net' }],
     'configured-already': ['Identify', { provisioning: false }],
-    'long-winded': ['Identify', { version: 'x'.repeat(2 << 20) }],
-    hoarder: ['GetInventory', { factsJson: `{"a":"${'x'.repeat(5 << 20)}"}` }],
+    'huge-version': ['Identify', { version: 'x'.repeat(2 << 20) }],
+    'huge-facts': ['GetInventory', { factsJson: `{"a":"${'x'.repeat(5 << 20)}"}` }],
     'no-json': ['GetInventory', { factsJson: '{"a":' }],
     'no-object': ['GetInventory', { factsJson: '[]' }],
   };
-  const announced = Object.entries(odd).map(([name, [call, answer]], index) => {
+  const announced = Object.entries(badReplies).map(([name, [call, answer]], index) => {
     const node = fakes.add(`${name}.example.net`);
     node.bootNumber = index + 1;
     node.answers.set(call, answer);
     return { identity: node.identity, bootId: node.bootId, address: fakes.addressOf(node) };
   });
-  const address = `127.0.0.1:${await babblingPort()}`;
-  await announce(stack, [...announced, { identity: 'babbler.example.net', address }]);
+  const address = `127.0.0.1:${await smtpPort()}`;
+  await announce(stack, [...announced, { identity: 'smtp.example.net', address }]);
 }
 
-/** @returns a port at which somebody speaks that has never heard of HTTP/2 */
-function babblingPort(): Promise<number> {
+/** Returns the port of a server that sends an SMTP greeting instead of HTTP/2. */
+function smtpPort(): Promise<number> {
   const server = createServer((socket) => {
     socket.on('error', () => socket.destroy());
     socket.end('220 mail.example.net ESMTP ready\r\n');
@@ -106,8 +106,8 @@ function babblingPort(): Promise<number> {
   return listenAnywhere(server, '127.0.0.1');
 }
 
-/** Opens connections to a gRPC port and says what does not belong there. */
-async function sayNonsense(port: number): Promise<void> {
+/** Sends data that is not HTTP/2 to a gRPC port. */
+async function sendGarbage(port: number): Promise<void> {
   for (const bytes of [Buffer.from('GET / HTTP/1.1\r\n\r\n'), randomBytes(10_000), Buffer.alloc(0)]) {
     const socket = connect(port, '127.0.0.1', () => socket.end(bytes));
     socket.on('error', () => {});

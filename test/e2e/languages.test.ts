@@ -4,7 +4,7 @@ import { untilConfirmed } from '../support/e2e/confirmed.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
-/** Helpers as sites of Choria Provisioner have them, and what each needs. */
+/** Helpers written for Choria Provisioner, and the program that each requires. */
 const siteHelpers = [
   { language: 'sh', file: 'site.sh', needs: 'jq' },
   { language: 'python', file: 'site.py', needs: 'python3' },
@@ -14,7 +14,7 @@ const siteHelpers = [
 
 for (const { language, file, needs } of siteHelpers) {
   const missing = spawnSync(needs, ['--version']).status !== 0;
-  test.skipIf(missing)(`an existing site's helper in ${language} configures nodes as it is`, async () => {
+  test.skipIf(missing)(`an unmodified Choria helper in ${language} configures nodes`, async () => {
     const nodes = 5;
     const stack = await prepareStack({ nodes, helper: testHelper(file) });
     await stack.startAll();

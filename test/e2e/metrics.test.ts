@@ -1,5 +1,4 @@
-// The metrics of real processes: those of the design and no others, at zero from the start, and what alerts and
-// dashboard ask of them.
+// Checks the metrics that real processes expose, and that the shipped alerts and dashboard query them correctly.
 
 import { expect, test } from 'vitest';
 import type { Stack } from '../../cli/launch/stack.js';
@@ -21,8 +20,8 @@ import {
   shippedQueries,
 } from '../support/queries/shipped.js';
 
-/** Of the design, section 11, with their types; all have the label `site` as well. */
-const designed = {
+/** The public metrics and their types. Each also has the label `site`. */
+const expectedMetrics = {
   provisioner: {
     slipway_provisioner_paused: 'gauge',
     'slipway_provisioner_hosts{state}': 'gauge',
@@ -59,7 +58,7 @@ const designed = {
   },
 } as const;
 
-/** What is not 0 with services that have just started and found each other. */
+/** The metrics that are non-zero once the services have started and connected. */
 const notZero = [
   'slipway_build_info',
   'slipway_provisioner_credential_expiry_seconds',
@@ -69,7 +68,7 @@ const notZero = [
   'slipway_discovery_cycles_total',
 ];
 
-/** What may be 0 although nodes were provisioned: of what waits nothing does any more, and no event was lost. */
+/** The metrics that may be zero after provisioning, because the queue is empty and nothing was lost. */
 const mayBeZero = [
   'slipway_provisioner_paused',
   'slipway_provisioner_queue_entries',
@@ -83,7 +82,7 @@ const mayBeZero = [
   'slipway_discovery_reports_refused_total',
 ];
 
-test('right after the start: the metrics of the design and no others, with their labels, at zero', async () => {
+test('exposes exactly the public metrics and labels at startup, initialised to zero', async () => {
   const stack = await prepareStack({ nodes: 0, helper: exampleHelper('minimal.sh') });
   await stack.start('discovery');
   await stack.start('provisioner');
@@ -93,13 +92,13 @@ test('right after the start: the metrics of the design and no others, with their
       .map((one) => ({ ...one, metric: metricOf(one.name, types) }))
       .filter(({ metric }) => metric.startsWith('slipway_'));
     const served = ours.map((one) => [withLabels(one.metric, one), types.get(one.metric)]);
-    expect(Object.fromEntries(served)).toEqual(designed[service]);
+    expect(Object.fromEntries(served)).toEqual(expectedMetrics[service]);
     expect(ours.filter(({ metric, value }) => value !== 0 && !notZero.includes(metric))).toEqual([]);
     expect(ours.filter(({ labels }) => labels.site !== 'demo')).toEqual([]);
   }
 });
 
-test('alerts and dashboard ask for series that are there, by labels that they have', async () => {
+test('the alerts and the dashboard use only series and labels that exist', async () => {
   const stack = await prepareStack({
     nodes: 10,
     tls: 'required',
@@ -116,7 +115,7 @@ test('alerts and dashboard ask for series that are there, by labels that they ha
       const failed = { metric: 'slipway_provisioner_helper_errors_total', matchers: [], function: '' };
       return selectedFrom(now.series, failed).some(({ value }) => value > 0) && now;
     },
-    { what: 'the helper had nothing to say of one node', timeoutMs: 30_000 },
+    { what: 'the helper returned an empty reply for one node', timeoutMs: 30_000 },
   );
   expect(shippedQueries().flatMap((query) => faultsOf(query, after))).toEqual([]);
 });
@@ -129,7 +128,7 @@ async function metricsOf(stack: Stack, service: 'discovery' | 'provisioner'): Pr
   return response.text();
 }
 
-/** What Prometheus would have, with the labels and series that are its own. */
+/** Scrapes both services and adds the labels and series that Prometheus generates. */
 async function scrapedAsPrometheusDoes(stack: Stack): Promise<Exposition> {
   const types = new Map<string, string>([
     ['up', 'gauge'],
@@ -151,7 +150,7 @@ async function scrapedAsPrometheusDoes(stack: Stack): Promise<Exposition> {
   return { types, series };
 }
 
-/** What is wrong with a query, in sentences. */
+/** Returns a message for each problem with the query. */
 function faultsOf({ where, expr, named }: ShippedQuery, scraped: Exposition): string[] {
   const query = readQuery(expr);
   const faults = [
@@ -169,14 +168,14 @@ function faultsOf({ where, expr, named }: ShippedQuery, scraped: Exposition): st
 function faultsOfSelector(selector: Selector, { types, series }: Exposition): string[] {
   const { metric, matchers, function: by } = selector;
   const all = series.filter(({ name }) => name === metric);
-  if (all.length === 0) return [`there is no ${metric}`];
-  if (selectedFrom(series, selector).length === 0) return [`nothing of ${metric} is selected`];
+  if (all.length === 0) return [`${metric} does not exist`];
+  if (selectedFrom(series, selector).length === 0) return [`the selector matches no series of ${metric}`];
   const type = types.get(metricOf(metric, types));
   const counts = type === 'counter' || type === 'histogram';
   return [
     ...(counts === ['rate', 'increase'].includes(by) || by === 'absent'
       ? []
-      : [`${metric} is a ${type}, and is given to ${by === '' ? 'no function' : by}`]),
+      : [`${metric} is a ${type}, but is passed to ${by === '' ? 'no function' : by}`]),
     ...(mayBeZero.includes(metric) || all.some(({ value }) => value !== 0) ? [] : [`${metric} stays at 0`]),
     ...matchers.flatMap(({ label, value }) =>
       value
@@ -194,7 +193,7 @@ function missingLabels(labels: readonly string[], { metric }: Selector, { series
     .map((label) => `${metric} has no label ${label}`);
 }
 
-/** The labels that a query's result can have: those that it groups by, or all of what it selects. */
+/** Returns the labels that a query's result can have: its grouping labels, or else those of the selected series. */
 function resultLabels({ selectors, groupings }: Query, { series }: Exposition): Set<string> {
   if (groupings.length > 0) return new Set(groupings.flatMap(({ labels }) => labels));
   const selected = selectors.flatMap((selector) => selectedFrom(series, selector));

@@ -7,17 +7,17 @@ import { nodesOnDisk } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { FakeNodes } from '../support/fakes/fake-nodes.js';
 
-const endedWell = { code: 0, signal: null };
+const cleanExit = { code: 0, signal: null };
 
-test('SIGTERM to the provisioner during work: no node is left configured and not restarted', async () => {
+test('SIGTERM to a busy provisioner leaves no node configured but not restarted', async () => {
   const nodes = 500;
   const stack = await prepareStack({ nodes, helper: testHelper('stamped.sh') });
   await stack.startAll();
   await untilCommitted(stack, nodes / 5);
 
-  const asked = performance.now();
-  expect(await stack.end('provisioner')).toEqual(endedWell);
-  expect(performance.now() - asked).toBeLessThan(20_000);
+  const stopRequestedAt = performance.now();
+  expect(await stack.end('provisioner')).toEqual(cleanExit);
+  expect(performance.now() - stopRequestedAt).toBeLessThan(20_000);
   await untilRestarted(stack);
   const states = await nodesOnDisk(stack);
   const stranded = [...states].filter(([, { status }]) => status === 'COMMITTED').map(([name]) => name);
@@ -26,7 +26,7 @@ test('SIGTERM to the provisioner during work: no node is left configured and not
   expect([...states.values()].every(({ confirmed }) => confirmed)).toBe(false);
 });
 
-test('SIGTERM to each service in turn during work ends it with 0 in time', async () => {
+test('each busy service exits promptly with 0 on SIGTERM', async () => {
   const nodes = 300;
   const stack = await prepareStack({ nodes, helper: testHelper('stamped.sh') });
   await stack.startAll();
@@ -36,13 +36,13 @@ test('SIGTERM to each service in turn during work ends it with 0 in time', async
     ['provisioner', 100],
   ] as const) {
     if (service !== 'provisioner') await untilCommitted(stack, committed);
-    const asked = performance.now();
-    expect([service, await stack.end(service)]).toEqual([service, endedWell]);
-    expect(performance.now() - asked).toBeLessThan(20_000);
+    const stopRequestedAt = performance.now();
+    expect([service, await stack.end(service)]).toEqual([service, cleanExit]);
+    expect(performance.now() - stopRequestedAt).toBeLessThan(20_000);
   }
 });
 
-test('SIGTERM while nodes are slow to restart, or never answer: the slow ones are restarted first', async () => {
+test('on SIGTERM the provisioner waits for slow restarts, but no longer than shutdown_grace', async () => {
   const graceMs = 6_000;
   const stack = await prepareStack({
     nodes: 1,
@@ -69,11 +69,11 @@ test('SIGTERM while nodes are slow to restart, or never answer: the slow ones ar
   );
   await Promise.all(nodes.map((node) => node.called('Restart')));
 
-  const asked = performance.now();
+  const stopRequestedAt = performance.now();
   const ended = stack.end('provisioner');
   setTimeout(() => release.abort(), graceMs / 3);
-  expect(await ended).toEqual(endedWell);
-  const tookMs = performance.now() - asked;
+  expect(await ended).toEqual(cleanExit);
+  const tookMs = performance.now() - stopRequestedAt;
   expect(tookMs).toBeGreaterThan(graceMs / 3);
   expect(tookMs).toBeLessThan(graceMs + 3_000);
 });

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { untilCommitted } from '../support/e2e/confirmed.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 
-test('services agree on keys by tls.groups alone, also with nodes that prefer another group', async () => {
+test('services negotiate only the groups in tls.groups, even if the peer prefers another', async () => {
   const stack = await prepareStack({
     nodes: 3,
     helper: testHelper('stamped.sh'),
@@ -14,12 +14,12 @@ test('services agree on keys by tls.groups alone, also with nodes that prefer an
   await stack.startAll();
   await untilCommitted(stack, 3);
   for (const port of [stack.ports.nodes, stack.ports.consumers, stack.ports.provisioner]) {
-    expect(await agreed(port, 'X25519:P-256')).toMatchObject({ name: 'prime256v1' });
-    await expect(agreed(port, 'X25519:P-384')).rejects.toThrow();
+    expect(await negotiatedKey(port, 'X25519:P-256')).toMatchObject({ name: 'prime256v1' });
+    await expect(negotiatedKey(port, 'X25519:P-384')).rejects.toThrow();
   }
 });
 
-async function agreed(port: number, ecdhCurve: string): Promise<object | null> {
+async function negotiatedKey(port: number, ecdhCurve: string): Promise<object | null> {
   const socket = connect({
     host: '127.0.0.1',
     port,

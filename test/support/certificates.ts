@@ -63,7 +63,8 @@ let serial = 1;
 export async function makeCertificate(options: TestCertificateOptions = {}): Promise<TestCertificate> {
   const algorithm = algorithms[options.key ?? 'P-256'];
   const keys =
-    options.keys ?? ((await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair);
+    options.keys ??
+    ((await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair);
   const names = [
     ...(options.uris ?? []).map((value) => ({ type: 'url' as const, value })),
     ...(options.dns ?? []).map((value) => ({ type: 'dns' as const, value })),
@@ -91,7 +92,9 @@ export async function makeCertificate(options: TestCertificateOptions = {}): Pro
             await AuthorityKeyIdentifierExtension.create(issuerKey),
           ]),
       ...(names.length > 0 ? [new SubjectAlternativeNameExtension(names)] : []),
-      ...(options.usages ? [new ExtendedKeyUsageExtension(options.usages.map((usage) => usageIds[usage]))] : []),
+      ...(options.usages
+        ? [new ExtendedKeyUsageExtension(options.usages.map((usage) => usageIds[usage]))]
+        : []),
     ],
   });
   const pkcs8 = await webcrypto.subtle.exportKey('pkcs8', keys.privateKey);

@@ -32,7 +32,11 @@ class Side {
   }
 
   async becomes(state: Side['state']): Promise<void> {
-    await until(() => this.state === state, { what: `the socket is ${state}`, timeoutMs: 60_000, everyMs: 1 });
+    await until(() => this.state === state, {
+      what: `the socket is ${state}`,
+      timeoutMs: 60_000,
+      everyMs: 1,
+    });
   }
 }
 
@@ -249,7 +253,10 @@ for (const mode of [{ kind: 'LATENCY', toServerMs: 1_000, toClientMs: 0 }, { kin
     harness.proxy.set(mode);
     client.socket.write('on its way');
     const late = harness.connect();
-    await until(() => harness.proxy.counts.open === 2, { what: 'the connection is accepted', timeoutMs: 60_000 });
+    await until(() => harness.proxy.counts.open === 2, {
+      what: 'the connection is accepted',
+      timeoutMs: 60_000,
+    });
     await harness.proxy[Symbol.asyncDispose]();
     for (const side of [client, server, late]) await side.becomes('RESET');
     expect([harness.proxy.counts.open, clock.pendingTimers]).toEqual([0, 0]);

@@ -34,7 +34,8 @@ export async function mintServerToken(
 ): Promise<MintedClaims> {
   const signingToken = issuerExp === undefined ? undefined : await newSigningToken(now, issuerExp);
   const token = await createServerTokenIssuer(signingSeed, signingToken, now).mint(claims, now);
-  const { identity, public_key, purpose, iss, tcs, issexp, nbf, iat, jti, ...helperClaims } = payloadOf(token);
+  const { identity, public_key, purpose, iss, tcs, issexp, nbf, iat, jti, ...helperClaims } =
+    payloadOf(token);
   const fixed = { identity, public_key, purpose, nbf, iat };
   const expected = {
     identity: claims.identity,

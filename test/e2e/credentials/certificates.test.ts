@@ -1,5 +1,5 @@
-// Fleets with certificates: for keys that the nodes made, and for keys that the helper gave. What the nodes hold
-// afterwards is verified with OpenSSL.
+// Provisions fleets with certificates for node-generated and helper-supplied keys, and verifies the results with
+// OpenSSL.
 
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
 import { exampleHelper, prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-/** An RSA key takes a while. */
+/** Few nodes, because RSA key generation is slow. */
 const nodes = 8;
 const signingCommand = join(projectRoot(), 'examples/helpers/x509-ca.sh');
 
@@ -24,7 +24,7 @@ const ca = 'ssl/ca.pem';
 const key = 'ssl/private.pem';
 const request = 'ssl/csr.pem';
 
-/** Starts an encrypted fleet whose nodes make requests, and resolves when all of them are up. */
+/** Starts a TLS fleet with the pki feature and waits until all nodes are confirmed. */
 async function provision(features: { jwt?: boolean }, helper: string): Promise<Stack> {
   const stack = await prepareStack({
     nodes,
@@ -41,7 +41,7 @@ async function provision(features: { jwt?: boolean }, helper: string): Promise<S
   return stack;
 }
 
-/** The certificate is one of the site's CA, for the node's name alone, and for the key that the node has. */
+/** Checks that the certificate was issued by the CA, names only this node and matches the node's key. */
 function expectCertificateOf(authority: string, node: NodeFiles): void {
   const file = node.path(certificate);
   const x509 = (...args: string[]) => openssl(['x509', '-in', file, '-noout', ...args]).out.trim();
@@ -62,7 +62,7 @@ function linesOf(keys: readonly string[]): string[] {
   return keys.flatMap((pem) => pem.split('\n').filter((line) => line !== '' && !line.startsWith('---')));
 }
 
-test('a fleet with the x509 example: each node has a certificate for the key that it made', async (context) => {
+test('the x509 example gives each node a certificate for the key that the node generated', async (context) => {
   needsOpenssl(context);
   const folder = temporaryDirectory();
   const env = { X509_CA_DIR: join(folder, 'ca') };
@@ -99,7 +99,7 @@ test('a fleet with the x509 example: each node has a certificate for the key tha
   expect(loggedOf(stack, [...linesOf(keys), ...secretsOf(stack)])).toEqual([]);
 });
 
-test('a fleet with keys from the helper: each node has the very key, and nobody has printed a line of it', async (context) => {
+test('each node receives the key from the helper, and no part of the key is logged', async (context) => {
   needsOpenssl(context);
   const folder = temporaryDirectory();
   const given = join(folder, 'given');

@@ -1,4 +1,4 @@
-// Puts configured nodes back into provisioning mode, as an operator has it done.
+// Returns a configured node to provisioning mode by calling its agent directly.
 
 import { readFileSync } from 'node:fs';
 import type { Stack } from '../../../cli/launch/stack.js';
@@ -14,13 +14,13 @@ import { proof } from '../../../shared/trust/proof.js';
 const limits = { timeoutMs: 20_000 };
 
 /**
- * Asks one node of an encrypted stack to be provisioned anew.
+ * Calls Reprovision on one node of a TLS stack.
  *
- * @param index of the node in its swarm, from 0
- * @throws RpcError where it refuses
+ * @param index the node's zero-based index in its swarm
+ * @throws RpcError if the node refuses
  */
 export async function reprovision(stack: Stack, index: number): Promise<void> {
-  if (stack.trust === undefined) throw new Error('the stack is not encrypted');
+  if (stack.trust === undefined) throw new Error('the stack does not use TLS');
   let certificateSha256 = '';
   const credentials = learningNodeCredentials((hash) => {
     certificateSha256 = hash;

@@ -1,4 +1,4 @@
-// Nodes that are provisioned more than once: what they hold at any moment was made for the keys that they have.
+// Tests that a node's token always matches its key, even while the node is being provisioned again.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,40 +31,40 @@ function prepare(helper: string, interval: string): Promise<Stack> {
   });
 }
 
-/** Looks at seeds and tokens again and again while they change. */
+/** Polls every node's seed and token while they change. */
 class PairWatch {
-  readonly #misfits = new Set<string>();
+  readonly #mismatches = new Set<string>();
   readonly #publicKeys = new Map<string, string>();
   readonly #watching: Promise<unknown>;
   #pairs = 0;
-  #over = false;
+  #stopped = false;
 
   constructor(stack: Stack) {
-    const look = () => {
-      for (const node of filesOfNodes(stack)) this.#look(node);
-      return this.#over;
+    const poll = () => {
+      for (const node of filesOfNodes(stack)) this.#check(node);
+      return this.#stopped;
     };
-    this.#watching = until(look, { what: 'the watch is over', timeoutMs: 600_000, everyMs: 10 });
+    this.#watching = until(poll, { what: 'polling stops', timeoutMs: 600_000, everyMs: 10 });
     this.#watching.catch(() => {});
   }
 
-  /** @returns nodes that had a token for another key than theirs at any moment */
+  /** Stops polling and returns the nodes whose token did not match their key at some point. */
   async end(): Promise<string[]> {
-    this.#over = true;
+    this.#stopped = true;
     await this.#watching;
     expect(this.#pairs).toBeGreaterThan(0);
-    return [...this.#misfits];
+    return [...this.#mismatches];
   }
 
-  #look(node: NodeFiles): void {
+  #check(node: NodeFiles): void {
     const seed = textOf(node, 'server.seed');
     const token = textOf(node, 'server.jwt');
-    // No seed comes back: one that is there before and after was there meanwhile.
+    // Seeds never repeat, so if the seed is unchanged, it was also current when the token was read.
     if (seed === undefined || token === undefined || textOf(node, 'server.seed') !== seed) return;
     this.#pairs++;
     const known = this.#publicKeys.get(seed) ?? publicKeyOf(seed);
     this.#publicKeys.set(seed, known);
-    if (openCompactToken(token).claims.public_key !== known) this.#misfits.add(node.identity);
+    if (openCompactToken(token).claims.public_key !== known) this.#mismatches.add(node.identity);
   }
 }
 
@@ -76,8 +76,8 @@ function textOf(node: NodeFiles, name: string): string | undefined {
   }
 }
 
-/** @returns what each node holds, which is whole and all its own */
-async function wholeCredentials(stack: Stack): Promise<NodeCredentials[]> {
+/** Checks that every node has a consistent state and unique credentials, and returns the credentials. */
+async function validCredentials(stack: Stack): Promise<NodeCredentials[]> {
   expect(stateProblems(await nodesOnDisk(stack))).toEqual([]);
   expect(credentialProblems(stack)).toEqual([]);
   return credentialsOf(stack);
@@ -89,11 +89,11 @@ function expectAllNew(before: readonly NodeCredentials[], after: readonly NodeCr
   }
 }
 
-test('nodes that are provisioned anew, and killed on the way, get new keys and tokens; none has one of each', async () => {
+test('reprovisioned nodes get new keys and tokens that always match, even if they are killed midway', async () => {
   const stack = await prepare(testHelper('stamped.sh'), '5s');
   await stack.startAll();
   await untilConfirmed(stack, nodes, 100_000);
-  const before = await wholeCredentials(stack);
+  const before = await validCredentials(stack);
 
   const watch = new PairWatch(stack);
   await Promise.all(before.map((_, index) => reprovision(stack, index)));
@@ -103,13 +103,13 @@ test('nodes that are provisioned anew, and killed on the way, get new keys and t
   await untilConfigured(stack, nodes, 100_000);
   expect(await watch.end()).toEqual([]);
 
-  expectAllNew(before, await wholeCredentials(stack));
+  expectAllNew(before, await validCredentials(stack));
 });
 
-test('nodes that start with a token and are still to be provisioned get another key, and lose that token first', async () => {
-  const enough = join(temporaryDirectory(), 'enough');
+test('a node that boots in provisioning mode with a token drops the token before it gets a new key', async () => {
+  const finishFile = join(temporaryDirectory(), 'enough');
   // Each boot is sighted once.
-  const stack = await prepare(`${testHelper('not-yet.sh')} ${quoteWord(enough)}`, '10m');
+  const stack = await prepare(`${testHelper('not-yet.sh')} ${quoteWord(finishFile)}`, '10m');
   await stack.startAll();
   await until(
     async () => {
@@ -124,10 +124,10 @@ test('nodes that start with a token and are still to be provisioned get another 
   expect(credentialProblems(stack)).toEqual([]);
   const before = credentialsOf(stack);
 
-  writeFileSync(enough, '');
+  writeFileSync(finishFile, '');
   const watch = new PairWatch(stack);
   await stack.start('provisioner');
   await untilConfirmed(stack, nodes, 100_000);
   expect(await watch.end()).toEqual([]);
-  expectAllNew(before, await wholeCredentials(stack));
+  expectAllNew(before, await validCredentials(stack));
 });

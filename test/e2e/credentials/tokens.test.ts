@@ -1,5 +1,5 @@
-// Fleets whose nodes prove themselves with tokens that Slipway signs, set up by the example helper as it is. What the
-// nodes hold afterwards is verified by hand (compact-tokens.ts) and with OpenSSL.
+// Provisions fleets with server tokens using the unmodified example helpers. Verifies the tokens with compact-tokens.ts
+// and with OpenSSL.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,12 +28,12 @@ const nodes = 40;
 const yearSeconds = 365 * 86_400;
 const daySeconds = 86_400;
 
-/** A site that signs tokens: what the provisioner is given for it, and what tokens are verified with. */
+/** A site's signing settings for the provisioner, and the keys that verify its tokens. */
 interface Site {
-  /** Hex public key that all trust begins with. */
+  /** The hex public key at the root of trust. */
   readonly organisation: string;
   readonly settings: Readonly<Record<string, string>>;
-  /** Undefined where the organisation's key signs nodes' tokens itself. */
+  /** Undefined if the organisation's key signs server tokens directly. */
   readonly chain:
     | { readonly issuer: string; readonly expiresAt: number; readonly signingToken: string }
     | undefined;
@@ -46,7 +46,7 @@ function plainSite(folder: string): Site {
   return { organisation: publicKey, settings, chain: undefined };
 }
 
-/** The organisation's key is elsewhere: it has signed for the key that signs here, for less than a year. */
+/** A site whose issuer key is authorised by the organisation for 90 days, less than the default token lifetime. */
 function chainedSite(folder: string): Site {
   const [organisation, issuer] = [newEd25519Pair(), newEd25519Pair()];
   const now = Math.floor(Date.now() / 1000);
@@ -65,7 +65,7 @@ function chainedSite(folder: string): Site {
   };
 }
 
-/** Starts a fleet of that site with the example helper, and resolves when all its nodes are up. */
+/** Starts a fleet with the example helper and waits until all nodes are confirmed. */
 async function provision(site: Site, folder: string, helper: string): Promise<Stack> {
   const issuerFile = join(folder, 'issuer.public');
   writeFileSync(issuerFile, site.organisation);
@@ -88,7 +88,7 @@ const claimsInOrder = [
   ...['exp', 'nbf', 'iat', 'jti'],
 ];
 
-/** The token is one of the site, for the key that the node holds. */
+/** Checks that the node's token was issued by the site for the node's key. */
 function expectTokenOf(site: Site, node: NodeFiles): CompactToken {
   const token = openCompactToken(node.read('server.jwt'));
   const { chain } = site;
@@ -119,11 +119,11 @@ function expectTokenOf(site: Site, node: NodeFiles): CompactToken {
   return token;
 }
 
-/** It goes on from the very token that was to sign. */
+/** Checks that the token's chain continues from the configured signing token. */
 function expectChain({ claims }: CompactToken, chain: NonNullable<Site['chain']>): void {
-  const { claims: ofIssuer } = openCompactToken(chain.signingToken);
-  expect(claims.iss).toBe(`C-${ofIssuer.jti}.${chain.issuer}`);
-  expect(String(claims.tcs).split('.')[0]).toBe(ofIssuer.tcs);
+  const { claims: issuerClaims } = openCompactToken(chain.signingToken);
+  expect(claims.iss).toBe(`C-${issuerClaims.jti}.${chain.issuer}`);
+  expect(String(claims.tcs).split('.')[0]).toBe(issuerClaims.tcs);
 }
 
 function expectSettings(site: Site, node: NodeFiles): void {
@@ -141,7 +141,7 @@ function expectSettings(site: Site, node: NodeFiles): void {
   });
 }
 
-/** @returns what openssl says of the signature of a token, given that public key, hex */
+/** Verifies the token's signature with OpenSSL and a hex public key, and returns OpenSSL's output. */
 function opensslVerifies({ signed, signature }: CompactToken, publicKey: string): string {
   const folder = temporaryDirectory();
   const file = (name: string, content: string | Buffer) => {
@@ -174,7 +174,7 @@ const fleets = [
 ] as const;
 
 for (const { signed, siteIn, language, helper, program } of fleets) {
-  test(`tokens signed ${signed}, helper in ${language}: each node has a key and a token of its own`, async (context) => {
+  test(`tokens signed ${signed}, helper in ${language}: each node has a unique key and token`, async (context) => {
     needsProgram(context, program);
     const folder = temporaryDirectory();
     const site = siteIn(folder);

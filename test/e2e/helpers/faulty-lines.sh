@@ -1,6 +1,6 @@
 #!/bin/sh
-# For helper_mode: persistent. Does something else wrong for each node, by its number. The marker is in the command line
-# of every process that must not be left behind.
+# A persistent helper that misbehaves differently for each node number. The marker argument appears in the command line
+# of every process that must be cleaned up.
 marker=$1
 reply='{"configuration": {"plugin.choria.server.provision": "false"}}'
 while IFS= read -r request; do

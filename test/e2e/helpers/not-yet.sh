@@ -1,5 +1,5 @@
 #!/bin/sh
-# Leaves nodes in provisioning mode for as long as there is no file of this name.
+# Keeps nodes in provisioning mode until FILE exists.
 #
 #   not-yet.sh FILE
 

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Has nothing to say of the node of this number, and configures all others.
+# Returns an empty reply for node NUMBER and configures all other nodes.
 #
 #   nothing-for.sh NUMBER
 

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Gives each node a key and a certificate, as a site does whose keys are made in one place.
+# Generates a key and a certificate for each node, like a site that creates keys centrally.
 #
 #   own-key.sh FOLDER SIGNING-COMMAND
 #
-# FOLDER/IDENTITY/key.pem is the key that was given last.
+# The latest key for a node is kept in FOLDER/IDENTITY/key.pem.
 
 set -eu
 folder=$1

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Records all that it is given, and what it was started by, in the folder that its argument names; then answers what
-# is laid out there for the node, by the first label of its name: LABEL.out, LABEL.err and LABEL.sh, which may end it.
+# Records its input, and the command lines and environments of itself and its parent, in FOLDER/records. Replies from
+# FOLDER/answers, by the first label of the identity: LABEL.out is standard output, LABEL.err is standard error, and
+# LABEL.sh is sourced last and may exit. FOLDER is the first argument.
 record=$1/records/$$
 cat "/proc/$$/cmdline" "/proc/$$/environ" "/proc/$PPID/cmdline" "/proc/$PPID/environ" >"$record.process"
 cat >"$record.input"

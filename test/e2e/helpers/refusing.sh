@@ -1,5 +1,5 @@
 #!/bin/sh
-# Wants no node.
+# Fails for every node.
 cat >/dev/null
 echo 'no licence for this node' >&2
 exit 3

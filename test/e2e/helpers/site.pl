@@ -1,5 +1,5 @@
 #!/usr/bin/env perl
-# The same as site.rb, step by step, for machines that have no Ruby.
+# A Perl port of site.rb, for machines without Ruby.
 
 use strict;
 use warnings;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# A site's helper in sh, written for Choria Provisioner: jq takes the inventory apart.
+# A site's helper in sh, written for Choria Provisioner. Parses the inventory with jq.
 
 set -e
 

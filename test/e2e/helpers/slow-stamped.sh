@@ -1,5 +1,5 @@
 #!/bin/sh
-# Does as stamped.sh does, after so many seconds.
+# Sleeps for SECONDS and then runs stamped.sh.
 #
 #   slow-stamped.sh SECONDS
 sleep "$1"

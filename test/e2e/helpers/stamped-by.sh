@@ -1,6 +1,5 @@
 #!/bin/sh
-# As stamped.sh, and every part says whose helper this is. The server token carries the stamp, too, and so does what
-# stands for a CA.
+# Like stamped.sh, but prefixes the stamp with NAME. Also puts the stamp in the server token and the CA field.
 #
 #   stamped-by.sh NAME
 cat >/dev/null

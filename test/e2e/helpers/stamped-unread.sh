@@ -1,5 +1,5 @@
 #!/bin/sh
-# As stamped.sh, and reads nothing of what it is told: it starts no other program, which makes it the quickest.
+# Like stamped.sh, but faster: it does not read its input and starts no other process.
 read -r stamp </proc/sys/kernel/random/uuid
 echo "{\"configuration\": {\"plugin.choria.server.provision\": \"false\", \"stamp\": \"$stamp\"},
  \"action_policies\": {\"stamp.policy\": \"$stamp\"},

@@ -1,6 +1,6 @@
 #!/bin/sh
-# The x509 example with a stamp in the configuration and in every policy, which says whose helper this is. The CA is
-# that of X509_CA_DIR.
+# Runs the x509 example and adds a stamp, prefixed with NAME, to the configuration and every policy. Uses the CA in
+# X509_CA_DIR.
 #
 #   stamped-x509.sh NAME
 set -eu

@@ -1,6 +1,5 @@
 #!/bin/sh
-# Puts one stamp, new each time, into every part of the reply: two configurations of a node always differ,
-# and parts of different ones are told apart.
+# Puts the same random stamp in every part of the reply, so that tests can detect files from different replies.
 cat >/dev/null
 read -r stamp </proc/sys/kernel/random/uuid
 cat <<REPLY

@@ -1,4 +1,4 @@
 #!/bin/sh
-# Waits for the file that it is given, and then does as stamped.sh does.
+# Waits until the file named by its argument exists, and then runs stamped.sh.
 while [ ! -e "$1" ]; do sleep 0.1; done
 exec "$(dirname "$0")/stamped.sh"

@@ -1,4 +1,4 @@
-// Callers of a stack's services who are refused, and everything that they are told.
+// Makes calls that a stack rejects, and returns the full error text so that tests can search it for secrets.
 
 import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
@@ -20,25 +20,25 @@ import { makeCertificate } from '../../support/certificates.js';
 
 const timeoutMs = 10_000;
 
-/** Reports a node with that bearer. @returns all that came back */
-export async function reportInVain(stack: Stack, caPem: string, bearer: string): Promise<string> {
+/** Sends a report with an invalid bearer token and returns the error text. */
+export async function rejectedReport(stack: Stack, caPem: string, bearer: string): Promise<string> {
   const client = new NodeRegistryServiceClient(
     `127.0.0.1:${stack.ports.nodes}`,
     registryCredentials({ kind: 'CA', caPem }),
   );
   onTestFinished(() => client.close());
   const { certificatePem, keyPem } = await makeCertificate({ name: 'boot' });
-  const wish = {
+  const fields = {
     type: ReportType.STARTUP,
     eventId: randomUUID(),
     bootId: randomUUID(),
-    identity: 'in-vain.example.net',
+    identity: 'rejected.example.net',
     sequence: 1n,
     time: new Date(),
     host: '127.0.0.1',
     port: 7430,
   };
-  const report = Buffer.from(NodeReport.encode(NodeReport.fromPartial(wish)).finish());
+  const report = Buffer.from(NodeReport.encode(NodeReport.fromPartial(fields)).finish());
   const request = {
     report,
     certificate: new X509Certificate(certificatePem).raw,
@@ -49,8 +49,8 @@ export async function reportInVain(stack: Stack, caPem: string, bearer: string):
   return refusalOf(client.report.bind(client), request, metadata);
 }
 
-/** Configures a node with a proof that is none. @returns all that came back */
-export function configureInVain(node: Node, proof: string, value: string): Promise<string> {
+/** Calls Configure with an invalid proof and returns the error text. */
+export function rejectedConfigure(node: Node, proof: string, value: string): Promise<string> {
   const { identity, address, bootId, certificateSha256 } = node;
   const client = new NodeAgentServiceClient(
     address,
@@ -76,7 +76,7 @@ function refusalOf<Req, Res>(
   });
 }
 
-/** Details are bytes, in which texts stand as they are. */
+/** Binary values are decoded as Latin-1, so that strings inside them can be searched. */
 function textOf(metadata: Metadata): string {
   const values = Object.keys(metadata.getMap()).flatMap((key) => metadata.get(key));
   return values.map((value) => (typeof value === 'string' ? value : value.toString('latin1'))).join(' ');

@@ -1,5 +1,4 @@
-// A site all of whose secrets can be recognised: what they are, in which files they stand, and what its nodes' helper
-// answers with them.
+// Creates a site in which every secret is a canary, and helper replies that contain those secrets.
 
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -14,23 +13,23 @@ import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js
 import { makeCertificate } from '../../support/certificates.js';
 import { newEd25519Pair } from '../../support/e2e/compact-tokens.js';
 import type { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
-import { Mark } from './marks.js';
+import { Canary } from './leak-detection.js';
 
-/** The texts: whatever is made of them holds them. */
+/** The text canaries, which are embedded in tokens, configurations and invalid files. */
 const texts = {
-  newest: Mark.text('the newest provisioning secret'),
-  older: Mark.text('the older provisioning secret'),
-  strange: Mark.text('a provisioning secret of somebody else'),
-  password: Mark.text('the password in provisioning tokens'),
-  setting: Mark.text('a value of a configuration'),
-  policy: Mark.text('a policy'),
-  broken: Mark.text('what a broken file or text holds'),
+  newest: Canary.text('the newest provisioning secret'),
+  older: Canary.text('the older provisioning secret'),
+  foreign: Canary.text("another site's provisioning secret"),
+  password: Canary.text('the password in provisioning tokens'),
+  setting: Canary.text('a value of a configuration'),
+  policy: Canary.text('a policy'),
+  broken: Canary.text('the content of an invalid file or value'),
 };
 
 export class CanarySecrets {
   readonly texts = texts;
   readonly #trust: Trust;
-  readonly #marks: Mark[] = Object.values(texts);
+  readonly #canaries: Canary[] = Object.values(texts);
 
   constructor(trust: Trust, issuer: RotatingIssuer) {
     this.#trust = trust;
@@ -38,23 +37,23 @@ export class CanarySecrets {
     this.#add("the organisation's key", Buffer.from(organisation.seed, 'hex'));
     this.#add('the key that signs provisioning tokens', this.#read(trust.signingKey));
     this.#add('the key that signs server tokens', this.#read(paths.jwt_signing_key));
-    this.#addToken('the token of that key', readFileSync(paths.jwt_signing_token, 'utf8'));
+    this.#addToken('the signing token', readFileSync(paths.jwt_signing_token, 'utf8'));
     for (const name of readdirSync(trust.certificates).filter((file) => file.endsWith('-key.pem'))) {
       const key = createPrivateKey(readFileSync(join(trust.certificates, name)));
       this.#addKey(`the key in ${name}`, key);
     }
   }
 
-  get all(): readonly Mark[] {
-    return this.#marks;
+  get all(): readonly Canary[] {
+    return this.#canaries;
   }
 
-  /** Makes a provisioning token with a password, which is as secret as the token itself. @returns its path */
+  /** Writes a provisioning token with a password, both of which are canaries, and returns its path. */
   async makeToken(
     name: string,
-    wish: Partial<NewProvisioningToken> & { readonly cht: Mark },
+    options: Partial<NewProvisioningToken> & { readonly cht: Canary },
   ): Promise<string> {
-    const { cht, ...others } = wish;
+    const { cht, ...others } = options;
     const token = {
       secret: new Secret(cht.text),
       username: 'provisioner',
@@ -66,12 +65,12 @@ export class CanarySecrets {
     return this.#write(name, await mintProvisioningToken(token, this.#signingKey, now));
   }
 
-  /** Makes a token of the site with claims of any kind. @returns its path */
+  /** Writes a token with arbitrary claims, signed by the site, and returns its path. */
   async makeOddToken(name: string, claims: object): Promise<string> {
     return this.#write(name, await signToken(claims, this.#signingKey));
   }
 
-  /** Makes a token that another site has signed. @returns its path */
+  /** Writes a token signed by another site and returns its path. */
   async makeForeignToken(name: string): Promise<string> {
     const { seed } = newEd25519Pair();
     const token = { secret: new Secret(this.texts.newest.text), provisioningByDefault: true };
@@ -85,18 +84,17 @@ export class CanarySecrets {
   }
 
   /**
-   * Lays out the helper's answers (helpers/recording.sh): to most nodes a configuration, to each of a few something
-   * that is no good, with secrets in it.
+   * Writes the replies for test/e2e/helpers/recording.sh: a valid default, and faulty replies that contain secrets.
    *
-   * @returns how often runs fail for which reason by that
+   * @returns the expected number of failed runs per reason
    */
-  async layOutAnswers(folder: string): Promise<Readonly<Record<string, number>>> {
+  async writeAnswers(folder: string): Promise<Readonly<Record<string, number>>> {
     mkdirSync(join(folder, 'answers'), { recursive: true });
     mkdirSync(join(folder, 'records'));
     const { setting, policy, broken } = this.texts;
     const configuration = { 'plugin.choria.server.provision': 'false', 'plugin.password': setting.text };
     const good = { configuration, action_policies: { 'site.policy': policy.text } };
-    const cut = JSON.stringify(good).slice(0, -20);
+    const truncated = JSON.stringify(good).slice(0, -20);
     const { certificatePem, keyPem: pkcs8 } = await makeCertificate({ key: 'RSA' });
     const key = createPrivateKey(pkcs8);
     this.#addKey("the helper's key for a node", key);
@@ -104,15 +102,15 @@ export class CanarySecrets {
     this.#addPem("the helper's key for a node, in PEM", pkcs1);
     this.#addPem("the helper's key of the wrong kind, in PEM", pkcs8);
     const other = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
-    this.#addKey("the helper's key that fits no certificate", other);
+    this.#addKey("the helper's key that matches no certificate", other);
     const answers: Readonly<
       Record<string, { out: object | string; err?: string; sh?: string; reason?: string }>
     > = {
       default: { out: good },
       'node-00002': { out: { ...good, key: pkcs1, certificate: certificatePem, ca: certificatePem } },
-      'node-00003': { out: good, err: 'the site says no', sh: 'exit 3', reason: 'HELPER_EXIT' },
-      'node-00004': { out: cut, reason: 'HELPER_INVALID' },
-      'node-00005': { out: `${setting.text} ${cut}`, reason: 'HELPER_INVALID' },
+      'node-00003': { out: good, err: 'helper stderr marker', sh: 'exit 3', reason: 'HELPER_EXIT' },
+      'node-00004': { out: truncated, reason: 'HELPER_INVALID' },
+      'node-00005': { out: `${setting.text} ${truncated}`, reason: 'HELPER_INVALID' },
       'node-00006': { out: { configuration: [setting.text] }, reason: 'HELPER_INVALID' },
       'node-00007': { out: { ...good, key: { pem: pkcs1 } }, reason: 'HELPER_INVALID' },
       'node-00008': { out: { ...good, key: pkcs8 }, reason: 'KEY_INVALID' },
@@ -132,22 +130,27 @@ export class CanarySecrets {
         reason: 'RPC_FAILED',
       },
       'node-00014': { out: { ...good, server_claims: { exp: -1 } }, reason: 'SERVER_CLAIMS_EXPIRED' },
-      'node-00015': { out: cut, err: 'the site is slow', sh: 'exec sleep 1000', reason: 'HELPER_TIMEOUT' },
+      'node-00015': {
+        out: truncated,
+        err: 'the site is slow',
+        sh: 'exec sleep 1000',
+        reason: 'HELPER_TIMEOUT',
+      },
       'node-00016': { out: { ...good, configuration: {} }, reason: 'EMPTY_CONFIGURATION' },
     };
     const reasons: Record<string, number> = {};
     for (const [label, { out, err, sh, reason }] of Object.entries(answers)) {
-      const lay = (kind: string, text: string) =>
+      const write = (kind: string, text: string) =>
         writeFileSync(join(folder, 'answers', `${label}.${kind}`), text);
-      lay('out', typeof out === 'string' ? out : JSON.stringify(out));
-      if (err !== undefined) lay('err', `${err}\n`);
-      if (sh !== undefined) lay('sh', `${sh}\n`);
+      write('out', typeof out === 'string' ? out : JSON.stringify(out));
+      if (err !== undefined) write('err', `${err}\n`);
+      if (sh !== undefined) write('sh', `${sh}\n`);
       if (reason !== undefined) reasons[reason] = (reasons[reason] ?? 0) + 1;
     }
     return reasons;
   }
 
-  /** Takes up what a node was given or made in its run. */
+  /** Adds a node's key and server token as canaries. */
   addNode(identity: string, seed: string, serverToken: string): void {
     this.#add(`the key of ${identity}`, Buffer.from(seed.trim(), 'hex'));
     this.#addToken(`the server token of ${identity}`, serverToken);
@@ -169,21 +172,21 @@ export class CanarySecrets {
   }
 
   #add(name: string, secret: string | Buffer): void {
-    this.#marks.push(new Mark(name, secret));
+    this.#canaries.push(new Canary(name, secret));
   }
 
-  /** What makes a token good is its signature; what it says is no secret, but for texts that are marked. */
+  /** Only the signature is a canary. The claims are not secret, except for the text canaries. */
   #addToken(name: string, token: string): void {
     this.#add(name, token.trim().slice(token.lastIndexOf('.') + 1));
   }
 
-  /** RSA; two of the lines that hold nothing of the public key. */
+  /** Adds two lines of an RSA key's PEM that contain no part of the public key. */
   #addPem(name: string, pem: string): void {
     const lines = pem.split('\n');
     for (const line of [lines[12], lines[20]]) this.#add(name, line ?? '');
   }
 
-  /** The beginning of each of its private numbers: who tells more tells that as well. */
+  /** Adds the first 32 bytes of each private number. A leak of the whole number includes them. */
   #addKey(name: string, key: KeyObject): void {
     const { d, p, q } = key.export({ format: 'jwk' });
     for (const part of [d, p, q]) {
@@ -196,7 +199,7 @@ function pemOf(key: KeyObject): string {
   return String(key.export({ type: 'pkcs8', format: 'pem' }));
 }
 
-/** @returns what looks like a key and is none */
+/** Wraps text in private key PEM markers. */
 export function pemAround(text: string): string {
   return `-----BEGIN RSA PRIVATE KEY-----\n${text}\n-----END RSA PRIVATE KEY-----\n`;
 }

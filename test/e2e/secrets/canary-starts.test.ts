@@ -1,5 +1,4 @@
-// The secrets of a site, all of which can be recognised (marks.ts), where they are in the wrong place or of the wrong
-// kind: what a service says that cannot start because of it, and what commands say (canary.test.ts has the rest).
+// Tests that startup errors and command output do not leak secrets that are misplaced or of the wrong type.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -12,12 +11,12 @@ import { tlsPathsIn } from '../../support/e2e/rotating-trust.js';
 import { slipway } from '../../support/fakes/fake-terminal.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { CanarySecrets, pemAround } from './canary-secrets.js';
-import { type FailedStart, startInVain } from './canary-starts.js';
-import { findMarks } from './marks.js';
+import { type FailedStart, runFailingStart } from './canary-starts.js';
+import { findLeaks } from './leak-detection.js';
 
 const debug = { loglevel: 'debug' };
 
-test('no secret is told by a service that cannot start because of it', async () => {
+test('startup errors contain no secrets', async () => {
   const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
   const trust = await makeTrust(join(folder, 'trust'));
@@ -48,7 +47,7 @@ test('no secret is told by a service that cannot start because of it', async () 
   const inline = { jwt_signing_key: read(trust.signingKey), jwt_signing_token: read(token) };
   const starts: readonly FailedStart[] = [
     {
-      name: 'secrets where none, or a path, is expected',
+      name: 'secrets in the wrong settings',
       service: 'provisioner',
       settings: {
         ...base,
@@ -60,7 +59,7 @@ test('no secret is told by a service that cannot start because of it', async () 
       },
     },
     {
-      name: 'the same from the environment',
+      name: 'secrets in the wrong environment variables',
       service: 'provisioner',
       settings: { ...base, ...signing, token_file: trust.secret },
       env: {
@@ -71,7 +70,7 @@ test('no secret is told by a service that cannot start because of it', async () 
       },
     },
     {
-      name: 'files with something else in them',
+      name: 'files with the wrong content',
       service: 'provisioner',
       settings: {
         ...base,
@@ -84,11 +83,11 @@ test('no secret is told by a service that cannot start because of it', async () 
       },
     },
     {
-      name: 'a key that is not the one of the token',
+      name: 'a key that does not match the signing token',
       service: 'provisioner',
       settings: { ...base, ...signing, jwt_signing_key: trust.signingKey, token: newest.text },
     },
-    { name: 'no file of secrets', service: 'provisioner', settings: { ...base, token_file: folder } },
+    { name: 'a folder as token_file', service: 'provisioner', settings: { ...base, token_file: folder } },
     {
       name: 'broken YAML',
       service: 'provisioner',
@@ -101,27 +100,27 @@ test('no secret is told by a service that cannot start because of it', async () 
       env: { SLIPWAY_TOKEN: `${newest.text},${older.text}` },
     },
     {
-      name: 'a private key to verify with',
+      name: 'a private key as the verification key',
       service: 'discovery',
       settings: { ...debug, tls, jwt_verify_cert: privatePem, monitor_port: 0 },
     },
     {
-      name: 'another secret than that of the token',
+      name: 'a secret that does not match the token',
       service: 'mock-node',
       settings: ['--jwt-file', token, '--secret-file', write('secret', older.text), '--loglevel', 'debug'],
     },
     { name: 'no token', service: 'mock-node', settings: ['--jwt-file', brokenText] },
     { name: 'no CA', service: 'mock-node', settings: ['--jwt-file', token, '--ca', privatePem] },
   ];
-  const results = await Promise.all(starts.map((start) => startInVain(folder, start)));
-  for (const { name, code, said } of results) {
-    expect([name, code === 1 || code === 2, said === '']).toEqual([name, true, false]);
+  const results = await Promise.all(starts.map((start) => runFailingStart(folder, start)));
+  for (const { name, code, output } of results) {
+    expect([name, code === 1 || code === 2, output === '']).toEqual([name, true, false]);
   }
-  const sources = results.map(({ name, said }) => ({ name, content: said }));
-  expect(findMarks(secrets.all, sources)).toEqual([]);
+  const sources = results.map(({ name, output }) => ({ name, content: output }));
+  expect(findLeaks(secrets.all, sources)).toEqual([]);
 });
 
-test('no secret is told by a command, unless it was asked for', async () => {
+test('command output contains no secrets unless --show-secrets is given', async () => {
   const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
   const trust = await makeTrust(join(folder, 'trust'));
@@ -148,8 +147,8 @@ test('no secret is told by a command, unless it was asked for', async () => {
   ];
   expect(results.map(({ code }) => code)).toEqual([0, 0, 1, 0, 2, 2, 2, 2, 2, 0]);
   const sources = results.map(({ out, err }, index) => ({ name: `command ${index}`, content: out + err }));
-  expect(findMarks(secrets.all, sources)).toEqual([]);
+  expect(findLeaks(secrets.all, sources)).toEqual([]);
 
   const { out } = await slipway(['token', 'view', '--show-secrets', token]);
-  expect(findMarks([newest, password], [{ name: 'all of it', content: out }])).toHaveLength(2);
+  expect(findLeaks([newest, password], [{ name: 'the output', content: out }])).toHaveLength(2);
 });

@@ -1,4 +1,4 @@
-// Services that are started with something wrong about their secrets, and what they say of it.
+// Starts services with invalid settings and captures their output.
 
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { entryPoint, type ServiceName } from '../../../cli/launch/project.js';
 export interface FailedStart {
   readonly name: string;
   readonly service: ServiceName;
-  /** Settings, the text of a file of them, or flags. */
+  /** Settings as an object, as YAML text, or as command-line flags. */
   readonly settings: object | string | readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -18,11 +18,11 @@ export interface FailedStartResult {
   readonly name: string;
   readonly code: number | null;
   /** Standard output and error. */
-  readonly said: string;
+  readonly output: string;
 }
 
-/** Starts a service that cannot start, and resolves when it has ended. */
-export function startInVain(folder: string, start: FailedStart): Promise<FailedStartResult> {
+/** Starts a service that is expected to fail, and resolves when it exits. */
+export function runFailingStart(folder: string, start: FailedStart): Promise<FailedStartResult> {
   const { name, service, settings, env = {} } = start;
   const args = Array.isArray(settings) ? settings : ['--config', writeSettings(folder, name, settings)];
   const child = spawn(process.execPath, [entryPoint(service), ...args], {
@@ -30,15 +30,15 @@ export function startInVain(folder: string, start: FailedStart): Promise<FailedS
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout: 100_000,
   });
-  let said = '';
+  let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {
-      said += text;
+      output += text;
     });
   }
   return new Promise((resolve, reject) => {
     child.once('error', reject);
-    child.once('close', (code) => resolve({ name, code, said }));
+    child.once('close', (code) => resolve({ name, code, output }));
   });
 }
 

@@ -1,10 +1,8 @@
-// Secrets are in no log, event, metric, error message, helper argument or environment, and in no helper's input
-// (design, section 8). Here every secret of a site can be recognised, in whole or in part and in any usual encoding
-// (marks.ts), everything is logged, a good deal goes wrong, and all that the system says is looked through.
+// Tests that no secret appears in logs, events, metrics, error messages, or a helper's arguments, environment or input.
+// Every secret is a canary (leak-detection.ts), debug logging is on, and runs are made to fail in many ways.
 //
-// What may hold secrets is not looked through: the files that are there for them, the environment and the flags that a
-// test itself gives to a service, and what a helper answers. What a helper writes to standard error is the site's own
-// and is logged as it is; here there is no secret in it.
+// Places that may contain secrets are not searched: secret files, the environment and flags that the test passes to a
+// service, and helper replies. A helper's standard error is logged verbatim, so the test helper writes no secret to it.
 
 import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -27,22 +25,22 @@ import { RotatingTrust, tlsPathsIn } from '../../support/e2e/rotating-trust.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { FakeNodes } from '../../support/fakes/fake-nodes.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { configureInVain, reportInVain } from './canary-callers.js';
+import { rejectedConfigure, rejectedReport } from './canary-callers.js';
 import { CanarySecrets, pemAround } from './canary-secrets.js';
-import { findMarks, type Source } from './marks.js';
+import { findLeaks, type Source } from './leak-detection.js';
 
-const patienceMs = 180_000;
+const waitMs = 180_000;
 const debug = { loglevel: 'debug' };
 const services = ['discovery', 'provisioner', 'mock-node'] as const;
 
-/** What is in all files of a folder, the event log's among them. */
+/** Reads all files in a folder, recursively. */
 function readAll(folder: string): Source[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ name, parentPath }) => ({ name, content: readFileSync(join(parentPath, name)) }));
 }
 
-/** Gives all processes that are started from now on these variables. */
+/** Sets environment variables for processes started during the rest of the test. */
 function setEnvironment(variables: Readonly<Record<string, string>>): void {
   Object.assign(process.env, variables);
   onTestFinished(() => {
@@ -50,7 +48,7 @@ function setEnvironment(variables: Readonly<Record<string, string>>): void {
   });
 }
 
-/** What signs and what verifies is broken for a while, each file by one that holds a secret. */
+/** Temporarily replaces the TLS, signing and verification files with invalid ones that contain secrets. */
 async function breakFiles(
   stack: Stack,
   issuer: RotatingIssuer,
@@ -70,7 +68,7 @@ async function breakFiles(
   const restore = (path: string) => writeFileSync(path, good.get(path) ?? '');
   const { broken } = secrets.texts;
 
-  await provisioner.untilLoggedBy('the TLS files have changed and cannot be used', () => {
+  await provisioner.untilLoggedBy('"tls_files_invalid"', () => {
     writeFileSync(tls.cert, readFileSync(trust.tlsPaths('operator').key));
     writeFileSync(tls.key, pemAround(broken.text));
   });
@@ -78,19 +76,19 @@ async function breakFiles(
   restore(tls.key);
   writeFileSync(trust.verificationKey, secrets.signingKeyPem);
   writeFileSync(key, broken.text);
-  await discovery.untilLoggedBy('is not a usable verification key', () =>
-    provisioner.untilLoggedBy('server tokens cannot be signed', startNodes),
+  await discovery.untilLoggedBy('"verification_key_invalid"', () =>
+    provisioner.untilLoggedBy('"signing_unavailable"', startNodes),
   );
   restore(trust.verificationKey);
-  await provisioner.untilLoggedBy('server tokens cannot be signed', () => {
+  await provisioner.untilLoggedBy('"signing_unavailable"', () => {
     restore(key);
     writeFileSync(token, `${broken.text}.${broken.text}.${broken.text}`);
   });
-  await provisioner.untilLoggedBy('server tokens can be signed again', () => restore(token));
+  await provisioner.untilLoggedBy('"signing_restored"', () => restore(token));
 }
 
-test('no secret of a site whose nodes are provisioned, or are not, is told anywhere', {
-  timeout: patienceMs + 60_000,
+test('no secret is leaked during successful or failed provisioning', {
+  timeout: waitMs + 60_000,
 }, async () => {
   const folder = temporaryDirectory();
   const issuer = new RotatingIssuer(folder);
@@ -122,23 +120,23 @@ test('no secret of a site whose nodes are provisioned, or are not, is told anywh
     },
     swarm: ['--loglevel', 'debug'],
   });
-  if (stack.trust === undefined) throw new Error('the stack trusts nothing');
+  if (stack.trust === undefined) throw new Error('the stack does not use TLS');
   const secrets = new CanarySecrets(stack.trust, issuer);
-  const { newest, older, strange, broken, setting, password } = secrets.texts;
+  const { newest, older, foreign, broken, setting, password } = secrets.texts;
   const tokens = `${newest.text},${older.text}`;
   setEnvironment({ SLIPWAY_TOKEN: tokens, GRPC_TRACE: 'all', GRPC_VERBOSITY: 'DEBUG' });
-  const reasons = await secrets.layOutAnswers(folder);
+  const reasons = await secrets.writeAnswers(folder);
   const caPem = new RotatingTrust(stack).authorities;
   const caSha256 = certificateSha256(new X509Certificate(caPem).raw);
   const tokenFile = await secrets.makeToken('provisioning.jwt', { cht: newest, caSha256 });
   const tokenFiles = {
     second: await secrets.makeToken('second.jwt', { cht: older, caSha256 }),
-    stranger: await secrets.makeToken('stranger.jwt', { cht: strange, caSha256 }),
+    stranger: await secrets.makeToken('stranger.jwt', { cht: foreign, caSha256 }),
     expired: await secrets.makeToken('expired.jwt', { cht: newest, caSha256, expiresAt: 1_500_000_000 }),
     foreign: await secrets.makeForeignToken('foreign.jwt'),
   };
   liar.keys.jwt = readFileSync(tokenFiles.stranger, 'utf8');
-  const oddClaims = { cht: { text: strange.text }, chpwd: [password.text], purpose: 'choria_provisioning' };
+  const oddClaims = { cht: { text: foreign.text }, chpwd: [password.text], purpose: 'choria_provisioning' };
   garbled.keys.jwt = readFileSync(await secrets.makeOddToken('odd.jwt', oddClaims), 'utf8');
 
   await stack.start('discovery');
@@ -157,10 +155,10 @@ test('no secret of a site whose nodes are provisioned, or are not, is told anywh
       }),
     ),
   );
-  await Promise.all(swarms.map(({ logFile }) => new LogLines(logFile).untilLogged('all nodes are up')));
+  await Promise.all(swarms.map(({ logFile }) => new LogLines(logFile).untilLogged('"all_nodes_up"')));
   await callUnary(discovery.discover.bind(discovery), {}, { timeoutMs: 10_000 });
 
-  // The stranger; who has expired, who is foreign, who is garbled; and the liar.
+  // The stranger fails the proof. The expired, foreign and garbled tokens are invalid. The liar has another secret.
   const expected = { ...reasons, PROOF_INVALID: 1, TOKEN_INVALID: 3, SECRET_MISMATCH: 1 };
   await until(
     async () => {
@@ -172,18 +170,18 @@ test('no secret of a site whose nodes are provisioned, or are not, is told anywh
         Object.entries(expected).every(([reason, runs]) => (failed?.get(reason) ?? 0) >= runs)
       );
     },
-    { what: `runs fail in every way in ${stack.directory}`, timeoutMs: patienceMs },
+    { what: `runs fail in every way in ${stack.directory}`, timeoutMs: waitMs },
   );
 
   const { nodes } = await listNodes(discovery);
   const [waiting] = nodes.filter(({ identity }) => identity.startsWith('node-'));
-  if (waiting === undefined) throw new Error('no node waits');
-  const told = [
-    await reportInVain(stack, caPem, readFileSync(tokenFiles.expired, 'utf8')),
-    await reportInVain(stack, caPem, readFileSync(tokenFiles.foreign, 'utf8')),
-    await reportInVain(stack, caPem, garbled.keys.jwt),
-    await reportInVain(stack, caPem, broken.text),
-    await configureInVain(waiting, broken.text, setting.text),
+  if (waiting === undefined) throw new Error('no node is in provisioning mode');
+  const refusals = [
+    await rejectedReport(stack, caPem, readFileSync(tokenFiles.expired, 'utf8')),
+    await rejectedReport(stack, caPem, readFileSync(tokenFiles.foreign, 'utf8')),
+    await rejectedReport(stack, caPem, garbled.keys.jwt),
+    await rejectedReport(stack, caPem, broken.text),
+    await rejectedConfigure(waiting, broken.text, setting.text),
   ];
   for (const node of filesOfNodes(stack)) {
     if (node.has('server.jwt'))
@@ -208,9 +206,9 @@ test('no secret of a site whose nodes are provisioned, or are not, is told anywh
   const sources: Source[] = [
     ...logs.map((file) => ({ name: file, content: readFileSync(file) })),
     ...metrics,
-    { name: 'node events', content: inJson(watch.events) },
-    { name: 'nodes', content: inJson(nodes) },
-    ...told.map((content, index) => ({ name: `refusal ${index}`, content })),
+    { name: 'node events', content: toJson(watch.events) },
+    { name: 'nodes', content: toJson(nodes) },
+    ...refusals.map((content, index) => ({ name: `refusal ${index}`, content })),
     ...records.map(({ name, content }) => ({ name: `helper ${name}`, content })),
     { name: 'command lines', content: processes.map(({ command }) => command).join('\n') },
     ...filesOfNodes(stack).map((node) => ({
@@ -219,18 +217,18 @@ test('no secret of a site whose nodes are provisioned, or are not, is told anywh
     })),
     ...readAll(join(stack.directory, 'provisioner-data')),
   ];
-  expect(findMarks(secrets.all, sources)).toEqual([]);
+  expect(findLeaks(secrets.all, sources)).toEqual([]);
 
-  // It would have been found: all of this was at work.
+  // Check that the sources were populated and that the search can find a canary.
   expect(records.filter(({ name }) => name.endsWith('.input')).length).toBeGreaterThanOrEqual(18);
-  expect(told.join('\n')).toMatch(/TOKEN_INVALID.*PROOF_INVALID/s);
-  expect(readFileSync(stack.logFile('provisioner'), 'utf8')).toContain('the site says no');
+  expect(refusals.join('\n')).toMatch(/TOKEN_INVALID.*PROOF_INVALID/s);
+  expect(readFileSync(stack.logFile('provisioner'), 'utf8')).toContain('helper stderr marker');
   expect(readFileSync(stack.logFile('discovery'), 'utf8')).toContain('received headers');
   expect(processes.length).toBeGreaterThanOrEqual(services.length);
   const kept: Source = { name: 'the token', content: readFileSync(tokenFile) };
-  expect(findMarks([newest, password], [kept])).toHaveLength(2);
+  expect(findLeaks([newest, password], [kept])).toHaveLength(2);
 });
 
-function inJson(value: unknown): string {
+function toJson(value: unknown): string {
   return JSON.stringify(value, (_key, part) => (typeof part === 'bigint' ? String(part) : part));
 }

@@ -1,5 +1,5 @@
-// Agents of strangers, and strangers who call agents: what somebody answers who holds a token of the fleet, what
-// somebody in the middle passes on, and what somebody who knows a node's secret, or has overheard a proof, calls.
+// Fake agents and agent clients for tests in which an untrusted party impersonates a node, relays calls or replays
+// proofs.
 
 import { createHash, createHmac, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { connect } from 'node:tls';
@@ -13,32 +13,28 @@ import {
   RawChannel,
 } from '../../support/e2e/raw-grpc.js';
 import type { Signer } from '../../support/e2e/raw-reports.js';
-import { agentPaths, type HeardCall, type ListeningPlace, methodOf, StrangersServer } from './servers.js';
+import { agentPaths, type ListenAddress, methodOf, type RecordedCall, RecordingServer } from './servers.js';
 
 const namespace = 'slipway.node.v1';
 
-export type Answer = (request: Message, call: HeardCall) => Message | Promise<Message>;
+export type Answer = (request: Message, call: RecordedCall) => Message | Promise<Message>;
 
-/** What an agent answers to each call, by the method's name. */
+/** The handlers of a fake agent, by method name. */
 export type Answers = Readonly<Record<string, Answer>>;
 
-/** Starts an agent that answers so; every other call fails. */
-export function startAgent(
-  place: ListeningPlace,
-  signer: Signer,
-  answers: Answers,
-): Promise<StrangersServer> {
-  return StrangersServer.start(place, signer, agentPaths, async (call) => {
+/** Starts a fake agent. Methods without a handler fail. */
+export function startAgent(place: ListenAddress, signer: Signer, answers: Answers): Promise<RecordingServer> {
+  return RecordingServer.start(place, signer, agentPaths, async (call) => {
     const method = methodOf(call.path);
     const answer = answers[method];
-    if (answer === undefined) throw new Error(`${method} is not answered`);
+    if (answer === undefined) throw new Error(`${method} has no handler`);
     const reply = await answer(decode(`${namespace}.${method}Request`, call.request), call);
     return encode(`${namespace}.${method}Response`, reply);
   });
 }
 
-/** @returns what an agent of that name says of itself */
-export function introduction(identity: string, bootId: string): Message {
+/** Builds an Identify response. */
+export function identifyResponse(identity: string, bootId: string): Message {
   return {
     identity,
     boot_id: bootId,
@@ -49,8 +45,8 @@ export function introduction(identity: string, bootId: string): Message {
   };
 }
 
-/** @returns answers of an agent that does all that is asked of it */
-export function obedient(self: Message, token: string): Answers {
+/** Returns handlers that complete a provisioning run normally. */
+export function normalHandlers(self: Message, token: string): Answers {
   const { publicKey, key } = newEd25519Pair();
   let digest: Buffer = Buffer.of();
   return {
@@ -80,7 +76,7 @@ function signChallenge(identity: string, runId: string, nonce: Buffer, key: KeyO
   return sign(null, Buffer.from(lines.join('\n')), key);
 }
 
-/** The digest of a configuration, as the design has it. */
+/** Computes the configuration digest independently of shared/trust/digest.ts. */
 function digestOf(request: Message): Buffer {
   const hash = createHash('sha256');
   const count = (value: number) => {
@@ -103,10 +99,10 @@ function digestOf(request: Message): Buffer {
   return hash.digest();
 }
 
-/** Another's agent, whoever calls it. */
-export class CalledAgent {
+/** A client for a real agent. */
+export class AgentClient {
   readonly #channel: RawChannel;
-  /** Hex SHA-256 of the certificate that it shows. */
+  /** The hex SHA-256 of the agent's certificate. */
   readonly #certificateSha256: string;
 
   private constructor(channel: RawChannel, certificateSha256: string) {
@@ -115,13 +111,13 @@ export class CalledAgent {
   }
 
   /** @param address host:port */
-  static async at(address: string): Promise<CalledAgent> {
-    const der = await shownCertificate(address);
+  static async at(address: string): Promise<AgentClient> {
+    const der = await peerCertificate(address);
     const base64 = der.toString('base64').replaceAll(/.{64}/g, '$&\n');
     const pem = Buffer.from(`-----BEGIN CERTIFICATE-----\n${base64}\n-----END CERTIFICATE-----\n`);
     const known = credentials.createSsl(pem, null, null, { checkServerIdentity: () => undefined });
     const channel = new RawChannel(address, known, { 'grpc.ssl_target_name_override': 'agent' });
-    return new CalledAgent(channel, createHash('sha256').update(der).digest('hex'));
+    return new AgentClient(channel, createHash('sha256').update(der).digest('hex'));
   }
 
   identify(): Promise<Message> {
@@ -134,17 +130,17 @@ export class CalledAgent {
   }
 
   /**
-   * Passes a call on as it came, but for what is given.
+   * Forwards a recorded call with the given metadata overrides.
    *
    * @throws RefusedCall
    */
-  passOn({ path, request, metadata }: HeardCall, over: MetadataEntries = {}): Promise<Buffer> {
+  forward({ path, request, metadata }: RecordedCall, over: MetadataEntries = {}): Promise<Buffer> {
     const own = Object.entries(metadata).filter(([key]) => key.startsWith('slipway-'));
     return this.#channel.send(path, request, { ...Object.fromEntries(own), ...over });
   }
 
-  /** @returns what a provisioner says of itself that knows the secret, for calls to the agent as it is now */
-  async callerKnowing(secret: string, runId: string): Promise<MetadataEntries> {
+  /** Returns caller metadata with a valid proof for the agent's current boot. */
+  async metadataWithProof(secret: string, runId: string): Promise<MetadataEntries> {
     const { identity, boot_id, challenge } = await this.identify();
     const lines = ['slipway/v1/caller', identity, runId, (challenge as Buffer).toString('hex')];
     const text = [...lines, this.#certificateSha256].join('\n');
@@ -160,8 +156,8 @@ export class CalledAgent {
   }
 }
 
-/** @returns the certificate that is shown at an address, DER */
-function shownCertificate(address: string): Promise<Buffer> {
+/** Returns the DER certificate that the server at the address presents. */
+function peerCertificate(address: string): Promise<Buffer> {
   const [host = '', port = ''] = address.split(':');
   return new Promise((resolve, reject) => {
     const options = { host, port: Number(port), ALPNProtocols: ['h2'], rejectUnauthorized: false };

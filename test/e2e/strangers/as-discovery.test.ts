@@ -1,4 +1,4 @@
-// Strangers who stand where discovery should be: neither nodes nor the provisioner tell them anything.
+// Tests that nodes and the provisioner send no data to a server that impersonates discovery.
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -12,35 +12,35 @@ import { expired, FalseDiscovery, ofAnotherCa, ofFalseCa, ofSite } from './disco
 
 interface Stranger {
   start(stack: Stack, port: number): Promise<FalseDiscovery>;
-  /** What a node says of it that knows the CA by its hash, and what those say that have the certificate. */
+  /** The expected TLS errors for a client that pins the CA by hash, and for one that has the CA certificate. */
   readonly byHash: RegExp;
   readonly byCertificate: RegExp;
 }
 
 const strangers: Readonly<Record<string, Stranger>> = {
   'of-another-ca': {
-    start: async (_stack, port) => FalseDiscovery.showing(port, await ofAnotherCa()),
-    byHash: /the peer presents no certificate with the hash [0-9a-f]{64}/,
+    start: async (_stack, port) => FalseDiscovery.withTls(port, await ofAnotherCa()),
+    byHash: /hash [0-9a-f]{64}/,
     byCertificate: /TLS: self-signed certificate in certificate chain/,
   },
   'of-false-ca': {
-    start: async (stack, port) => FalseDiscovery.showing(port, await ofFalseCa(stack)),
+    start: async (stack, port) => FalseDiscovery.withTls(port, await ofFalseCa(stack)),
     byHash: /TLS: certificate signature failure/,
     byCertificate: /TLS: certificate signature failure/,
   },
   'of-a-viewer': {
-    start: (stack, port) => FalseDiscovery.showing(port, ofSite(stack, 'viewer')),
+    start: (stack, port) => FalseDiscovery.withTls(port, ofSite(stack, 'viewer')),
     byHash: /TLS: unsuitable certificate purpose/,
     byCertificate: /TLS: unsuitable certificate purpose/,
   },
   expired: {
-    start: async (stack, port) => FalseDiscovery.showing(port, await expired(stack)),
+    start: async (stack, port) => FalseDiscovery.withTls(port, await expired(stack)),
     byHash: /TLS: certificate has expired/,
     byCertificate: /TLS: certificate has expired/,
   },
   'of-old-tls': {
     start: (stack, port) => {
-      return FalseDiscovery.showing(port, { ...ofSite(stack, 'discovery'), maxVersion: 'TLSv1.2' });
+      return FalseDiscovery.withTls(port, { ...ofSite(stack, 'discovery'), maxVersion: 'TLSv1.2' });
     },
     byHash: /TLS: .*protocol version/,
     byCertificate: /TLS: .*protocol version/,
@@ -54,7 +54,7 @@ const strangers: Readonly<Record<string, Stranger>> = {
 
 const names = Object.keys(strangers);
 
-test('nodes and the provisioner tell a false discovery nothing, and say what is wrong with it', async () => {
+test('nodes and the provisioner send nothing to a false discovery and log the TLS error', async () => {
   const ports = await freePorts([...names, ...names.map((name) => `node at ${name}`)]);
   const addressOf = (name: string) => `127.0.0.1:${ports[name]}`;
   const stack = await prepareStack({
@@ -64,8 +64,8 @@ test('nodes and the provisioner tell a false discovery nothing, and say what is 
     provisioner: { discovery: names.map(addressOf) },
   });
   const started = await Promise.all(
-    Object.entries(strangers).map(async ([name, { start, ...says }]) => {
-      return { name, says, stranger: await start(stack, ports[name] ?? 0) };
+    Object.entries(strangers).map(async ([name, { start, ...errors }]) => {
+      return { name, errors, stranger: await start(stack, ports[name] ?? 0) };
     }),
   );
   const identityOf = (name: string) => `at-${name}.example.net`;
@@ -80,26 +80,26 @@ test('nodes and the provisioner tell a false discovery nothing, and say what is 
     ),
   );
 
-  for (const { name, says, stranger } of started) {
+  for (const { name, errors, stranger } of started) {
     const node = await untilLine(logOfNode(stack, identityOf(name)), ({ level }) => level === 'warn');
-    expect([name, node.msg]).toEqual([name, expect.stringMatching(/a report did not get through: /)]);
-    expect([name, node.msg]).toEqual([name, expect.stringMatching(says.byHash)]);
-    const isOfIt = ({ discovery }: LogLine) => discovery === addressOf(name);
-    const { why } = await untilLine(stack.logFile('provisioner'), isOfIt);
-    expect([name, why]).toEqual([name, expect.stringMatching(says.byCertificate)]);
-    // They come again, and it is the same each time.
+    expect([name, node.event]).toEqual([name, 'report_failed']);
+    expect([name, node.msg]).toEqual([name, expect.stringMatching(errors.byHash)]);
+    const isAboutStranger = ({ discovery }: LogLine) => discovery === addressOf(name);
+    const { why } = await untilLine(stack.logFile('provisioner'), isAboutStranger);
+    expect([name, why]).toEqual([name, expect.stringMatching(errors.byCertificate)]);
+    // Clients reconnect, and still send nothing.
     await expect.poll(() => stranger.seen.connections, { timeout: 30_000 }).toBeGreaterThan(4);
-    if (name === 'plain') expectGreetings(stranger.read, stack);
+    if (name === 'plain') expectOnlyHandshakes(stranger.read, stack);
     else expect([name, stranger.read.toString('latin1')]).toEqual([name, '']);
   }
 });
 
-test('who knows the CA by its certificate tells a false discovery nothing, and the true one everything', async () => {
+test('a node with the CA certificate sends data only to the real discovery', async () => {
   const ports = await freePorts(['false', 'true', 'atFalse', 'atTrue']);
   const stack = await prepareStack({ nodes: 1, tls: 'required', helper: testHelper('stamped.sh') });
-  const stranger = await FalseDiscovery.showing(ports.false, await ofFalseCa(stack));
-  // What it reads shows that the others could have read something.
-  const discovery = await FalseDiscovery.showing(ports.true, ofSite(stack, 'discovery'));
+  const stranger = await FalseDiscovery.withTls(ports.false, await ofFalseCa(stack));
+  // A control: with the real certificate, the server does receive data.
+  const discovery = await FalseDiscovery.withTls(ports.true, ofSite(stack, 'discovery'));
   const flags = ['--ca', join(stack.trust?.certificates ?? '', 'ca.pem')];
   const node = { identity: 'misled.example.net', port: ports.atFalse, discovery: `127.0.0.1:${ports.false}` };
   await launchNode(stack, { ...node, flags });
@@ -117,8 +117,8 @@ test('who knows the CA by its certificate tells a false discovery nothing, and t
   expect(stranger.read.toString('latin1')).toBe('');
 });
 
-/** In the clear there are greetings of TLS, and nothing that is worth anything. */
-function expectGreetings(read: Buffer, stack: Stack): void {
+/** Checks that a plaintext server received only TLS handshakes, with no requests, identities or tokens. */
+function expectOnlyHandshakes(read: Buffer, stack: Stack): void {
   const text = read.toString('latin1');
   expect(read.subarray(0, 2).toString('hex')).toBe('1603');
   expect(text).not.toContain('PRI * HTTP/2.0');

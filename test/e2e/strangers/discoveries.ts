@@ -1,4 +1,4 @@
-// Servers that stand where discovery should be, and record every byte that they can read of what is sent to them.
+// Servers that impersonate discovery and record all data that they receive.
 
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -10,16 +10,16 @@ import { makeAuthority, makeCertificate, type TestCertificate } from '../../supp
 import { readCertFile } from '../../support/e2e/raw-reports.js';
 import { listen } from './servers.js';
 
-/** What it shows: its own certificate first, PEM. */
-interface Shown {
+/** The server's TLS settings. The chain starts with the leaf certificate. */
+interface ServerTls {
   readonly chainPem: string;
   readonly keyPem: string;
-  /** Nothing later than that. */
+  /** The highest TLS version to accept. */
   readonly maxVersion?: 'TLSv1.2';
 }
 
 export class FalseDiscovery {
-  /** Connections so far, and those over which a handshake was completed. */
+  /** The numbers of connections and of completed handshakes. */
   readonly seen = { connections: 0, handshakes: 0 };
   readonly #read: Buffer[] = [];
   readonly #port: number;
@@ -28,8 +28,8 @@ export class FalseDiscovery {
     this.#port = port;
   }
 
-  /** Speaks TLS, and shows these certificates. */
-  static async showing(port: number, { chainPem, keyPem, maxVersion }: Shown): Promise<FalseDiscovery> {
+  /** Starts a TLS server with the given certificates. */
+  static async withTls(port: number, { chainPem, keyPem, maxVersion }: ServerTls): Promise<FalseDiscovery> {
     const started = new FalseDiscovery(port);
     const options = { cert: chainPem, key: keyPem, ALPNProtocols: ['h2'], ...(maxVersion && { maxVersion }) };
     const server = createServer(options, (secured) => {
@@ -40,7 +40,7 @@ export class FalseDiscovery {
     return started.#listen((socket) => server.emit('connection', socket));
   }
 
-  /** Speaks HTTP/2 in the clear. */
+  /** Starts a plaintext HTTP/2 server. */
   static plain(port: number): Promise<FalseDiscovery> {
     const started = new FalseDiscovery(port);
     const emptySettings = Buffer.from('000000040000000000', 'hex');
@@ -50,7 +50,7 @@ export class FalseDiscovery {
     });
   }
 
-  /** All that was sent to it, as far as it can read it. */
+  /** All data received, after decryption if the server uses TLS. */
   get read(): Buffer {
     return Buffer.concat(this.#read);
   }
@@ -74,23 +74,23 @@ const dayMs = 86_400_000;
 const asDiscovery = { uris: ['slipway:role:discovery'], dns: ['localhost'], ips: ['127.0.0.1'] };
 const usages = ['serverAuth', 'clientAuth'] as const;
 
-/** @returns the site's own certificate of that name, with its CA's */
-export function ofSite(stack: Stack, name: string): Shown {
+/** Returns the site's real certificate with that name, followed by the CA certificate. */
+export function ofSite(stack: Stack, name: string): ServerTls {
   return {
     chainPem: `${readCertFile(stack, `${name}.pem`)}${readCertFile(stack, 'ca.pem')}`,
     keyPem: String(readCertFile(stack, `${name}-key.pem`)),
   };
 }
 
-/** A certificate as good as discovery's, but of another CA. */
-export async function ofAnotherCa(): Promise<Shown> {
+/** Returns a well-formed discovery certificate from another CA. */
+export async function ofAnotherCa(): Promise<ServerTls> {
   const authority = await makeAuthority({ name: 'another CA' });
   const own = await makeCertificate({ issuer: authority, usages, ...asDiscovery });
   return chain(own, authority.certificatePem);
 }
 
-/** One of a CA that has the name of the site's and nothing else of it; with the site's own CA certificate beside it. */
-export async function ofFalseCa(stack: Stack): Promise<Shown> {
+/** Returns a certificate from a CA that only shares the site CA's name, followed by the real CA certificate. */
+export async function ofFalseCa(stack: Stack): Promise<ServerTls> {
   const caPem = String(readCertFile(stack, 'ca.pem'));
   const name = new X509Certificate(caPem).subject.replace(/^CN=/, '');
   const authority = await makeAuthority({ name, keyIds: false });
@@ -98,8 +98,8 @@ export async function ofFalseCa(stack: Stack): Promise<Shown> {
   return chain(own, caPem);
 }
 
-/** One of the site's CA, for discovery, that expired an hour ago. */
-export async function expired(stack: Stack): Promise<Shown> {
+/** Returns a discovery certificate from the site's CA that expired an hour ago. */
+export async function expired(stack: Stack): Promise<ServerTls> {
   const caPem = String(readCertFile(stack, 'ca.pem'));
   const own = await issueCertificate(
     {

@@ -1,5 +1,5 @@
-// A discovery service that has not met the nodes, for it is another one or was restarted: an impostor with a token of
-// the fleet speaks in their names there.
+// Tests an impostor that holds a valid provisioning token and reports existing identities to a discovery service that
+// has no leases for them, because it is a second instance or has restarted.
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -26,47 +26,47 @@ import {
 } from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { introduction, obedient, startAgent } from './agents.js';
-import type { StrangersServer } from './servers.js';
+import { identifyResponse, normalHandlers, startAgent } from './agents.js';
+import type { RecordingServer } from './servers.js';
 
-/** One is run first and waits for the helper; the others wait for their turn. */
+/** One node blocks the only worker in the helper step, and the others stay queued. */
 const names = ['node-00001.swarm.local', 'node-00002.swarm.local', 'node-00003.swarm.local'];
 
-test('an impostor gets no further through a discovery service that has not met the nodes', async () => {
+test('an impostor cannot take over nodes through a second discovery service', async () => {
   const { stack, go } = await prepare();
   const second = await startSecondDiscovery(stack);
-  const nodes = await startAndSee(stack);
+  const nodes = await startAndListNodes(stack);
   const impostor = await Impostor.start(stack, second);
   for (const [index, identity] of names.entries()) {
-    // Of his own, or of the node.
+    // Use the node's real boot ID for one identity, and new boot IDs for the others.
     const bootId = index === 1 ? nodes.get(identity)?.boot_id : undefined;
-    await impostor.says(identity, reportTypes, bootId);
-    await impostor.isNamed(identity, nodes);
+    await impostor.report(identity, reportTypes, bootId);
+    await impostor.untilConflictLogged(identity, nodes);
   }
   go();
-  await areProvisioned(stack);
+  await expectProvisionedOnce(stack);
   expect(impostor.agent.connections).toBe(0);
-  // His word that they came up is not taken for theirs.
+  // The impostor's PROVISIONED reports do not count as confirmations.
   await untilConfirmed(stack, names.length, 60_000);
   const samples = await stack.metrics('provisioner');
   expect(samples?.sum('slipway_provisioner_confirmed_total')).toBe(names.length);
 });
 
-test('nor by being quicker than the nodes where discovery was restarted', async () => {
+test('an impostor cannot take over nodes by reporting first after discovery restarts', async () => {
   const { stack, go } = await prepare({ report_interval: '1m' });
-  const nodes = await startAndSee(stack);
+  const nodes = await startAndListNodes(stack);
   await stack.end('discovery', 'SIGKILL');
   await stack.start('discovery');
   const impostor = await Impostor.start(stack, `127.0.0.1:${stack.ports.nodes}`);
-  for (const identity of names) await impostor.says(identity, ['STARTUP']);
-  for (const identity of names) await impostor.isNamed(identity, nodes);
+  for (const identity of names) await impostor.report(identity, ['STARTUP']);
+  for (const identity of names) await impostor.untilConflictLogged(identity, nodes);
   go();
-  await areProvisioned(stack);
-  // Discovery may ask him, when the nodes are back.
+  await expectProvisionedOnce(stack);
+  // Discovery may probe the impostor when the real nodes report again.
   expect(impostor.agent.methods.filter((method) => method !== 'Identify')).toEqual([]);
 });
 
-/** @returns a stack whose helper does nothing until it is told to go */
+/** Prepares a stack whose helper blocks until `go` is called. */
 async function prepare(discovery: Readonly<Record<string, unknown>> = {}) {
   const file = join(temporaryDirectory(), 'go');
   const stack = await prepareStack({
@@ -79,16 +79,16 @@ async function prepare(discovery: Readonly<Record<string, unknown>> = {}) {
   return { stack, go: () => writeFileSync(file, '') };
 }
 
-/** Starts all of it. @returns the nodes, once the provisioner knows them */
-async function startAndSee(stack: Stack): Promise<ReadonlyMap<string, SeenNode>> {
+/** Starts the stack and returns the nodes once the provisioner has admitted them. */
+async function startAndListNodes(stack: Stack): Promise<ReadonlyMap<string, SeenNode>> {
   await stack.startAll();
   const known = async () => (await stack.metrics('provisioner'))?.sum('slipway_provisioner_hosts');
   await expect.poll(known, { timeout: 30_000 }).toBe(names.length);
   return new DiscoveryObserver(stack).nodes();
 }
 
-/** Each has been, once, and where it was. */
-async function areProvisioned(stack: Stack): Promise<void> {
+/** Checks that each real node was provisioned exactly once. */
+async function expectProvisionedOnce(stack: Stack): Promise<void> {
   await untilConfigured(stack, names.length, 60_000);
   const states = await nodesOnDisk(stack);
   expect(stateProblems(states)).toEqual([]);
@@ -98,34 +98,34 @@ async function areProvisioned(stack: Stack): Promise<void> {
   await expect.poll(runs, { timeout: 30_000 }).toEqual(new Map([['PROVISIONED', names.length]]));
 }
 
-/** He has an agent that does all that provisioners ask for. */
+/** An impostor whose agent would complete any provisioning run. */
 class Impostor {
-  readonly agent: StrangersServer;
+  readonly agent: RecordingServer;
   readonly #stack: Stack;
-  readonly #voice: Omit<Reporter, 'identity' | 'bootId'>;
+  readonly #reporter: Omit<Reporter, 'identity' | 'bootId'>;
 
-  private constructor(stack: Stack, agent: StrangersServer, voice: Omit<Reporter, 'identity' | 'bootId'>) {
+  private constructor(stack: Stack, agent: RecordingServer, reporter: Omit<Reporter, 'identity' | 'bootId'>) {
     this.#stack = stack;
     this.agent = agent;
-    this.#voice = voice;
+    this.#reporter = reporter;
   }
 
-  /** @param discovery where nodes report to it, host:port */
+  /** @param discovery the host:port of discovery's node listener */
   static async start(stack: Stack, discovery: string): Promise<Impostor> {
     const [signer, token] = [await newSigner(), fleetToken(stack)];
-    const self = introduction(names[0] ?? '', randomUUID());
-    const agent = await startAgent({ host: '127.0.0.66' }, signer, obedient(self, token));
+    const self = identifyResponse(names[0] ?? '', randomUUID());
+    const agent = await startAgent({ host: '127.0.0.66' }, signer, normalHandlers(self, token));
     const [host = '', port = ''] = agent.address.split(':');
     const registry = registryAt(stack, discovery);
     return new Impostor(stack, agent, { registry, host, port: Number(port), signer, token });
   }
 
-  async says(identity: string, types: readonly ReportType[], bootId: string = randomUUID()): Promise<void> {
-    for (const type of types) await submitReport({ ...this.#voice, identity, bootId }, type);
+  async report(identity: string, types: readonly ReportType[], bootId: string = randomUUID()): Promise<void> {
+    for (const type of types) await submitReport({ ...this.#reporter, identity, bootId }, type);
   }
 
-  /** Resolves when the provisioner has told of the conflict. */
-  async isNamed(identity: string, nodes: ReadonlyMap<string, SeenNode>): Promise<void> {
+  /** Resolves when the provisioner has logged the conflict. */
+  async untilConflictLogged(identity: string, nodes: ReadonlyMap<string, SeenNode>): Promise<void> {
     const { address } = await untilLine(this.#stack.logFile('provisioner'), (line) => {
       return line.identity === identity && line.newcomer_address === this.agent.address;
     });
@@ -133,7 +133,7 @@ class Impostor {
   }
 }
 
-/** Adds a discovery service to a stack of which nothing runs yet. @returns where nodes report to it, host:port */
+/** Adds a second discovery service to a stack that has not started, and returns its node listener's host:port. */
 async function startSecondDiscovery(stack: Stack): Promise<string> {
   const ports = await freePorts(['nodes', 'consumers', 'monitor']);
   const [nodes, consumers] = [`127.0.0.1:${ports.nodes}`, `127.0.0.1:${ports.consumers}`];
@@ -147,7 +147,7 @@ async function startSecondDiscovery(stack: Stack): Promise<string> {
   const logFile = join(stack.directory, 'discovery-2.log');
   const launched = await launch({ service: 'discovery', args: ['--config', file], logFile });
   onTestFinished(async () => void (await launched.end('SIGKILL')));
-  await untilLine(logFile, ({ msg }) => msg === 'started');
+  await untilLine(logFile, ({ event }) => event === 'started');
   return nodes;
 }
 

@@ -1,5 +1,5 @@
-// Somebody with a token of the fleet takes the name of a node that is not there yet. What he can do is what a token
-// is for: be configured under a name of his choice. What he cannot is to keep it a secret, or to stay without an agent.
+// Tests an impostor that holds a valid provisioning token and claims an identity before the real node boots. The token
+// allows it to be provisioned, but the conflict is logged, and it loses the identity once its agent stops responding.
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
@@ -18,11 +18,11 @@ import {
   submitReport,
 } from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
-import { introduction, obedient, startAgent } from './agents.js';
+import { identifyResponse, normalHandlers, startAgent } from './agents.js';
 
 const identity = 'late.example.net';
 
-test('who takes the name of a node that is not there is named when it comes, and loses it when he goes', async () => {
+test('logs a conflict if an impostor claims an identity first, and provisions the real node once the impostor stops', async () => {
   const { node: port } = await freePorts(['node']);
   const stack = await prepareStack({
     nodes: 1,
@@ -35,20 +35,20 @@ test('who takes the name of a node that is not there is named when it comes, and
   await stack.start('provisioner');
   const [bootId, signer, token] = [randomUUID(), await newSigner(), fleetToken(stack)];
   const place = { host: '127.0.0.66' };
-  const agent = await startAgent(place, signer, obedient(introduction(identity, bootId), token));
+  const agent = await startAgent(place, signer, normalHandlers(identifyResponse(identity, bootId), token));
   const discovery = `127.0.0.1:${stack.ports.nodes}`;
   const registry = registryAt(stack, discovery);
   const [host = '', agentPort = ''] = agent.address.split(':');
-  const voice = { registry, identity, host, port: Number(agentPort), bootId, signer, token };
-  await submitReport(voice, 'STARTUP');
+  const reporter = { registry, identity, host, port: Number(agentPort), bootId, signer, token };
+  await submitReport(reporter, 'STARTUP');
   expect(await untilRunEnded(stack, identity)).toMatchObject({ outcome: 'PROVISIONED' });
   const configure = agent.calls.find(({ path }) => path.endsWith('/Configure'));
   const { server_jwt } = decode('slipway.node.v1.ConfigureRequest', configure?.request ?? Buffer.of());
   expect(openCompactToken(String(server_jwt)).claims.identity).toBe(identity);
 
-  const onlooker = new DiscoveryObserver(stack);
+  const observer = new DiscoveryObserver(stack);
   await launchNode(stack, { identity, port, discovery });
-  await onlooker.untilConflict(identity, agent.address, `127.0.0.1:${port}`);
+  await observer.untilConflict(identity, agent.address, `127.0.0.1:${port}`);
   expect(linesOf(stack.logFile('discovery'))).toContainEqual(
     expect.objectContaining({
       level: 'warn',
@@ -62,7 +62,7 @@ test('who takes the name of a node that is not there is named when it comes, and
   });
   expect(conflict).toMatchObject({ level: 'warn', identity, address: agent.address });
 
-  // He may say what he likes: without an agent that answers for him he is nobody.
+  // The impostor loses the identity once its agent stops responding to probes.
   agent.stop();
   await untilConfirmed(stack, 1, 60_000);
   const files = new NodeFiles(stack, identity);

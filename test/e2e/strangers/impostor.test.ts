@@ -1,5 +1,5 @@
-// Somebody with a valid token of the fleet speaks in the names of its nodes, from elsewhere: before they are
-// provisioned, all the while, and afterwards.
+// Tests an impostor that holds a valid provisioning token and reports existing identities from another address, before,
+// during and after provisioning.
 
 import { randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
@@ -27,19 +27,19 @@ import {
   submitReport,
 } from '../../support/e2e/raw-reports.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
-import { agentPaths, passOn, StrangersServer } from './servers.js';
+import { agentPaths, forward, RecordingServer } from './servers.js';
 import { ReportTap } from './tap.js';
 
-/** Where the impostor is. */
+/** The impostor's IP address. */
 const elsewhere = '127.0.0.66';
 
-/** Each name is attacked in another way: contests over one name take turns. */
+/** Each identity gets a different technique, because conflicts over one identity are resolved one at a time. */
 const byAnotherBoot = 'node-00001.swarm.local';
 const byItsBootId = 'node-00002.swarm.local';
 const byItsReports = 'node-00003.swarm.local';
 const names = [byAnotherBoot, byItsBootId, byItsReports];
 
-test('an impostor with a token of the fleet moves, supersedes and removes no node, and is named', async () => {
+test('an impostor with a valid token cannot move, supersede or remove a node, and its address is logged', async () => {
   const { tap: port } = await freePorts(['tap']);
   const stack = await prepareStack({
     nodes: names.length,
@@ -52,36 +52,36 @@ test('an impostor with a token of the fleet moves, supersedes and removes no nod
   await stack.start('discovery');
   const tap = await ReportTap.start(stack, port);
   await stack.start('mock-node');
-  const onlooker = new DiscoveryObserver(stack);
-  await expect.poll(async () => (await onlooker.nodes()).size, { timeout: 30_000 }).toBe(names.length);
-  const nodes = await onlooker.nodes();
+  const observer = new DiscoveryObserver(stack);
+  await expect.poll(async () => (await observer.nodes()).size, { timeout: 30_000 }).toBe(names.length);
+  const nodes = await observer.nodes();
   const impostor = await Impostor.start(stack, nodes);
 
-  // While they wait.
-  await impostor.speaksAsAnotherBoot(byAnotherBoot);
-  await impostor.speaksAsItsBoot(byItsBootId);
-  await impostor.replays(byItsReports, tap);
+  // Before provisioning.
+  await impostor.reportAsAnotherBoot(byAnotherBoot);
+  await impostor.reportAsSameBoot(byItsBootId);
+  await impostor.replay(byItsReports, tap);
   const conflictsOf = (name: string) => {
-    const [address, newcomer] = impostor.against(name);
-    // What the node signed has the node's port in it.
+    const [address, newcomer] = impostor.addressPair(name);
+    // A replayed report contains the real node's port.
     const replayed = `${elsewhere}:${address.split(':')[1]}`;
     return [name, address, name === byItsReports ? replayed : newcomer] as const;
   };
-  for (const name of names) await onlooker.untilConflict(...conflictsOf(name));
-  expect(placesOf(await onlooker.nodes())).toEqual(placesOf(nodes));
+  for (const name of names) await observer.untilConflict(...conflictsOf(name));
+  expect(summarize(await observer.nodes())).toEqual(summarize(nodes));
 
-  // While they are provisioned and restart.
-  const harassing = impostor.harasses(names);
+  // During provisioning and restart.
+  const flooding = impostor.flood(names);
   await stack.start('provisioner');
   await untilConfirmed(stack, names.length, 60_000);
 
-  // When they are up.
-  onlooker.events.length = 0;
-  await onlooker.untilConflict(byAnotherBoot, ...impostor.against(byAnotherBoot));
-  await harassing.stop();
+  // After provisioning.
+  observer.events.length = 0;
+  await observer.untilConflict(byAnotherBoot, ...impostor.addressPair(byAnotherBoot));
+  await flooding.stop();
 
   expect(impostor.connections).toBe(0);
-  expect(onlooker.events.filter(({ node }) => node.address.startsWith(elsewhere))).toEqual([]);
+  expect(observer.events.filter(({ node }) => node.address.startsWith(elsewhere))).toEqual([]);
   const states = await nodesOnDisk(stack);
   expect(stateProblems(states)).toEqual([]);
   expect([...states.values()].map(({ configurations }) => configurations)).toEqual([1, 1, 1]);
@@ -94,16 +94,18 @@ test('an impostor with a token of the fleet moves, supersedes and removes no nod
   }
   const samples = await stack.metrics('provisioner');
   expect(samples?.sumBy('outcome', 'slipway_provisioner_runs_total')).toEqual(new Map([['PROVISIONED', 3]]));
-  const said = linesOf(stack.logFile('discovery')).filter(({ newcomer }) => newcomer !== undefined);
+  const conflictLines = linesOf(stack.logFile('discovery')).filter(({ newcomer }) => newcomer !== undefined);
   for (const name of names) {
     const [identity, address, newcomer] = conflictsOf(name);
-    expect(said).toContainEqual(expect.objectContaining({ level: 'warn', identity, address, newcomer }));
+    expect(conflictLines).toContainEqual(
+      expect.objectContaining({ level: 'warn', identity, address, newcomer }),
+    );
   }
   expect(loggedOf(stack, secretsOf(stack))).toEqual([]);
 });
 
-/** Where each node is, and who it is there. */
-function placesOf(nodes: ReadonlyMap<string, SeenNode>): string[][] {
+/** Returns the identity, address, boot ID and certificate hash of each node. */
+function summarize(nodes: ReadonlyMap<string, SeenNode>): string[][] {
   return [...nodes.values()].map(({ identity, address, boot_id, certificate_sha256 }) => [
     identity,
     address,
@@ -112,77 +114,77 @@ function placesOf(nodes: ReadonlyMap<string, SeenNode>): string[][] {
   ]);
 }
 
-/** He has the token, a key of his own, and an agent at his address that would say that it is whoever is wanted. */
+/** An impostor with the provisioning token, its own key, and a server that counts connections. */
 class Impostor {
   readonly #nodes: ReadonlyMap<string, SeenNode>;
-  readonly #agent: StrangersServer;
-  readonly #voice: Omit<Reporter, 'identity'>;
+  readonly #agent: RecordingServer;
+  readonly #reporter: Omit<Reporter, 'identity'>;
 
   private constructor(
     nodes: ReadonlyMap<string, SeenNode>,
-    agent: StrangersServer,
-    voice: Omit<Reporter, 'identity'>,
+    agent: RecordingServer,
+    reporter: Omit<Reporter, 'identity'>,
   ) {
     this.#nodes = nodes;
     this.#agent = agent;
-    this.#voice = voice;
+    this.#reporter = reporter;
   }
 
   static async start(stack: Stack, nodes: ReadonlyMap<string, SeenNode>): Promise<Impostor> {
     const signer = await newSigner();
-    const agent = await StrangersServer.start({ host: elsewhere }, signer, agentPaths, () => Buffer.of());
-    const registry = registryAt(stack, await passOn(`127.0.0.1:${stack.ports.nodes}`, elsewhere));
+    const agent = await RecordingServer.start({ host: elsewhere }, signer, agentPaths, () => Buffer.of());
+    const registry = registryAt(stack, await forward(`127.0.0.1:${stack.ports.nodes}`, elsewhere));
     const port = Number(agent.address.split(':')[1]);
-    const voice = { registry, port, bootId: randomUUID(), signer, token: fleetToken(stack) };
-    return new Impostor(nodes, agent, voice);
+    const reporter = { registry, port, bootId: randomUUID(), signer, token: fleetToken(stack) };
+    return new Impostor(nodes, agent, reporter);
   }
 
-  /** How often somebody has come to his agent. */
+  /** The number of connections to the impostor's server. */
   get connections(): number {
     return this.#agent.connections;
   }
 
-  /** @returns the addresses of the node and of his own */
-  against(name: string): [string, string] {
+  /** Returns the node's address and the impostor's address. */
+  addressPair(name: string): [string, string] {
     return [this.#node(name).address, this.#agent.address];
   }
 
-  async speaksAsAnotherBoot(identity: string): Promise<void> {
-    for (const type of reportTypes) await submitReport({ ...this.#voice, identity }, type);
+  async reportAsAnotherBoot(identity: string): Promise<void> {
+    for (const type of reportTypes) await submitReport({ ...this.#reporter, identity }, type);
   }
 
-  async speaksAsItsBoot(identity: string): Promise<void> {
-    const voice = { ...this.#voice, identity, bootId: this.#node(identity).boot_id };
+  async reportAsSameBoot(identity: string): Promise<void> {
+    const reporter = { ...this.#reporter, identity, bootId: this.#node(identity).boot_id };
     for (const type of reportTypes) {
-      await expect(submitReport(voice, type)).rejects.toMatchObject({ reason: 'CERTIFICATE_MISMATCH' });
+      await expect(submitReport(reporter, type)).rejects.toMatchObject({ reason: 'CERTIFICATE_MISMATCH' });
     }
   }
 
-  /** With what the node itself has signed. */
-  async replays(identity: string, tap: ReportTap): Promise<void> {
-    const voice = { ...this.#voice, identity, bootId: this.#node(identity).boot_id };
-    const [first, second] = await tap.untilHeard(identity, 2);
-    if (first === undefined || second === undefined) throw new Error('there are no two reports');
-    await deliver(voice, second);
-    await expect(deliver(voice, first)).rejects.toMatchObject({ reason: 'SEQUENCE_STALE' });
-    const forged = reportBytes(voice, 'ALIVE');
-    const own = signEnvelope(forged, voice.signer);
+  /** Replays and tampers with reports that the node signed. */
+  async replay(identity: string, tap: ReportTap): Promise<void> {
+    const reporter = { ...this.#reporter, identity, bootId: this.#node(identity).boot_id };
+    const [first, second] = await tap.untilReports(identity, 2);
+    if (first === undefined || second === undefined) throw new Error('expected two reports');
+    await deliver(reporter, second);
+    await expect(deliver(reporter, first)).rejects.toMatchObject({ reason: 'SEQUENCE_STALE' });
+    const forged = reportBytes(reporter, 'ALIVE');
+    const own = signEnvelope(forged, reporter.signer);
     const refused = [
       { ...own, certificate: first.certificate },
       { ...first, report: forged },
       { ...first, certificate: own.certificate },
     ];
     for (const envelope of refused) {
-      await expect(deliver(voice, envelope)).rejects.toMatchObject({ reason: 'SIGNATURE_INVALID' });
+      await expect(deliver(reporter, envelope)).rejects.toMatchObject({ reason: 'SIGNATURE_INVALID' });
     }
-    // And one that has not arrived: it is the node's own word, but from elsewhere.
-    await tap.beforeNext(identity, async (envelope) => void (await deliver(voice, envelope)));
+    // Deliver a genuine report from the impostor's address before the original arrives.
+    await tap.beforeNext(identity, async (envelope) => void (await deliver(reporter, envelope)));
   }
 
-  /** Says everything in all names, as each boot that there may be, until he is told to stop. */
-  harasses(identities: readonly string[]): { stop(): Promise<void> } {
+  /** Sends every report type for every identity with three different boot IDs, repeatedly until stopped. */
+  flood(identities: readonly string[]): { stop(): Promise<void> } {
     const done = new AbortController();
-    const ended = this.#goOn(identities, done.signal);
+    const ended = this.#floodUntilAborted(identities, done.signal);
     const stop = async () => {
       done.abort();
       await ended;
@@ -191,18 +193,18 @@ class Impostor {
     return { stop };
   }
 
-  async #goOn(identities: readonly string[], signal: AbortSignal): Promise<void> {
-    const boots = (identity: string) => [this.#voice.bootId, this.#node(identity).boot_id, randomUUID()];
-    const words = identities.flatMap((identity) =>
+  async #floodUntilAborted(identities: readonly string[], signal: AbortSignal): Promise<void> {
+    const boots = (identity: string) => [this.#reporter.bootId, this.#node(identity).boot_id, randomUUID()];
+    const reports = identities.flatMap((identity) =>
       reportTypes.flatMap((type) => [0, 1, 2].map((which) => ({ identity, type, which }))),
     );
     try {
       for await (const _ of every(50, undefined, { signal })) {
-        const said = words.map(({ identity, type, which }) =>
-          submitReport({ ...this.#voice, identity, bootId: boots(identity)[which] ?? '' }, type),
+        const sent = reports.map(({ identity, type, which }) =>
+          submitReport({ ...this.#reporter, identity, bootId: boots(identity)[which] ?? '' }, type),
         );
-        for (const word of await Promise.allSettled(said)) {
-          if (word.status === 'rejected' && !(word.reason instanceof RefusedCall)) throw word.reason;
+        for (const result of await Promise.allSettled(sent)) {
+          if (result.status === 'rejected' && !(result.reason instanceof RefusedCall)) throw result.reason;
         }
       }
     } catch (error) {

@@ -1,5 +1,4 @@
-// Servers of strangers: they listen where they should not, answer what they like, and remember every connection and
-// all that they were told over it.
+// Scriptable gRPC and TCP servers that record every connection and call, for impersonation tests.
 
 import { type AddressInfo, connect, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { Server, ServerCredentials, type ServerUnaryCall, status } from '@grpc/grpc-js';
@@ -7,47 +6,46 @@ import { onTestFinished } from 'vitest';
 import type { TestCertificate } from '../../support/certificates.js';
 import { type MetadataEntries, passThrough, RefusedCall } from '../../support/e2e/raw-grpc.js';
 
-/** A call as it came. */
-export interface HeardCall {
+export interface RecordedCall {
   /** As in `/slipway.node.v1.NodeAgentService/Identify`. */
   readonly path: string;
   readonly metadata: MetadataEntries;
   readonly request: Buffer;
 }
 
-/** @throws RefusedCall, which is passed on */
-export type AnswerCall = (call: HeardCall) => Buffer | Promise<Buffer>;
+/** Handles a call. If it throws RefusedCall, the original status is returned to the caller. */
+export type AnswerCall = (call: RecordedCall) => Buffer | Promise<Buffer>;
 
-export interface ListeningPlace {
+export interface ListenAddress {
   readonly host: string;
-  /** Any where absent. */
+  /** Defaults to a free port. */
   readonly port?: number;
 }
 
-/** All that provisioners call. */
+/** The agent methods that a provisioner calls during a run. */
 export const agentPaths = [
   ...['Identify', 'GetJwt', 'GenerateEd25519Key', 'GetInventory', 'GenerateCsr', 'Configure', 'Restart'],
   ...['Shutdown', 'GetRunStatus'],
 ].map((method) => `/slipway.node.v1.NodeAgentService/${method}`);
 
-/** A gRPC server, encrypted, that takes any bytes. */
-export class StrangersServer {
-  /** Calls in the order in which they came. */
-  readonly calls: HeardCall[] = [];
+/** A gRPC server with TLS that handles requests as raw bytes. */
+export class RecordingServer {
+  /** The calls received, in order. */
+  readonly calls: RecordedCall[] = [];
   /** TCP connections so far. */
   connections = 0;
   readonly #server = new Server();
   #address = '';
   #closeListener = () => {};
 
-  /** @param paths of the methods that it has */
+  /** @param paths the methods to serve */
   static async start(
-    place: ListeningPlace,
+    place: ListenAddress,
     certificate: Pick<TestCertificate, 'certificatePem' | 'keyPem'>,
     paths: readonly string[],
     answer: AnswerCall,
-  ): Promise<StrangersServer> {
-    const started = new StrangersServer();
+  ): Promise<RecordingServer> {
+    const started = new RecordingServer();
     started.#serve(paths, answer);
     const pair = {
       private_key: Buffer.from(certificate.keyPem),
@@ -75,8 +73,8 @@ export class StrangersServer {
     return this.calls.map(({ path }) => methodOf(path));
   }
 
-  /** @returns all that it was told, as text in which bytes are hex as well */
-  get heard(): string {
+  /** All received calls as searchable text, with each request in both Latin-1 and hex. */
+  get received(): string {
     return this.calls
       .flatMap(({ path, metadata, request }) => [
         path,
@@ -87,7 +85,7 @@ export class StrangersServer {
       .join('\n');
   }
 
-  /** Closes what is connected, and listens no more. */
+  /** Closes all connections and stops listening. */
   stop(): void {
     this.#closeListener();
     this.#server.forceShutdown();
@@ -103,7 +101,7 @@ export class StrangersServer {
       responseSerialize: passThrough,
       responseDeserialize: passThrough,
     }));
-    const take = (path: string) => {
+    const handlerFor = (path: string) => {
       return (
         { metadata, request }: ServerUnaryCall<Buffer, Buffer>,
         reply: (error: object | null, bytes?: Buffer) => void,
@@ -117,7 +115,7 @@ export class StrangersServer {
           .then(answer)
           .then(
             (bytes) => reply(null, bytes),
-            (error: unknown) => reply(inTurn(error)),
+            (error: unknown) => reply(toStatus(error)),
           );
       };
     };
@@ -125,7 +123,7 @@ export class StrangersServer {
       Object.fromEntries(paths.map((path) => [methodOf(path), of(path)]));
     this.#server.addService(
       named((path) => methods.find((method) => method.path === path) ?? methods[0]) as never,
-      named(take) as never,
+      named(handlerFor) as never,
     );
   }
 }
@@ -135,15 +133,15 @@ export function methodOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-function inTurn(error: unknown): object {
+function toStatus(error: unknown): object {
   if (!(error instanceof RefusedCall)) return { code: status.INTERNAL, details: String(error) };
   const { code, details, metadata } = error.original;
   return { code, details, metadata };
 }
 
-/** Listens until the test is over, or it is closed, together with what is connected. */
+/** Listens until the test ends or `close` is called, and then closes all connections. */
 export async function listen(
-  { host, port = 0 }: ListeningPlace,
+  { host, port = 0 }: ListenAddress,
   options: { readonly pauseOnConnect?: boolean },
   connected: (socket: Socket) => void,
 ): Promise<{ readonly address: string; readonly close: () => void }> {
@@ -164,8 +162,8 @@ export async function listen(
   return { address, close };
 }
 
-/** @returns host:port of what passes on each connection, so that it seems to come from another address */
-export async function passOn(to: string, localAddress: string): Promise<string> {
+/** Starts a TCP proxy whose upstream connections come from `localAddress`, and returns its host:port. */
+export async function forward(to: string, localAddress: string): Promise<string> {
   const [host = '', port = ''] = to.split(':');
   const { address } = await listen({ host: '127.0.0.1' }, {}, (inner) => {
     const outer = connect({ host, port: Number(port), localAddress });

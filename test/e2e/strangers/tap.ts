@@ -1,20 +1,20 @@
-// Between nodes and discovery, with discovery's own certificate: what nodes report is passed on, kept, and held back
-// where a test asks for it. It stands for whatever way a stranger may come by a node's signed reports.
+// A proxy between nodes and discovery that uses discovery's certificate to record and delay reports. It simulates any
+// way in which an impostor could obtain a node's signed reports.
 
 import { expect } from 'vitest';
 import type { Stack } from '../../../cli/launch/stack.js';
 import { decode } from '../../support/e2e/raw-grpc.js';
 import { type Envelope, readCertFile, registryAt } from '../../support/e2e/raw-reports.js';
-import { type HeardCall, StrangersServer } from './servers.js';
+import { type RecordedCall, RecordingServer } from './servers.js';
 
 const path = '/slipway.discovery.v1.NodeRegistryService/Report';
 
 export class ReportTap {
-  readonly #heard = new Map<string, Envelope[]>();
-  /** Told of the next report of a node before it is passed on. */
+  readonly #reports = new Map<string, Envelope[]>();
+  /** Callbacks for a node's next report, awaited before the report is forwarded. */
   readonly #interceptors = new Map<string, (envelope: Envelope) => Promise<void>>();
 
-  /** @param port where the nodes report to */
+  /** @param port the port to which the nodes report */
   static async start(stack: Stack, port: number): Promise<ReportTap> {
     const tap = new ReportTap();
     const registry = registryAt(stack, `127.0.0.1:${stack.ports.nodes}`);
@@ -22,22 +22,22 @@ export class ReportTap {
       certificatePem: `${readCertFile(stack, 'discovery.pem')}${readCertFile(stack, 'ca.pem')}`,
       keyPem: String(readCertFile(stack, 'discovery-key.pem')),
     };
-    await StrangersServer.start({ host: '127.0.0.1', port }, certificate, [path], async (call) => {
-      await tap.#keep(call);
+    await RecordingServer.start({ host: '127.0.0.1', port }, certificate, [path], async (call) => {
+      await tap.#record(call);
       const { authorization = '' } = call.metadata;
       return registry.send(path, call.request, { authorization });
     });
     return tap;
   }
 
-  /** Resolves with what a node reported, once it has reported so often. */
-  async untilHeard(identity: string, count: number): Promise<readonly Envelope[]> {
-    const heard = () => this.#heard.get(identity) ?? [];
-    await expect.poll(() => heard().length, { timeout: 30_000 }).toBeGreaterThanOrEqual(count);
-    return heard().slice(-count);
+  /** Waits until the node has sent `count` reports, and returns the latest `count`. */
+  async untilReports(identity: string, count: number): Promise<readonly Envelope[]> {
+    const received = () => this.#reports.get(identity) ?? [];
+    await expect.poll(() => received().length, { timeout: 30_000 }).toBeGreaterThanOrEqual(count);
+    return received().slice(-count);
   }
 
-  /** Does something with the next report of a node, before it arrives. */
+  /** Calls `then` with the node's next report before forwarding it. */
   async beforeNext(identity: string, then: (envelope: Envelope) => Promise<void>): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#interceptors.set(identity, async (envelope) => {
@@ -47,11 +47,11 @@ export class ReportTap {
     });
   }
 
-  async #keep({ request }: HeardCall): Promise<void> {
+  async #record({ request }: RecordedCall): Promise<void> {
     const envelope = decode('slipway.discovery.v1.ReportRequest', request) as unknown as Envelope;
     const { identity } = decode('slipway.discovery.v1.NodeReport', envelope.report);
     const name = String(identity);
     await this.#interceptors.get(name)?.(envelope);
-    this.#heard.set(name, [...(this.#heard.get(name) ?? []), envelope]);
+    this.#reports.set(name, [...(this.#reports.get(name) ?? []), envelope]);
   }
 }

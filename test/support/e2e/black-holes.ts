@@ -39,7 +39,10 @@ export async function droppingPort(): Promise<number> {
   onTestFinished(() => {
     for (const socket of held) socket.destroy();
   });
-  await until(async () => !(await connects(port, held)), { what: 'the accept backlog is full', timeoutMs: 10_000 });
+  await until(async () => !(await connects(port, held)), {
+    what: 'the accept backlog is full',
+    timeoutMs: 10_000,
+  });
   return port;
 }
 

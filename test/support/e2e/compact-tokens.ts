@@ -27,7 +27,8 @@ export function openCompactToken(text: string): CompactToken {
     if (bytes.toString('base64url') !== part) throw new Error(`invalid base64url: ${part.slice(0, 40)}`);
     return bytes;
   });
-  if (parts.length !== 3 || !header || !claims || !signature) throw new Error(`expected 3 token parts, got ${parts.length}`);
+  if (parts.length !== 3 || !header || !claims || !signature)
+    throw new Error(`expected 3 token parts, got ${parts.length}`);
   return {
     header: JSON.parse(header.toString()),
     claims: JSON.parse(claims.toString()),
@@ -51,8 +52,10 @@ export function isSignedBy({ signed, signature }: CompactToken, publicKey: strin
 export function issuerInChain({ claims }: CompactToken, organisation: string): string {
   const [issuerId, issuerKey, ...extraIssuerParts] = String(claims.iss).replace(/^C-/, '').split('.');
   const [organisationSignature, issuerSignature, ...extraChainParts] = String(claims.tcs).split('.');
-  if (!issuerId || !issuerKey || !organisationSignature || !issuerSignature) throw new Error('the issuer chain is incomplete');
-  if (extraIssuerParts.length + extraChainParts.length > 0) throw new Error('the issuer chain has extra parts');
+  if (!issuerId || !issuerKey || !organisationSignature || !issuerSignature)
+    throw new Error('the issuer chain is incomplete');
+  if (extraIssuerParts.length + extraChainParts.length > 0)
+    throw new Error('the issuer chain has extra parts');
   const isValid = (data: string, publicKey: string, signature: string) =>
     verify(null, Buffer.from(data), ed25519PublicKey(publicKey), Buffer.from(signature, 'hex'));
   if (!isValid(`${issuerId}.${issuerKey}`, organisation, organisationSignature)) {

@@ -75,7 +75,10 @@ export class NodeWatch {
     const stream = client.watchNodes({ resume: undefined, filter: undefined });
     const watch = new NodeWatch(stream);
     onTestFinished(() => watch.#stream.cancel());
-    await until(() => watch.#synced || watch.fault !== '', { what: 'the watch is synced', timeoutMs: 10_000 });
+    await until(() => watch.#synced || watch.fault !== '', {
+      what: 'the watch is synced',
+      timeoutMs: 10_000,
+    });
     return watch;
   }
 

@@ -24,11 +24,15 @@ export async function refusedFor(expected: readonly TrustFault[], attempt: () =>
   const got = await outcome(attempt);
   if (!('fault' in got)) return { kind: 'FAILED', message: 'expected a refusal, got none' };
   if (expected.length === 0) {
-    if (got.fault !== 'MALFORMED') return { kind: 'PASSED', note: 'refused, but the expected fault is unknown' };
+    if (got.fault !== 'MALFORMED')
+      return { kind: 'PASSED', note: 'refused, but the expected fault is unknown' };
     return { kind: 'FAILED', message: 'refused as MALFORMED, but the input is well formed' };
   }
   if (expected.includes(got.fault)) return { kind: 'PASSED' };
-  return { kind: 'FAILED', message: `expected a refusal for ${expected.join(' or ')}, got one for ${got.fault}` };
+  return {
+    kind: 'FAILED',
+    message: `expected a refusal for ${expected.join(' or ')}, got one for ${got.fault}`,
+  };
 }
 
 /** Passes if `attempt` is not refused. */

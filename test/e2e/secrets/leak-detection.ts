@@ -1,32 +1,32 @@
-// Secrets that can be recognised wherever they turn up: as they are or encoded, whole or in part.
+// Canaries: secrets that can be detected in any output, whole or in part, verbatim or in a common encoding.
 
 import { randomBytes } from 'node:crypto';
 
-/** How many bytes in a row give a secret away. Of any twice as many, some such piece begins at a multiple of it. */
+/** Secrets are searched in aligned pieces of this size. Any fragment twice as long contains a whole piece. */
 const pieceBytes = 8;
 
-/** Something that was said or written, and where. */
+/** Named output to search. */
 export interface Source {
   readonly name: string;
   readonly content: string | Buffer;
 }
 
-export class Mark {
+export class Canary {
   readonly name: string;
   readonly bytes: Buffer;
-  readonly #traces: readonly Buffer[];
+  readonly #patterns: readonly Buffer[];
 
-  /** @param secret what must not turn up; at least 16 bytes of it at random */
+  /** @param secret must contain at least 16 random bytes */
   constructor(name: string, secret: string | Buffer) {
     this.name = name;
     this.bytes = Buffer.from(secret);
     if (this.bytes.length < 2 * pieceBytes) throw new Error(`${name} is too short to be recognised`);
-    this.#traces = piecesOf(this.bytes).flatMap(tracesOf);
+    this.#patterns = piecesOf(this.bytes).flatMap(encodingsOf);
   }
 
-  /** @returns a mark that is a text, without a character that would be written in another way anywhere */
-  static text(name: string): Mark {
-    return new Mark(
+  /** Creates a random text canary without characters that need escaping. */
+  static text(name: string): Canary {
+    return new Canary(
       name,
       randomBytes(24)
         .toString('hex')
@@ -39,19 +39,19 @@ export class Mark {
   }
 
   isIn(content: Buffer): boolean {
-    return this.#traces.some((trace) => content.includes(trace));
+    return this.#patterns.some((pattern) => content.includes(pattern));
   }
 }
 
-/** @returns which of the marks is where; empty where none is anywhere */
-export function findMarks(marks: readonly Mark[], sources: readonly Source[]): string[] {
+/** Returns one message for each canary found in each source. */
+export function findLeaks(canaries: readonly Canary[], sources: readonly Source[]): string[] {
   return sources.flatMap(({ name, content }) => {
     const bytes = Buffer.from(content);
-    return marks.filter((mark) => mark.isIn(bytes)).map((mark) => `${mark.name} is in ${name}`);
+    return canaries.filter((canary) => canary.isIn(bytes)).map((canary) => `${canary.name} is in ${name}`);
   });
 }
 
-/** Letters only: no encoding of URLs, JSON or shells changes them, and none is a hex digit. */
+/** Maps a digit to a letter that is not a hex digit and needs no escaping in URLs, JSON or shells. */
 function letterOf(digit: string): string {
   return 'GHJKLMNPQR'[Number(digit)] ?? '';
 }
@@ -63,8 +63,8 @@ function piecesOf(bytes: Buffer): Buffer[] {
   );
 }
 
-/** The piece as it is, in hex, as a list of numbers, and in base64 wherever it begins in what was encoded. */
-function tracesOf(piece: Buffer): Buffer[] {
+/** Returns the piece verbatim, in hex, as a list of numbers, and in base64 at all three alignments. */
+function encodingsOf(piece: Buffer): Buffer[] {
   const hex = piece.toString('hex');
   const base64 = [0, 1, 2].map((before) => base64Within(piece, before));
   const texts = [
@@ -73,10 +73,10 @@ function tracesOf(piece: Buffer): Buffer[] {
     ...base64.map((text) => text.replaceAll('+', '-').replaceAll('/', '_')),
     ...base64.map(encodeURIComponent),
   ];
-  return [piece, ...new Set(texts)].map((trace) => Buffer.from(trace));
+  return [piece, ...new Set(texts)].map((pattern) => Buffer.from(pattern));
 }
 
-/** The characters that say nothing but the piece, where so many bytes stand before it in its group of three. */
+/** Returns the base64 characters that depend only on the piece, if `before` bytes precede it in its 3-byte group. */
 function base64Within(piece: Buffer, before: number): string {
   const text = Buffer.concat([Buffer.alloc(before), piece])
     .toString('base64')
