@@ -35,13 +35,13 @@ describe('the slipway command', () => {
   });
 
   test.each([
-    { words: [], expected: 'Usage' },
-    { words: ['certs'], expected: 'Usage' },
-    { words: ['crets'], expected: 'certs' },
-    { words: ['keys', 'nwe'], expected: 'new' },
-    { words: ['keys', 'new', 'a', 'b'], expected: 'too many arguments' },
-  ])('exits with code 2 and a hint for $words', async ({ words, expected }) => {
-    const { code, out, err } = await slipway(words);
+    { argv: [], expected: 'Usage' },
+    { argv: ['certs'], expected: 'Usage' },
+    { argv: ['crets'], expected: 'certs' },
+    { argv: ['keys', 'nwe'], expected: 'new' },
+    { argv: ['keys', 'new', 'a', 'b'], expected: 'too many arguments' },
+  ])('exits with code 2 and a hint for $argv', async ({ argv, expected }) => {
+    const { code, out, err } = await slipway(argv);
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(err).toContain(expected);
   });

@@ -61,8 +61,8 @@ describe('slipway config check', () => {
   });
 
   test('prints JSON with --json', async () => {
-    const words = ['config', 'check', 'provisioner', file(`${insecure}discovery: [d:1]\n`), '--json'];
-    const { code, out } = await slipway(words);
+    const argv = ['config', 'check', 'provisioner', file(`${insecure}discovery: [d:1]\n`), '--json'];
+    const { code, out } = await slipway(argv);
     expect(code).toBe(2);
     expect(JSON.parse(out)).toMatchObject({ ok: false, problems: [{ path: 'helper' }] });
   });

@@ -9,7 +9,7 @@ import type {
 import { printable } from '../../shared/telemetry/printable.js';
 import { stateName } from '../describe/states.js';
 import { positionOrStep } from '../hosts/rows.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { formatWireDuration } from '../text/time.js';
 
 /** Shows whether the host is queued or already running. */
@@ -35,6 +35,6 @@ export function releaseLine(
   identity: string,
   { previousState, runId, outcome }: ReleaseHostResponse,
 ): string {
-  const run = runId === '' ? '' : `; its run ${printable(runId)} ended as ${nameOf(Outcome, outcome)}`;
+  const run = runId === '' ? '' : `; its run ${printable(runId)} ended as ${enumName(Outcome, outcome)}`;
   return `${printable(identity)} is released; it was ${stateName(previousState)}${run}`;
 }

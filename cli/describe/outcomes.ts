@@ -3,7 +3,7 @@
 import type { CancelCause } from '../../services/provisioner/model/outcome.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
 import type { Style, StyledText } from '../text/style.js';
 import { describeReason } from './reasons.js';
@@ -16,7 +16,7 @@ export function outcomeName({
   readonly outcome: Outcome;
   readonly reason: string;
 }): string {
-  return [nameOf(Outcome, outcome), printable(reason)].filter((word) => word !== '').join(' ');
+  return [enumName(Outcome, outcome), printable(reason)].filter((word) => word !== '').join(' ');
 }
 
 /** Returns the styled outcome, or `running` or `interrupted` if the run has none. */

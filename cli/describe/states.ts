@@ -1,12 +1,12 @@
 // Names and styles host states.
 
 import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import type { Style, StyledText } from '../text/style.js';
 
 /** Returns the lower-case name, such as `backing off`. */
 export function stateName(state: HostState): string {
-  return nameOf(HostState, state).toLowerCase().replaceAll('_', ' ');
+  return enumName(HostState, state).toLowerCase().replaceAll('_', ' ');
 }
 
 const styles: Partial<Record<HostState, Style>> = {

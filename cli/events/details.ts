@@ -13,7 +13,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { stateName } from '../describe/states.js';
 import { count } from '../text/count.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { joinLines } from '../text/multiline.js';
 import { formatClock, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -32,7 +32,7 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'hostReleased': {
       const { cause, message } = details.value;
       // The provisioner's message already describes the cause.
-      return joinLines(message) || (releaseCauses[cause] ?? nameOf(ReleaseCause, cause));
+      return joinLines(message) || (releaseCauses[cause] ?? enumName(ReleaseCause, cause));
     }
     case 'runStarted': {
       const { address, failuresInARow } = details.value;
@@ -41,7 +41,7 @@ export function describeEvent({ details }: Event, view: View): string {
     }
     case 'stepCompleted': {
       const { step, tries, duration } = details.value;
-      return `${nameOf(Step, step)} in ${formatWireDuration(duration)}${tries > 1 ? `, ${tries} attempts` : ''}`;
+      return `${enumName(Step, step)} in ${formatWireDuration(duration)}${tries > 1 ? `, ${tries} attempts` : ''}`;
     }
     case 'stepFailed':
       return stepFailed(details.value);
@@ -90,14 +90,14 @@ export function describeEvent({ details }: Event, view: View): string {
 }
 
 function queued({ cause, address }: HostQueued): string {
-  const why = queueCauses[cause] ?? nameOf(QueueCause, cause);
+  const why = queueCauses[cause] ?? enumName(QueueCause, cause);
   return address === '' ? why : `${why}, at ${printable(address)}`;
 }
 
 function stepFailed({ step, attempt, code, reason, message, willRetry, duration }: StepFailed): string {
   const why = [code, reason].filter((part) => part !== '').map(printable);
   const took = duration === undefined ? '' : ` after ${formatWireDuration(duration)}`;
-  const summary = `${nameOf(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
+  const summary = `${enumName(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
   return willRetry ? `${summary}; will retry` : summary;
 }
 

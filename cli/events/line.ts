@@ -8,7 +8,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { colourise, type Style } from '../text/style.js';
 import { formatClock } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -21,7 +21,7 @@ const identityWidth = 24;
 
 export function eventLine(event: Event, view: View): string {
   const time = event.time === undefined ? '' : formatClock(event.time, view, true);
-  const type = nameOf(EventType, event.type).padEnd(typeWidth);
+  const type = enumName(EventType, event.type).padEnd(typeWidth);
   const identity = printable(event.identity).padEnd(identityWidth);
   const before = `${time}  ${type}  ${identity}  `;
   const details = describeEvent(event, view);
@@ -36,7 +36,7 @@ export function gapLine({ first, last, reason, logId }: Gap, view: View): string
       : first === last
         ? `event ${first} is missing`
         : `events ${first} to ${last} are missing`;
-  const why = gapReasons[reason] ?? nameOf(GapReason, reason);
+  const why = gapReasons[reason] ?? enumName(GapReason, reason);
   return colourise({ text: `-- ${which}: ${why} --`, style: 'bad' }, view);
 }
 

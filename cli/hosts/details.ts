@@ -12,7 +12,7 @@ import { describeRunMessage, outcomeName, styledRunStatus } from '../describe/ou
 import { styledState } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { count } from '../text/count.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { formatFields } from '../text/fields.js';
 import { joinLines } from '../text/multiline.js';
 import { colourise, plainText, type StyledText } from '../text/style.js';
@@ -89,7 +89,7 @@ function runTable(runs: readonly Run[], view: View): string[] {
     run.startedAt === undefined ? '' : formatClock(run.startedAt, view),
     formatWireDuration(run.duration),
     styledRunStatus(run),
-    nameOf(Step, run.lastStep),
+    enumName(Step, run.lastStep),
     confirmationLabel(run),
     printable(run.runId),
     { text: describeRunMessage(run), style: 'quiet' },
@@ -98,6 +98,6 @@ function runTable(runs: readonly Run[], view: View): string[] {
 }
 
 function confirmationLabel({ confirmation, unsettled }: Run): string {
-  const word = nameOf(Confirmation, confirmation).toLowerCase().replaceAll('_', ' ');
+  const word = enumName(Confirmation, confirmation).toLowerCase().replaceAll('_', ' ');
   return unsettled && word !== '' ? `${word}, unsettled` : word;
 }

@@ -5,7 +5,7 @@ import { Confirmation, type Host, type Run } from '../../shared/gen/slipway/prov
 import { fromDuration } from '../../shared/grpc/time.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { describeRunMessage, describeRunResult } from '../describe/outcomes.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { formatClock, formatDistance, formatSpan } from '../text/time.js';
 import type { View } from '../text/view.js';
 
@@ -94,6 +94,6 @@ function atTime(date: Date | undefined, view: View): string {
 }
 
 function atStep(step: Step): string {
-  const name = nameOf(Step, step).toLowerCase().replaceAll('_', '-');
+  const name = enumName(Step, step).toLowerCase().replaceAll('_', '-');
   return name === '' ? '' : ` at the ${name} step`;
 }

@@ -5,7 +5,7 @@ import { Confirmation, type Host } from '../../shared/gen/slipway/provisioner/v1
 import { printable } from '../../shared/telemetry/printable.js';
 import { describeRunMessage, styledOutcome } from '../describe/outcomes.js';
 import { styledState } from '../describe/states.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { type StyledText, withText } from '../text/style.js';
 import { type Column, table } from '../text/table.js';
 import { formatDistance } from '../text/time.js';
@@ -57,7 +57,7 @@ export function positionOrStep({ state, queuePlace, step }: Host): string {
     case HostState.QUEUED:
       return queuePlace > 0 ? `#${queuePlace}` : '';
     case HostState.RUNNING:
-      return nameOf(Step, step);
+      return enumName(Step, step);
     default:
       return '';
   }

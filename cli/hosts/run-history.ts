@@ -9,7 +9,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { describeRunResult, styledRunStatus } from '../describe/outcomes.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { colourise } from '../text/style.js';
 import { formatClock, formatTime, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -102,7 +102,7 @@ function durationSuffix(run: Run): string {
 }
 
 function stepSuffix(run: Run): string {
-  const step = nameOf(Step, run.lastStep);
+  const step = enumName(Step, run.lastStep);
   return step === '' ? '' : `, ${isRunning(run) ? 'at' : 'last step'} ${step}`;
 }
 

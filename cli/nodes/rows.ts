@@ -2,7 +2,7 @@
 
 import { type Node, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { printable } from '../../shared/telemetry/printable.js';
-import { nameOf } from '../text/enum-name.js';
+import { enumName } from '../text/enum-name.js';
 import { type Column, table } from '../text/table.js';
 import { formatDistance } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -31,7 +31,7 @@ export function nodeRow(node: Node, view: View): string[] {
     printable(node.version),
     formatDistance(node.firstSeen, view),
     formatDistance(node.lastSeen, view),
-    nameOf(NodeSource, node.source).toLowerCase(),
+    enumName(NodeSource, node.source).toLowerCase(),
     printable(node.component),
     printable(
       Object.entries(node.labels)

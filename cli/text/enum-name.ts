@@ -1,7 +1,7 @@
 // Looks up the names of protobuf enum values, such as `BACKING_OFF`.
 
 /** Returns the name, an empty string for UNSPECIFIED, or the number if this version does not know the value. */
-export function nameOf(all: Readonly<Record<string, number>>, value: number): string {
+export function enumName(all: Readonly<Record<string, number>>, value: number): string {
   const [name] = Object.entries(all).find(([, each]) => each === value) ?? [`${value}`];
   return name === 'UNSPECIFIED' ? '' : name;
 }

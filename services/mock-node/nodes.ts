@@ -88,7 +88,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         log,
         onPhase,
         onCommitted: parts.metrics.countConfiguration,
-        cutConnections: (graceMs) => parts.listeners.cut(index, graceMs),
+        cutConnections: (graceMs) => parts.listeners.disconnect(index, graceMs),
         meanTimeToCrashMs: behaviour.meanTimeToCrashMs,
         decorate: behaviour.decorate,
       });

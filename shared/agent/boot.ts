@@ -36,7 +36,7 @@ export interface BootOptions
   readonly newEventId: () => string;
 }
 
-/** Callbacks that notify the owner of a boot when a stop is due. */
+/** Callbacks that notify the owner of a boot of accepted stops and upgrades, and of failed upgrades. */
 export type BootListener = Pick<AgentOptions, 'onStopAccepted' | 'onUpgradeAccepted' | 'onUpgradeFailed'>;
 
 export interface Boot {

@@ -143,7 +143,7 @@ function aliasProblems(document: Document, positionOf: (offset: number) => strin
 function describeReadError(error: unknown): string {
   if (hasCode(error, 'ENOENT')) return 'the configuration file does not exist';
   if (hasCode(error, 'EACCES')) return 'the configuration file is not readable by this user';
-  if (hasCode(error, 'EISDIR')) return 'this is a folder, not a configuration file';
+  if (hasCode(error, 'EISDIR')) return 'this is a directory, not a configuration file';
   return `the configuration file cannot be read: ${error instanceof Error ? error.message : String(error)}`;
 }
 

@@ -84,7 +84,7 @@ describe('a configuration file', () => {
     expect(() => loadSample({ file: undefined, env: { SLIPWAY_CONFIG: '/no/such.yaml' } })).toThrow(
       /named by SLIPWAY_CONFIG/,
     );
-    expect(() => loadSample({ file: files.folder(), env: {} })).toThrow(/this is a folder/);
+    expect(() => loadSample({ file: files.folder(), env: {} })).toThrow(/this is a directory/);
   });
 
   it.skipIf(process.getuid?.() === 0)('is reported if it is unreadable', () => {

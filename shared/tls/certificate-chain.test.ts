@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { beforeAll, expect, test } from 'vitest';
 import { makeAuthority, makeCertificate, type TestCertificate } from '../../test/support/certificates.js';
-import { leadsTo, pathFrom } from './certificate-chain.js';
+import { buildCertificatePath, containsAuthority } from './certificate-chain.js';
 
 let ca: TestCertificate;
 let leaf: X509Certificate;
@@ -13,14 +13,14 @@ beforeAll(async () => {
 
 test('ends the path at the self-signed certificate', () => {
   const root = new X509Certificate(ca.certificatePem);
-  const path = pathFrom(leaf, [leaf, root]);
+  const path = buildCertificatePath(leaf, [leaf, root]);
   expect(path.map(({ subject }) => subject)).toEqual([leaf.subject, root.subject]);
-  expect(leadsTo(path, [root])).toBe(true);
+  expect(containsAuthority(path, [root])).toBe(true);
 });
 
 test('ignores a CA with the same name and key ID but a different key', async () => {
   const impostor = new X509Certificate((await makeAuthority({ name: 'site CA' })).certificatePem);
-  expect(pathFrom(leaf, [impostor])).toEqual([leaf]);
+  expect(buildCertificatePath(leaf, [impostor])).toEqual([leaf]);
 });
 
 test('ignores a CA with an unknown key type', () => {
@@ -28,5 +28,5 @@ test('ignores a CA with an unknown key type', () => {
   const der = Buffer.from(new X509Certificate(ca.certificatePem).raw);
   der[der.indexOf(ecKey) + ecKey.length - 1] = 0x7f;
   const unknownKeyCa = new X509Certificate(der);
-  expect(pathFrom(leaf, [unknownKeyCa])).toEqual([leaf]);
+  expect(buildCertificatePath(leaf, [unknownKeyCa])).toEqual([leaf]);
 });

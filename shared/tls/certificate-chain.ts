@@ -8,7 +8,7 @@ import type { X509Certificate } from 'node:crypto';
  * @returns the certificate followed by its issuers, up to a self-signed one or the last one among the
  *   candidates
  */
-export function pathFrom(
+export function buildCertificatePath(
   certificate: X509Certificate,
   candidates: readonly X509Certificate[],
 ): X509Certificate[] {
@@ -24,7 +24,10 @@ export function pathFrom(
 }
 
 /** Returns whether the path contains one of the authorities. */
-export function leadsTo(path: readonly X509Certificate[], authorities: readonly X509Certificate[]): boolean {
+export function containsAuthority(
+  path: readonly X509Certificate[],
+  authorities: readonly X509Certificate[],
+): boolean {
   return path.some((each) => authorities.some(({ raw }) => raw.equals(each.raw)));
 }
 

@@ -5,7 +5,12 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { Problem } from '../config-error.js';
 import { ConfigError } from '../config-error.js';
-import { isSelfSigned, leadsTo, pathFrom, pemCertificates } from './certificate-chain.js';
+import {
+  buildCertificatePath,
+  containsAuthority,
+  isSelfSigned,
+  pemCertificates,
+} from './certificate-chain.js';
 import { readCertificate, type Usage } from './certificate-facts.js';
 import { minVersion } from './handshake.js';
 
@@ -152,14 +157,14 @@ function chainOf(
   const validFirst = (candidates: X509Certificate[]) =>
     candidates.toSorted((one, other) => isValid(other) - isValid(one));
   // A CA that was renewed with the same key can appear twice, in either order.
-  const asGiven = pathFrom(leaf, validFirst([...intermediates, ...authorities]));
-  const chain = leadsTo(asGiven, authorities)
+  const asGiven = buildCertificatePath(leaf, validFirst([...intermediates, ...authorities]));
+  const chain = containsAuthority(asGiven, authorities)
     ? asGiven
-    : pathFrom(leaf, validFirst([...authorities, ...intermediates]));
+    : buildCertificatePath(leaf, validFirst([...authorities, ...intermediates]));
   for (const issuer of chain.slice(1)) {
     checkDates(issuer, now, `the issuer certificate ${nameOf(issuer.subject)}`);
   }
-  if (leadsTo(chain, authorities)) return chain;
+  if (containsAuthority(chain, authorities)) return chain;
   throw new Error(
     `the certificate does not chain to a CA in tls.ca: ` +
       `its issuer ${nameOf(chain.at(-1)?.issuer ?? '')} is missing`,

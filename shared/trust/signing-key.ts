@@ -46,7 +46,7 @@ function readPem(pem: string): KeyObject {
   if (!block.label.endsWith('PRIVATE KEY')) {
     throw new TrustError(
       'KEY_UNSUITABLE',
-      `the signing key is a PEM block "${block.label}"; give the private key`,
+      `the signing key is a PEM block "${block.label}"; expected a private key`,
     );
   }
   if (block.label.startsWith('ENCRYPTED') || /ENCRYPTED\s*$/m.test(block.text)) {

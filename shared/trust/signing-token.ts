@@ -108,7 +108,7 @@ function checkOrganization(token: DecodedToken, issuer: ChainIssuer): void {
   if (token.algorithm !== 'EdDSA' || !verify(null, data, organization, signature)) {
     throw new TrustError(
       'SIGNATURE',
-      'the signing token is damaged: it is not signed by the organisation in its iss',
+      'the signing token is invalid: it is not signed by the organisation in its iss claim',
     );
   }
 }

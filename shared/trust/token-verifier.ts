@@ -55,8 +55,8 @@ export class TokenVerifier {
   }
 
   /**
-   * Adds a hint if the configured key is a seed. A seed parses as a public key, but then every token is
-   * rejected.
+   * Adds a hint if the configured key is an ed25519 seed (a private key). A seed parses as a public key, but
+   * then every token is rejected.
    */
   async #withSeedHint(error: unknown, token: string, key: VerificationKey): Promise<unknown> {
     if (!(error instanceof TrustError) || error.fault !== 'SIGNATURE' || key !== this.#activeKey)

@@ -43,7 +43,7 @@ test('slipway why shows the interrupted run after the provisioner is killed and 
 });
 
 /** Returns a command's standard output, which is empty if the provisioner does not respond. */
-async function outputOf(stack: Stack, ...words: readonly string[]): Promise<string> {
+async function outputOf(stack: Stack, ...argv: readonly string[]): Promise<string> {
   const target = ['--insecure', '--provisioner', `127.0.0.1:${stack.ports.provisioner}`];
-  return (await slipway([...words, ...target])).out;
+  return (await slipway([...argv, ...target])).out;
 }

@@ -26,20 +26,20 @@ const settings = { identify_timeout: '10s', hold: '1h' };
 test('with 10 of 100 subscribers stalled, the others receive every event and memory stays bounded', {
   timeout: 2 * timeoutMs,
 }, async () => {
-  const alone = await provision(async () => {});
-  await alone.stack.endAll();
+  const baseline = await provision(async () => {});
+  await baseline.stack.endAll();
   let pool: SubscriberPool | undefined;
   const watched = await provision(async (stack) => {
     pool = await startPool(stack);
   });
   const lagReport = await pool?.lagReport(watched.events);
-  const peaks = `${watched.peakMiB.toFixed(0)} MiB at most, ${alone.peakMiB.toFixed(0)} MiB without subscribers`;
+  const peaks = `${watched.peakMiB.toFixed(0)} MiB at most, ${baseline.peakMiB.toFixed(0)} MiB without subscribers`;
   process.stdout.write(
-    `${watched.seconds.toFixed(1)} s for ${nodes} nodes (${alone.seconds.toFixed(1)} s alone); ${watched.events} events: ` +
+    `${watched.seconds.toFixed(1)} s for ${nodes} nodes (${baseline.seconds.toFixed(1)} s without subscribers); ${watched.events} events: ` +
       `lag p50 ${lagReport?.p50} ms, p99 ${lagReport?.p99} ms, at most ${lagReport?.max} ms; ${peaks}\n`,
   );
   expect(new Set(lagReport?.counts).size).toBe(1);
-  expect(watched.peakMiB - alone.peakMiB).toBeLessThan(50);
+  expect(watched.peakMiB - baseline.peakMiB).toBeLessThan(50);
 });
 
 /** Provisions a fleet. @param before runs after the provisioner starts and before the nodes do */
@@ -66,8 +66,8 @@ interface SubscriberPool {
 async function startPool(stack: Stack): Promise<SubscriberPool> {
   const program = fileURLToPath(new URL('./subscribers/subscriber-pool.ts', import.meta.url));
   const address = `127.0.0.1:${stack.ports.provisioner}`;
-  const words = ['--import', 'tsx', program, address, String(subscribers - stalled), String(stalled)];
-  const child = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const args = ['--import', 'tsx', program, address, String(subscribers - stalled), String(stalled)];
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const next = async () => String((await lines.next()).value);
@@ -78,8 +78,8 @@ async function startPool(stack: Stack): Promise<SubscriberPool> {
         child.stdin.write('\n');
         return JSON.parse(await next());
       };
-      const fewest = async () => Math.min(...(await ask()).counts);
-      await expect.poll(fewest, { timeout: 60_000 }).toBeGreaterThanOrEqual(events);
+      const minCount = async () => Math.min(...(await ask()).counts);
+      await expect.poll(minCount, { timeout: 60_000 }).toBeGreaterThanOrEqual(events);
       return ask();
     },
   };

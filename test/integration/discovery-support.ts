@@ -163,14 +163,14 @@ export async function captureReport(
 /** Starts a TCP proxy that connects to `target` from the loopback address `from`. Returns the proxy's address. */
 export async function startRelay(target: string, from: string): Promise<string> {
   const { host, port } = parseHostPort(target);
-  const server = createServer((inward) => {
-    const outward = connect({ host, port, localAddress: from });
-    inward.pipe(outward).pipe(inward);
-    for (const socket of [inward, outward]) {
+  const server = createServer((inbound) => {
+    const outbound = connect({ host, port, localAddress: from });
+    inbound.pipe(outbound).pipe(inbound);
+    for (const socket of [inbound, outbound]) {
       socket.on('error', () => {});
       socket.on('close', () => {
-        inward.destroy();
-        outward.destroy();
+        inbound.destroy();
+        outbound.destroy();
       });
     }
   });

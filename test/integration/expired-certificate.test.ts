@@ -31,8 +31,8 @@ function shiftedClock() {
 async function filesOf(site: TestSite, service: string) {
   const folder = new TlsFolder();
   onTestFinished(() => folder.remove());
-  const renew = async (lifeMs: number) => {
-    const notAfter = new Date(Date.now() + lifeMs);
+  const renew = async (lifetimeMs: number) => {
+    const notAfter = new Date(Date.now() + lifetimeMs);
     folder.put(await site.issue({ ...ofService(service), notAfter }), [site.ca]);
   };
   await renew(hourMs);

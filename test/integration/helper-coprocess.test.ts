@@ -28,7 +28,7 @@ afterEach(async () => {
   await harness.close();
 });
 
-interface Answered {
+interface PoolResult {
   readonly output: string;
   readonly report: ProgramReport;
 }
@@ -48,7 +48,7 @@ async function createPool(body: string, clock: FakeClock, pipes = new PipePool((
     started: (pid) => started.push(pid),
     gone: (_pid, loss) => losses.push(loss),
   });
-  const asked = (line = '{}\n', valid = true): Promise<Answered> => {
+  const send = (line = '{}\n', valid = true): Promise<PoolResult> => {
     let output = '';
     return new Promise((resolve, reject) => {
       const events = {
@@ -63,29 +63,29 @@ async function createPool(body: string, clock: FakeClock, pipes = new PipePool((
       pool.start(Buffer.from(line), events).catch(reject);
     });
   };
-  return { pool, started, losses, asked };
+  return { pool, started, losses, send };
 }
 
-const answered = { how: 'ANSWERED' };
+const answered = { kind: 'ANSWERED' };
 
 test('output within 2 ms of a reply is not taken as the reply to the next request', async () => {
   const clock = new FakeClock();
-  const { pool, started, losses, asked } = await createPool(
+  const { pool, started, losses, send } = await createPool(
     `read -r line; echo answer
      if mkdir "$FOLDER/first" 2>/dev/null; then
        until [ -e "$FOLDER/go" ]; do sleep 0.01; done; echo again
      fi; sleep 600`,
     clock,
   );
-  expect(await asked()).toMatchObject({ output: 'answer', report: { end: answered } });
+  expect(await send()).toMatchObject({ output: 'answer', report: { end: answered } });
   await clock.advance(1);
-  const next = asked();
+  const next = send();
   await writeFile(join(harness.folder, 'go'), '');
   await eventually(
     async () => losses,
     ({ length }) => length === 1,
   );
-  expect(losses).toMatchObject([{ cause: { how: 'PROTOCOL_ERROR' }, asked: false, answered: 1 }]);
+  expect(losses).toMatchObject([{ cause: { kind: 'PROTOCOL_ERROR' }, hadRequest: false, answered: 1 }]);
   expect(started).toHaveLength(1);
   await clock.advance(1);
   expect(await next).toMatchObject({ output: 'answer', report: { end: answered } });
@@ -97,9 +97,9 @@ test('output within 2 ms of a reply is not taken as the reply to the next reques
 
 test('waits out the quiet period after a reply instead of starting another process', async () => {
   const clock = new FakeClock();
-  const { pool, started, asked } = await createPool('while read -r line; do echo "$line"; done', clock);
-  expect(await asked('one\n')).toMatchObject({ output: 'one' });
-  const next = asked('two\n');
+  const { pool, started, send } = await createPool('while read -r line; do echo "$line"; done', clock);
+  expect(await send('one\n')).toMatchObject({ output: 'one' });
+  const next = send('two\n');
   await clock.advance(2);
   expect(await next).toMatchObject({ output: 'two' });
   expect(started).toHaveLength(1);
@@ -108,13 +108,13 @@ test('waits out the quiet period after a reply instead of starting another proce
 
 test('replaces a process whose reply was rejected', async () => {
   const clock = new FakeClock();
-  const { pool, started, losses, asked } = await createPool(
+  const { pool, started, losses, send } = await createPool(
     'while read -r line; do echo "$line"; done',
     clock,
   );
-  await asked('one\n', false);
+  await send('one\n', false);
   await clock.advance(2);
-  expect(await asked('two\n')).toMatchObject({ output: 'two' });
+  expect(await send('two\n')).toMatchObject({ output: 'two' });
   expect(started).toHaveLength(2);
   await eventually(
     async () => losses,
@@ -127,7 +127,7 @@ test('replaces a process whose reply was rejected', async () => {
 
 test('does not reuse a process until its reply has been validated', async () => {
   const clock = new FakeClock();
-  const { pool, started, asked } = await createPool('while read -r line; do echo "$line"; done', clock);
+  const { pool, started, send } = await createPool('while read -r line; do echo "$line"; done', clock);
   const first = await new Promise<(valid: boolean) => void>((resolve, reject) => {
     const ended = (_report: ProgramReport, release?: (valid: boolean) => void) => {
       if (release !== undefined) resolve(release);
@@ -135,43 +135,43 @@ test('does not reuse a process until its reply has been validated', async () => 
     pool.start(Buffer.from('one\n'), { output: () => {}, ended }).catch(reject);
   });
   await clock.advance(2);
-  expect(await asked('two\n')).toMatchObject({ output: 'two' });
+  expect(await send('two\n')).toMatchObject({ output: 'two' });
   expect(started).toHaveLength(2);
   first(true);
   await clock.advance(2);
-  await Promise.all([asked('three\n'), asked('four\n')]);
+  await Promise.all([send('three\n'), send('four\n')]);
   expect(started).toHaveLength(2);
   await pool.close();
 });
 
 test('a retry on a new process keeps the original deadline', async () => {
   const clock = new FakeClock();
-  const { pool, started, losses, asked } = await createPool(
+  const { pool, started, losses, send } = await createPool(
     `if mkdir "$FOLDER/first" 2>/dev/null; then
        read -r line; echo '{}'; read -r line; exit 0
      fi; touch "$FOLDER/second"; sleep 600`,
     clock,
   );
-  await asked();
+  await send();
   await clock.advance(2);
-  const late = asked();
+  const late = send();
   await clock.advance(4_000);
   await eventually(
     async () => started,
     ({ length }) => length === 2,
   );
   await clock.advance(1_000);
-  expect((await late).report.end).toEqual({ how: 'TIMED_OUT', answered: 0 });
-  expect(losses[0]).toMatchObject({ cause: { how: 'EXITED', code: 0 }, asked: true, answered: 1 });
+  expect((await late).report.end).toEqual({ kind: 'TIMED_OUT', answered: 0 });
+  expect(losses[0]).toMatchObject({ cause: { kind: 'EXITED', code: 0 }, hadRequest: true, answered: 1 });
   await pool.close();
 });
 
 test('works if named pipes are unavailable', async () => {
   const clock = new FakeClock();
   const none = { take: async () => undefined } as unknown as PipePool;
-  const { pool, asked } = await createPool('while read -r line; do echo "$line"; done', clock, none);
+  const { pool, send } = await createPool('while read -r line; do echo "$line"; done', clock, none);
   for (const line of ['one', 'two']) {
-    const reply = asked(`${line}\n`);
+    const reply = send(`${line}\n`);
     await clock.advance(2);
     expect(await reply).toMatchObject({ output: line, report: { end: answered } });
   }
@@ -186,8 +186,8 @@ const shape = z.object({
 test('interprets each reply vector as exec mode does', async () => {
   const { vectors } = shape.parse(JSON.parse(await readFile(vectorsFile, 'utf8')));
   // Empty output and exit codes have no equivalent in a persistent helper's reply.
-  const apply = vectors.filter(({ stdout, exit_code }) => exit_code === 0 && stdout.trim() !== '');
-  expect(apply.length).toBeGreaterThan(20);
+  const applicable = vectors.filter(({ stdout, exit_code }) => exit_code === 0 && stdout.trim() !== '');
+  expect(applicable.length).toBeGreaterThan(20);
   const script = await harness.script(
     `#!${process.execPath}
      const { vectors } = JSON.parse(require('node:fs').readFileSync(${JSON.stringify(vectorsFile)}, 'utf8'));
@@ -198,7 +198,7 @@ test('interprets each reply vector as exec mode does', async () => {
   );
   const helper = harness.helper([script], { mode: 'persistent', log: silentLogger() });
   const { inventory, ...node } = inputOf();
-  for (const { name, stdout } of apply) {
+  for (const { name, stdout } of applicable) {
     const got = await ask(helper, {
       ...node,
       inventory: { ...inventory, factsJson: JSON.stringify({ name }) },
@@ -210,7 +210,7 @@ test('interprets each reply vector as exec mode does', async () => {
 });
 
 function inExecMode(stdout: string) {
-  const end = { how: 'EXITED', code: 0, signal: null } as const;
+  const end = { kind: 'EXITED', code: 0, signal: null } as const;
   try {
     return interpretHelperResult({ end, stdout: Buffer.from(stdout), stderr: '', timeoutMs: 1_000 });
   } catch (error) {

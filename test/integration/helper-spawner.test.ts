@@ -37,7 +37,11 @@ function run(script: string, pool?: PipePool): Promise<{ output: string; report:
 test('a program runs if named pipes are unavailable', async () => {
   const { output, report } = await run('cat; echo note >&2');
   expect(output).toBe('hello');
-  expect(report).toEqual({ end: { how: 'EXITED', code: 0, signal: null }, stderr: 'note\n', stderrBytes: 5 });
+  expect(report).toEqual({
+    end: { kind: 'EXITED', code: 0, signal: null },
+    stderr: 'note\n',
+    stderrBytes: 5,
+  });
 });
 
 test('pipes are drained and reused', async () => {

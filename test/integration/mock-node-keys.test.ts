@@ -57,7 +57,7 @@ class OpensslCa {
 
 interface Started {
   readonly node: NodeClient;
-  /** The node's folder. */
+  /** The node's directory. */
   readonly folder: string;
   restart(run: Run): Promise<void>;
 }
@@ -201,7 +201,7 @@ describe('a key from the helper', () => {
     expect(await readNodeState(folder)).toMatchObject({ confirmed: true, problems: [] });
   });
 
-  test("is installed in the helper's ssl_dir, inside the node's folder", async () => {
+  test("is installed in the helper's ssl_dir, inside the node's directory", async () => {
     const { node, folder, restart } = await start();
     const run = newRun();
     const reply = await node.callAs(run, 'GetJwt');

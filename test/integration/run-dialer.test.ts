@@ -189,7 +189,7 @@ describe('a node without a certificate', () => {
 
 describe('the client certificate', () => {
   /** Starts a TLS server that asks for a certificate, records its common name and closes the connection. */
-  async function serveAsking(): Promise<{ address: string; presented: unknown[] }> {
+  async function serveRequestingCertificate(): Promise<{ address: string; presented: unknown[] }> {
     const presented: unknown[] = [];
     const options = { cert: own.certificatePem, key: own.keyPem, ALPNProtocols: ['h2'] };
     const server = createTlsServer({ ...options, requestCert: true, rejectUnauthorized: false }, (socket) => {
@@ -208,7 +208,7 @@ describe('the client certificate', () => {
   }
 
   it('is presented to a pinned node, to a node with a new boot and at first contact', async () => {
-    const { address, presented } = await serveAsking();
+    const { address, presented } = await serveRequestingCertificate();
     const options = { ...dialing, clientCertificate: { current: await makeCertificate({ name: 'p1' }) } };
     await connectOnce(createDialer(options)({ address, certificateSha256: own.sha256 }));
     await connectOnce(createDialer(options)({ address, certificateSha256: another.sha256, anyBoot: true }));
@@ -217,7 +217,7 @@ describe('the client certificate', () => {
   });
 
   it('is the reloaded one on the next connection', async () => {
-    const { address, presented } = await serveAsking();
+    const { address, presented } = await serveRequestingCertificate();
     const clientCertificate = { current: await makeCertificate({ name: 'old' }) };
     const dial = createDialer({ ...dialing, clientCertificate });
     await connectOnce(dial({ address, certificateSha256: own.sha256 }));

@@ -70,11 +70,11 @@ function scripted(...scripts: Script[]) {
 
 async function events(
   given: Parameters<typeof startFakeServices>[0]['events'],
-  words: string[],
+  argv: string[],
   options: SlipwayOptions = {},
 ) {
   const { address } = await startFakeServices({ events: given ?? {} });
-  return slipway(['events', '--insecure', '--provisioner', address, ...words], {
+  return slipway(['events', '--insecure', '--provisioner', address, ...argv], {
     now: new Date(noon),
     ...options,
   });
@@ -162,8 +162,8 @@ describe('slipway events --follow', () => {
   });
 
   test('fails if the first connection is refused', async () => {
-    const words = ['events', '-f', '--insecure', '--provisioner', '127.0.0.1:1'];
-    expect(await slipway(words)).toMatchObject({ code: 4, out: '' });
+    const argv = ['events', '-f', '--insecure', '--provisioner', '127.0.0.1:1'];
+    expect(await slipway(argv)).toMatchObject({ code: 4, out: '' });
   });
 
   test('fails if the first watch times out', async () => {
@@ -227,8 +227,8 @@ describe('slipway events', () => {
       [bookmark(4), batch(5), unavailable],
       [bookmark(5), batch(7, 8)],
     );
-    const words = ['--after', `${logId}:4`, '--prefix', 'n'];
-    const { code, out } = await events({ listEvents: answering(() => newest).handler, watchEvents }, words);
+    const argv = ['--after', `${logId}:4`, '--prefix', 'n'];
+    const { code, out } = await events({ listEvents: answering(() => newest).handler, watchEvents }, argv);
     expect(code).toBe(0);
     expect(out.match(/eve\d/g)).toEqual(['eve5', 'eve7']);
     expect(requests[0]).toMatchObject({ start: { $case: 'after' }, filter: { identityPrefix: 'n' } });
@@ -248,15 +248,15 @@ describe('slipway events', () => {
     expect(out.match(/eve\d/g)).toEqual(['eve3']);
   });
 
-  test.each([[[]], [['--json']]])('prints events as they arrive with %j', async (words) => {
+  test.each([[[]], [['--json']]])('prints events as they arrive with %j', async (argv) => {
     const newest = ListEventsResponse.create({ logId, events: [event(900)] });
     const { watchEvents } = scripted([bookmark(0), batch(1, 2), gap(3, 4, GapReason.WRITE_FAILED), batch(5)]);
     const listEvents = answering(() => newest).handler;
-    const read = await events({ listEvents, watchEvents }, ['--earliest', ...words], until('eve5'));
+    const read = await events({ listEvents, watchEvents }, ['--earliest', ...argv], until('eve5'));
     expect(read.code).toBe(0);
     expect(read.out.match(/eve\d/g)).toEqual(['eve1', 'eve2', 'eve5']);
     const expectedGaps = [{ logId, first: '3', last: '4', reason: 'GAP_REASON_WRITE_FAILED' }];
-    if (words.length === 0) expect(read.out).toMatch(/eve2\n-- events 3 to 4 are missing.*\n.*eve5\n$/);
+    if (argv.length === 0) expect(read.out).toMatch(/eve2\n-- events 3 to 4 are missing.*\n.*eve5\n$/);
     else expect(JSON.parse(read.out)).toMatchObject({ logId, gaps: expectedGaps, nextPageToken: '' });
   });
 
@@ -308,8 +308,8 @@ describe('slipway events', () => {
     [['--earliest', '--after', `${logId}:1`], 'cannot be used with'],
     [['--type', 'run-finishd'], 'did you mean RUN_FINISHED?'],
     [['--last', '0'], 'Expected a positive whole number'],
-  ])('rejects %j', async (words, message) => {
-    const { code, err } = await events({}, words);
+  ])('rejects %j', async (argv, message) => {
+    const { code, err } = await events({}, argv);
     expect(code).toBe(2);
     expect(err).toContain(message);
   });

@@ -8,7 +8,7 @@ import { Site, snapshotOf, startDiscovery, startNodes } from './provisioner-supp
 
 interface Fixture {
   readonly site: Site;
-  run(...words: string[]): Promise<SlipwayResult>;
+  run(...argv: string[]): Promise<SlipwayResult>;
 }
 
 /** Starts a provisioner with one provisioned node and one that fails with NOT_PROVISIONING. */
@@ -22,7 +22,7 @@ async function setUp(): Promise<Fixture> {
     await site.line(({ event, identity }) => event === 'run_finished' && identity === node.identity);
   }
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: app.addresses.api ?? '' };
-  return { site, run: (...words) => slipway(words, { env }) };
+  return { site, run: (...argv) => slipway(argv, { env }) };
 }
 
 describe('slipway and a provisioner', () => {
@@ -83,28 +83,28 @@ describe('slipway and a provisioner', () => {
 describe('slipway events and the event service', () => {
   test('list and follow the same log, with gaps in the right positions', async () => {
     const { log, server } = await serveEvents();
-    const words = ['events', '--insecure', '--provisioner', server.address];
+    const argv = ['events', '--insecure', '--provisioner', server.address];
     log.append(plain(5));
     log.lose(2);
     log.append([{ type: 'PAUSED' }, { type: 'RUN_FINISHED', identity: 'n1.example.net' }]);
     log.removeUpTo(2);
     const gapsIn = (out: string) => out.match(/events? \d+ to \d+ are missing|event \d is missing/g);
     const { logId } = log;
-    const all = await slipway([...words, '--earliest']);
+    const all = await slipway([...argv, '--earliest']);
     expect(all).toMatchObject({ code: 0, err: '' });
     expect(all.out.trimEnd().split('\n')).toHaveLength(6);
     expect(gapsIn(all.out)).toEqual(['events 6 to 7 are missing']);
-    const after = await slipway([...words, '--after', `${logId}:0`]);
+    const after = await slipway([...argv, '--after', `${logId}:0`]);
     expect(gapsIn(after.out)).toEqual(['events 1 to 2 are missing', 'events 6 to 7 are missing']);
-    const filtered = await slipway([...words, '--after', `${logId}:7`, '--type', 'run-finished', '--json']);
+    const filtered = await slipway([...argv, '--after', `${logId}:7`, '--type', 'run-finished', '--json']);
     expect(JSON.parse(filtered.out)).toMatchObject({ logId, events: [{ sequence: '9' }], gaps: [] });
-    const newest = await slipway([...words, '--last', '2']);
+    const newest = await slipway([...argv, '--last', '2']);
     expect(newest.out.match(/PAUSED|RUN_FINISHED|RUN_STARTED/g)).toEqual(['PAUSED', 'RUN_FINISHED']);
-    expect(await slipway([...words, '--after', `${logId}:90`])).toMatchObject({ code: 1, out: '' });
+    expect(await slipway([...argv, '--after', `${logId}:90`])).toMatchObject({ code: 1, out: '' });
 
     const stop = new AbortController();
     const look = (printed: string) => void (printed.includes('"10"') && stop.abort());
-    const following = slipway([...words, '-f', '--after', `${logId}:8`, '--json'], {
+    const following = slipway([...argv, '-f', '--after', `${logId}:8`, '--json'], {
       stop: stop.signal,
       onOut: look,
     });

@@ -35,12 +35,12 @@ import { ofService, TestSite } from './tls-support.js';
 
 async function runWithFakes(
   given: FakeServices,
-  words: string[],
+  argv: string[],
   options: SlipwayOptions = {},
 ): Promise<SlipwayResult> {
   const { address } = await startFakeServices(given);
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: address, SLIPWAY_DISCOVERY: address };
-  return slipway(words, { now: new Date(noon), ...options, env: { ...env, ...options.env } });
+  return slipway(argv, { now: new Date(noon), ...options, env: { ...env, ...options.env } });
 }
 
 describe('slipway status', () => {
@@ -74,8 +74,8 @@ describe('slipway hosts', () => {
 
   test('fetches every page', async () => {
     const listHosts = answering(page);
-    const words = ['hosts', '--state', 'queued,backing-off', '--prefix', 'n'];
-    const { code, out } = await runWithFakes({ provisioner: { listHosts: listHosts.handler } }, words);
+    const argv = ['hosts', '--state', 'queued,backing-off', '--prefix', 'n'];
+    const { code, out } = await runWithFakes({ provisioner: { listHosts: listHosts.handler } }, argv);
     expect({ code, out }).toEqual({
       code: 0,
       out: 'IDENTITY  STATE\nn1        queued #3\nn2        queued #3\n',
@@ -166,8 +166,8 @@ describe('commands for one host', () => {
     const asked = answering(() =>
       ProvisionHostResponse.create({ host: { identity: 'n1', state: HostState.QUEUED, queuePlace: 1 } }),
     );
-    const words = ['provision', 'n1', '--address', '10.0.0.7:1', '--force'];
-    expect(await runWithFakes({ provisioner: { provisionHost: asked.handler } }, words)).toMatchObject({
+    const argv = ['provision', 'n1', '--address', '10.0.0.7:1', '--force'];
+    expect(await runWithFakes({ provisioner: { provisionHost: asked.handler } }, argv)).toMatchObject({
       code: 0,
       out: 'n1 is queued (#1)\n',
     });
@@ -219,8 +219,8 @@ describe('slipway helper test', () => {
   test('sends the input unchanged', async () => {
     const asked = answering((_: TestHelperRequest) => TestHelperResponse.create({ ...fine, reply }));
     const input = '{"a": 9007199254740993}';
-    const words = ['helper', 'test', '--input', '-'];
-    const { code, out } = await runWithFakes({ provisioner: { testHelper: asked.handler } }, words, {
+    const argv = ['helper', 'test', '--input', '-'];
+    const { code, out } = await runWithFakes({ provisioner: { testHelper: asked.handler } }, argv, {
       input,
     });
     expect(asked.requests).toEqual([{ input: { $case: 'inputJson', value: input } }]);
@@ -244,8 +244,8 @@ configuration  plugin.x = 1
 
   test.each([[['helper', 'test']], [['helper', 'test', 'n1', '--input', '-']]])(
     '%j is rejected: exactly one of an identity and --input is required',
-    async (words) => {
-      expect(await runWithFakes({}, words)).toMatchObject({
+    async (argv) => {
+      expect(await runWithFakes({}, argv)).toMatchObject({
         code: 2,
         err: expect.stringContaining('either a host ID'),
       });
@@ -268,8 +268,8 @@ describe('discovery', () => {
         nextPageToken: pageToken === '' ? '2' : '',
       }),
     );
-    const words = ['nodes', '--component', 'c', '--label', 'rack=7', '--label', 'room='];
-    const { code, out } = await runWithFakes({ discovery: { listNodes: listNodes.handler } }, words);
+    const argv = ['nodes', '--component', 'c', '--label', 'rack=7', '--label', 'room='];
+    const { code, out } = await runWithFakes({ discovery: { listNodes: listNodes.handler } }, argv);
     expect({ code, out }).toEqual({
       code: 0,
       out: 'IDENTITY  ADDRESS     SEEN  LABELS\nn1        10.0.0.7:1   4 s  rack=7\nn2        10.0.0.7:1   4 s  rack=7\n',
@@ -371,8 +371,8 @@ describe('with TLS', () => {
   });
 
   test('names each option whose file is missing', async () => {
-    const words = ['status', '--tls-cert', '/no/c.pem', '--tls-key', '/no/k.pem', '--tls-ca', '/no/ca.pem'];
-    const { code, err } = await slipway(words);
+    const argv = ['status', '--tls-cert', '/no/c.pem', '--tls-key', '/no/k.pem', '--tls-ca', '/no/ca.pem'];
+    const { code, err } = await slipway(argv);
     expect(code).toBe(2);
     for (const option of ['--tls-cert: ', '--tls-key: ', '--tls-ca: ']) expect(err).toContain(option);
   });

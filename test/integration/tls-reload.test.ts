@@ -199,22 +199,22 @@ test('a client from a removed CA cannot make new calls on its open connection', 
   const old = connect(fixture.address);
   const ofNew = await hold(await provisioner(newCa), [oldCa, newCa]);
   await change(fixture.service, await discovery(oldCa), [oldCa, newCa]);
-  const young = connect(fixture.address, serviceCredentials(ofNew.files, 'discovery'));
+  const newClient = connect(fixture.address, serviceCredentials(ofNew.files, 'discovery'));
   const watch = await Watch.open(old);
   const discover = (client: NodeDiscoveryServiceClient) =>
     callUnary(client.discover.bind(client), {}, { timeoutMs: 10_000 });
   await discover(old);
-  await discover(young);
+  await discover(newClient);
   await change(fixture.service, await discovery(newCa), [newCa]);
   await expect(discover(old)).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
-  await discover(young);
+  await discover(newClient);
   const received = watch.next();
   fixture.emit();
   expect(await received).toBe(1);
 });
 
 test('a client whose CA is removed during the handshake cannot make calls', async () => {
-  const shaking = deferred();
+  const handshakeStarted = deferred();
   const gone = deferred();
   const { address } = await startPeer((near) => {
     const far = connectTcp(Number(fixture.address.split(':')[1]), '127.0.0.1');
@@ -224,13 +224,13 @@ test('a client whose CA is removed during the handshake cannot make calls', asyn
     near.once('data', (hello) => {
       far.write(hello);
       near.on('data', (bytes) => {
-        shaking.resolve();
+        handshakeStarted.resolve();
         void gone.promise.then(() => far.write(bytes));
       });
     });
   });
   const called = expect(call(address)).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
-  await shaking.promise;
+  await handshakeStarted.promise;
   await change(fixture.service, await discovery(newCa), [newCa]);
   gone.resolve();
   await called;

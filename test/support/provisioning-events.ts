@@ -21,12 +21,12 @@ export function sampleEvents(
   const host = { identity: identity(name) };
   const run = { ...host, runId };
   const digest = 'ab'.repeat(32);
-  const place = { address: '192.0.2.1:7430', bootId: boot(1) };
+  const location = { address: '192.0.2.1:7430', bootId: boot(1) };
   return {
-    HOST_QUEUED: { type: 'HOST_QUEUED', ...host, ...place, cause: 'ADMITTED' },
+    HOST_QUEUED: { type: 'HOST_QUEUED', ...host, ...location, cause: 'ADMITTED' },
     HOST_DROPPED: { type: 'HOST_DROPPED', count: 12, examples: [host.identity] },
     HOST_RELEASED: { type: 'HOST_RELEASED', ...host, cause: 'HOLD_OVER', message: 'its hold is over' },
-    RUN_STARTED: { type: 'RUN_STARTED', ...run, ...place, fence: 1_700_000_000_000n, failuresInRow: 0 },
+    RUN_STARTED: { type: 'RUN_STARTED', ...run, ...location, fence: 1_700_000_000_000n, failuresInRow: 0 },
     STEP_COMPLETED: { type: 'STEP_COMPLETED', ...run, step: 'IDENTIFY', tries: 1, durationMs: 3.21 },
     STEP_FAILED: {
       type: 'STEP_FAILED',
@@ -72,7 +72,7 @@ export function sampleEvents(
     NODE_CONFLICT: {
       type: 'NODE_CONFLICT',
       ...host,
-      ...place,
+      ...location,
       newcomerAddress: '192.0.2.7:1',
       newcomerBootId: boot(2),
     },

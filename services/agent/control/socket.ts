@@ -98,10 +98,10 @@ export async function send<R extends Request>(
     directory = openSync(stateDir, 'r');
     const socket = connect(socketPath(directory));
     if (request === 'status')
-      socket.setTimeout(statusTimeoutMs, () => socket.destroy(new Error('it did not answer')));
+      socket.setTimeout(statusTimeoutMs, () => socket.destroy(new Error('the request timed out')));
     socket.write(request);
     const answer = await text(socket);
-    if (answer === '') throw new Error('it stopped before it answered');
+    if (answer === '') throw new Error('it closed the connection without replying');
     const reply: { result: Result<R>; error?: string } = JSON.parse(answer);
     if (reply.error !== undefined) throw new Error(reply.error);
     return reply;

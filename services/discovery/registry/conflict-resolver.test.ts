@@ -11,13 +11,13 @@ const there = '10.0.0.2:7430';
 
 /** Sets up a registry in which one boot holds the lease for a.example. */
 function contested(
-  options: { readonly deaf?: boolean; readonly newcomerAt?: string } & Pick<
+  options: { readonly unreachable?: boolean; readonly newcomerAt?: string } & Pick<
     RegistryHarnessOptions,
     'onTakeover'
   > = {},
 ) {
   const harness = new RegistryHarness(options);
-  const incumbent = options.deaf
+  const incumbent = options.unreachable
     ? harness.unreachableBoot('a.example', here)
     : harness.boot('a.example', here);
   harness.report(incumbent, 'STARTUP');
@@ -46,7 +46,7 @@ describe('another boot of an identity', () => {
   });
 
   it('gets the lease as soon as the incumbent fails to respond', async () => {
-    const { harness, newcomer } = contested({ deaf: true });
+    const { harness, newcomer } = contested({ unreachable: true });
     harness.report(newcomer, 'STARTUP');
     await settle();
     expect(harness.takeEvents()).toEqual(['STARTUP a.example at 10.0.0.2']);
@@ -64,7 +64,7 @@ describe('another boot of an identity', () => {
       const moves: string[] = [];
       const onTakeover = (from: { readonly address: string }, to: { readonly address: string }) =>
         void moves.push(`${from.address} to ${to.address}`);
-      const { harness, newcomer } = contested({ deaf: true, newcomerAt, onTakeover });
+      const { harness, newcomer } = contested({ unreachable: true, newcomerAt, onTakeover });
       harness.report(newcomer, 'STARTUP');
       await settle();
       expect(harness.takeEvents()).toHaveLength(1);
@@ -81,7 +81,7 @@ describe('another boot of an identity', () => {
   });
 
   it('gets its reply before the probe ends, and keeps its first event type', async () => {
-    const { harness, newcomer } = contested({ deaf: true });
+    const { harness, newcomer } = contested({ unreachable: true });
     harness.prober.hold();
     expect(harness.report(newcomer, 'UPGRADED').kind).toBe('ACCEPTED');
     expect(harness.report(newcomer, 'ALIVE', { version: '2.0.0' }).kind).toBe('ACCEPTED');
@@ -93,7 +93,7 @@ describe('another boot of an identity', () => {
   });
 
   it('does not get the lease if it shuts down during the probe', async () => {
-    const { harness, newcomer } = contested({ deaf: true });
+    const { harness, newcomer } = contested({ unreachable: true });
     harness.prober.hold();
     harness.report(newcomer, 'STARTUP');
     harness.report(newcomer, 'SHUTDOWN');
@@ -199,7 +199,7 @@ describe('machines that keep sharing a name', () => {
   });
 
   it('alternate as lease holder and cause a CONFLICT if neither responds to probes', async () => {
-    const { harness, incumbent, newcomer } = contested({ deaf: true });
+    const { harness, incumbent, newcomer } = contested({ unreachable: true });
     for (let second = 0; second < 60; second += 10) {
       harness.report(newcomer, 'ALIVE');
       await harness.advance(5000);

@@ -56,11 +56,11 @@ describe('a node in provisioning mode', () => {
     for (const node of nodes) harness.report(node, 'STARTUP');
     harness.takeEvents();
     let sighted = 0;
-    const most = Math.max(...Array.from({ length: 7 }, (_, slot) => harness.registry.sightSlot(slot)));
+    const maxPerSlot = Math.max(...Array.from({ length: 7 }, (_, slot) => harness.registry.sightSlot(slot)));
     for (const { type } of harness.events) if (type === 'SIGHTED') sighted++;
     expect(sighted).toBe(200);
     expect(new Set(harness.takeEvents()).size).toBe(200);
-    expect(most).toBeLessThan(60);
+    expect(maxPerSlot).toBeLessThan(60);
   });
 
   it('has the version, labels and component of its last report', () => {

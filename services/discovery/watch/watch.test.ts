@@ -65,7 +65,7 @@ class Watcher {
 }
 
 /** Starts and shuts down a node, which emits two events. */
-function comeAndGo({ harness }: ReturnType<typeof setUp>, name: string): void {
+function joinAndLeave({ harness }: ReturnType<typeof setUp>, name: string): void {
   const node = harness.boot(name, '10.0.0.3:1');
   harness.report(node, 'STARTUP');
   harness.report(node, 'SHUTDOWN');
@@ -76,7 +76,7 @@ describe('a watch', () => {
     const set = setUp();
     set.harness.report(set.harness.boot('a', '10.0.0.1:1'), 'STARTUP');
     set.harness.report(set.harness.boot('b', '10.0.0.2:1'), 'PROVISIONED');
-    comeAndGo(set, 'c');
+    joinAndLeave(set, 'c');
     const watcher = new Watcher(set);
     await settle();
     expect(watcher.received()).toEqual(['PROVISIONED b 4', 'SIGHTED a 4', 'SYNCED 4']);
@@ -161,7 +161,7 @@ describe('a watch', () => {
     for (const node of nodes) set.harness.report(node, 'STARTUP');
     const watcher = new Watcher(set, { paused: true });
     await settle();
-    for (let index = 0; index < 30; index++) comeAndGo(set, `n${index}`);
+    for (let index = 0; index < 30; index++) joinAndLeave(set, `n${index}`);
     watcher.resume();
     await settle();
     const last = set.log.last;
@@ -181,7 +181,7 @@ describe('a watch', () => {
     await settle();
     watcher.pause();
     for (let index = 0; index < 30; index++) {
-      comeAndGo(set, `n${index}`);
+      joinAndLeave(set, `n${index}`);
       await settle();
     }
     watcher.resume();

@@ -49,7 +49,7 @@ export interface Listeners {
   readonly address: string;
   portOf(index: number): number;
   /** Closes a node's currently open connections after `graceMs`. */
-  cut(index: number, graceMs: number): void;
+  disconnect(index: number, graceMs: number): void;
   /** Closes the connections that use these credentials, after a grace period for running calls. */
   release(credentials: ServerCredentials): void;
   stop(graceMs: number): Promise<void>;
@@ -76,9 +76,9 @@ export async function startListeners(options: ListenersOptions): Promise<Listene
   return {
     address: first.address,
     portOf: (index) => (servers[index] ?? first).port,
-    cut: (index, graceMs) => {
+    disconnect: (index, graceMs) => {
       const isOpenTo = (socket: Socket) => nodeAt === undefined || nodeAt(localHostOf(socket)) === index;
-      (servers[index] ?? first).cut(isOpenTo, graceMs);
+      (servers[index] ?? first).disconnect(isOpenTo, graceMs);
     },
     release: (credentials) => {
       for (const server of servers) server.release(credentials, callGraceMs);

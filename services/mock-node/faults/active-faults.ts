@@ -30,7 +30,7 @@ interface ArmedFault {
 
 export class ActiveFaults {
   readonly #random: Random;
-  readonly #onStrike: (hit: FaultHit) => void;
+  readonly #onHit: (hit: FaultHit) => void;
   readonly #onChange: (list: readonly Fault[]) => void;
   #armed: readonly ArmedFault[] = [];
 
@@ -40,7 +40,7 @@ export class ActiveFaults {
     list: readonly Fault[] = [],
   ) {
     this.#random = random;
-    this.#onStrike = onHit;
+    this.#onHit = onHit;
     this.#onChange = onChange;
     this.#arm(list);
   }
@@ -80,7 +80,7 @@ export class ActiveFaults {
       if (fault.times !== Number.POSITIVE_INFINITY) {
         armed.hits.set(identity, (armed.hits.get(identity) ?? 0) + 1);
       }
-      this.#onStrike({ identity, rpc, fault });
+      this.#onHit({ identity, rpc, fault });
     }
     return triggered.map(({ fault }) => fault.effect);
   }

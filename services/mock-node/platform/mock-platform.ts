@@ -18,7 +18,7 @@ import { findSslFolder } from './ssl-folder.js';
 
 export interface MockPlatformOptions {
   readonly identity: Identity;
-  /** The node's folder, absolute. */
+  /** The node's directory, absolute. */
   readonly directory: string;
   readonly files: Files;
   readonly upgradable: boolean;

@@ -1,4 +1,4 @@
-// Installs and removes the files of a configuration in a mock node's folder. A certificate is removed
+// Installs and removes the files of a configuration in a mock node's directory. A certificate is removed
 // before its key is replaced, so a crash never leaves a certificate beside the wrong key.
 
 import { basename, dirname, join } from 'node:path';
@@ -20,7 +20,7 @@ export class Placement {
   readonly #directory: string;
   readonly #files: Files;
 
-  /** @param directory the node's folder */
+  /** @param directory the node's directory */
   constructor(directory: string, files: Files) {
     this.#directory = directory;
     this.#files = files;
@@ -57,7 +57,7 @@ export class Placement {
    *
    * @param configuration the installed or committed configuration; if it is withdrawn, its files are removed
    *   too
-   * @param present the names in the node's folder
+   * @param present the names in the node's directory
    */
   async removeAllBut(
     configuration: CommittedConfiguration | undefined,

@@ -3,7 +3,7 @@ import { findSslFolder } from './ssl-folder.js';
 
 const node = '/srv/nodes/web-1';
 
-describe("ssl_dir resolves inside the node's folder", () => {
+describe("ssl_dir resolves inside the node's directory", () => {
   test.each([
     ['', 'ssl'],
     ['ssl', 'ssl'],

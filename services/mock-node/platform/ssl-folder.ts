@@ -1,4 +1,4 @@
-// Resolves ssl_dir for a mock node. The node's folder acts as its root directory, so no path can lead outside
+// Resolves ssl_dir for a mock node. The node's directory acts as its root directory, so no path can lead outside
 // it.
 
 import { basename, posix } from 'node:path';
@@ -33,9 +33,9 @@ const reservedNames = new Set<string>([
 const fileNames = new Set<string>([privateKeyName, certificateName, caName, basename(csrFile)]);
 
 /**
- * @param sslDir from Configure: empty for the default, a path inside the node's folder, or a path on the
+ * @param sslDir from Configure: empty for the default, a path inside the node's directory, or a path on the
  *   simulated machine
- * @param nodeDirectory absolute path of the node's folder
+ * @param nodeDirectory absolute path of the node's directory
  */
 export function findSslFolder(sslDir: string, nodeDirectory: string): SslFolder {
   if (sslDir === '') return { ok: true, folder: sslFolder };

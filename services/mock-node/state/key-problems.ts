@@ -18,7 +18,7 @@ import {
   sslFolder,
 } from '../../../shared/agent/state/layout.js';
 
-/** Reads a file relative to the node's folder. Returns undefined if it does not exist. */
+/** Reads a file relative to the node's directory. Returns undefined if it does not exist. */
 export type ReadFile = (path: string) => Promise<string | undefined>;
 
 /** @param certificates the paths at which the node may have certificates */

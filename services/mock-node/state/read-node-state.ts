@@ -50,7 +50,7 @@ export interface NodeOnDisk {
 /**
  * Reads the state of one node.
  *
- * @param directory the node's folder, --dir/IDENTITY; a missing folder reads as a new node
+ * @param directory the node's directory, --dir/IDENTITY; a missing folder reads as a new node
  * @throws ManifestError if the manifest is invalid
  */
 export async function readNodeState(directory: string, files: Files = diskFiles): Promise<NodeOnDisk> {
@@ -91,7 +91,7 @@ async function findProblems(
   files: Files,
 ): Promise<string[]> {
   const problems: string[] = [];
-  const inPlace: ReadFile = async (path) => (await files.read(join(directory, path)))?.toString();
+  const readInstalled: ReadFile = async (path) => (await files.read(join(directory, path)))?.toString();
   const expected =
     configuration === undefined || configuration.status === 'WITHDRAWN' ? [] : configuration.files;
   const listed = new Set(expected.map(({ path }) => path));
@@ -116,25 +116,25 @@ async function findProblems(
   const certificates = [...listed].filter(
     (path) => basename(path) === certificateName && !isHelperFile({ path }),
   );
-  problems.push(...(await findKeyMismatches(inPlace, certificates)));
+  problems.push(...(await findKeyMismatches(readInstalled, certificates)));
   const ownKeys = new Set([seedFile, ...(listed.has(csrKeyFile) ? [] : [csrKeyFile, csrFile])]);
   if (staged.size > 0) {
     const afterStart: ReadFile = async (path) => {
-      return staged.get(path) ?? (listed.has(path) || ownKeys.has(path) ? inPlace(path) : undefined);
+      return staged.get(path) ?? (listed.has(path) || ownKeys.has(path) ? readInstalled(path) : undefined);
     };
     problems.push(...(await findKeyMismatches(afterStart, certificates)));
   }
   problems.push(...(await findWrongKeyModes(directory, files)));
   // While a configuration is committed or withdrawn, the installed files belong to an earlier one.
   if (configuration?.status === 'INSTALLED' || configuration === undefined) {
-    for (const path of await filesInPlace(directory, files)) {
+    for (const path of await installedFiles(directory, files)) {
       if (!listed.has(path) && !ownKeys.has(path)) problems.push(`${path} is left over`);
     }
   }
   return problems;
 }
 
-async function filesInPlace(directory: string, files: Files): Promise<string[]> {
+async function installedFiles(directory: string, files: Files): Promise<string[]> {
   const present = new Set(await files.list(directory));
   const paths: string[] = [];
   for (const entry of configurationEntries) {

@@ -83,14 +83,14 @@ describe('a history loaded from the event log', () => {
   });
 
   it('records the time and cause of the release, and the last address', () => {
-    const place = { address: '192.0.2.7:1', bootId: boot(3) };
+    const location = { address: '192.0.2.7:1', bootId: boot(3) };
     const past = historyOf([
-      event('HOST_QUEUED', { ...place, cause: 'ADMITTED' }),
+      event('HOST_QUEUED', { ...location, cause: 'ADMITTED' }),
       started(),
-      event('HOST_QUEUED', { ...place, cause: 'CANCELLED' }),
+      event('HOST_QUEUED', { ...location, cause: 'CANCELLED' }),
       event('HOST_RELEASED', { cause: 'GONE' }),
     ]);
-    expect(past?.released).toMatchObject({ ...place, cause: 'GONE', at: 4_000, admittedAt: 1_000 });
+    expect(past?.released).toMatchObject({ ...location, cause: 'GONE', at: 4_000, admittedAt: 1_000 });
     expect(past?.released?.lastSightedAt).toBe(1_000);
   });
 

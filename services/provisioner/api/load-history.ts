@@ -31,7 +31,7 @@ export function createHistoryLoader({ events, instance, log }: HistoryLoaderOpti
       // The caller may be investigating this very failure, so GetHost still answers from memory.
       log.warn(
         { event: 'history_load_failed', err, identity },
-        'cannot read the node’s history from the event log',
+        "cannot read the node's history from the event log",
       );
       return undefined;
     }

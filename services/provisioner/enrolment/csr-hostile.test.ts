@@ -44,8 +44,8 @@ test('rejects a request with any byte changed', () => {
   fc.assert(
     fc.property(fc.constantFrom(...requests), change, (request, { at, by }) => {
       const changed = Buffer.from(request);
-      const place = at % changed.length;
-      changed[place] = (changed[place] ?? 0) ^ by;
+      const offset = at % changed.length;
+      changed[offset] = (changed[offset] ?? 0) ^ by;
       expect(accepts(toPem(changed))).toBe(false);
     }),
     { numRuns: 2_000 },
@@ -54,11 +54,11 @@ test('rejects a request with any byte changed', () => {
 
 test('rejects an RSA-PSS request with any byte changed, including unsigned bytes', () => {
   const request = contentOf(readFileSync(new URL('openssl-rsa-pss.pem', folder), 'utf8'));
-  for (let place = 0; place < request.length; place += 1) {
+  for (let offset = 0; offset < request.length; offset += 1) {
     for (const by of [0x01, 0x06, 0x08, 0x40, 0xff]) {
       const changed = Buffer.from(request);
-      changed[place] = (changed[place] ?? 0) ^ by;
-      expect(accepts(toPem(changed)), `byte ${place} changed by ${by}`).toBe(false);
+      changed[offset] = (changed[offset] ?? 0) ^ by;
+      expect(accepts(toPem(changed)), `byte ${offset} changed by ${by}`).toBe(false);
     }
   }
 });
@@ -76,8 +76,8 @@ test('rejects a truncated or spliced request', () => {
       (request, splices) => {
         let changed = Buffer.from(request);
         for (const { at, length, insert } of splices) {
-          const place = at % (changed.length + 1);
-          changed = Buffer.concat([changed.subarray(0, place), insert, changed.subarray(place + length)]);
+          const offset = at % (changed.length + 1);
+          changed = Buffer.concat([changed.subarray(0, offset), insert, changed.subarray(offset + length)]);
         }
         fc.pre(!changed.equals(request));
         expect(accepts(toPem(changed))).toBe(false);

@@ -74,7 +74,7 @@ describe('requested extensions', () => {
       'EXTENSION_ATTRIBUTE',
     ],
     [
-      'in Microsoft’s attribute',
+      "in Microsoft's attribute",
       [extensionRequest([names], '1.3.6.1.4.1.311.2.1.14')],
       'EXTENSION_ATTRIBUTE',
     ],

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DenyListError, defaultDenyPatterns, parseDenyList } from './deny-list.js';
 
-test('the defaults deny the names of Choria’s own users', () => {
+test("the defaults deny the names of Choria's own users", () => {
   const list = parseDenyList(defaultDenyPatterns);
   expect(list.match('bob.mcollective')).toBe('\\.mcollective$');
   expect(list.match('bob.privileged.choria')).toBe('\\.privileged.choria$');

@@ -38,7 +38,7 @@ describe('consecutive failures', () => {
   });
 });
 
-describe('returns to provisioning mode', () => {
+describe('counting returns to provisioning mode', () => {
   it('exclude one return that an operator caused', () => {
     const counters = new Counters(new FakeClock());
     counters.provisioned(a, boot(1));

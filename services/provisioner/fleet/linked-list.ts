@@ -8,7 +8,7 @@ export interface ListNode<T> {
 interface Link<T> extends ListNode<T> {
   previous: Link<T> | undefined;
   next: Link<T> | undefined;
-  in: LinkedList<T> | undefined;
+  owner: LinkedList<T> | undefined;
 }
 
 export class LinkedList<T> {
@@ -26,7 +26,7 @@ export class LinkedList<T> {
 
   /** Appends a value. */
   push(value: T): ListNode<T> {
-    const link: Link<T> = { value, previous: this.#last, next: undefined, in: this };
+    const link: Link<T> = { value, previous: this.#last, next: undefined, owner: this };
     if (this.#last === undefined) this.#first = link;
     else this.#last.next = link;
     this.#last = link;
@@ -44,12 +44,12 @@ export class LinkedList<T> {
   /** Removes a node. Does nothing if it was already removed or belongs to another list. */
   remove(node: ListNode<T>): void {
     const link = node as Link<T>;
-    if (link.in !== this) return;
+    if (link.owner !== this) return;
     if (link.previous === undefined) this.#first = link.next;
     else link.previous.next = link.next;
     if (link.next === undefined) this.#last = link.previous;
     else link.next.previous = link.previous;
-    link.in = undefined;
+    link.owner = undefined;
     link.previous = undefined;
     link.next = undefined;
     this.#size -= 1;

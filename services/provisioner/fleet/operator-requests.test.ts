@@ -190,9 +190,9 @@ describe('an operator-supplied address', () => {
 
   it('applies to one boot, which another boot replaces only after a liveness check', async () => {
     const harness = busy();
-    const met = node('a', 1, elsewhere);
-    harness.fleet.requests.provision(request({ identified: met, addressOverridden: true }));
-    harness.stillThere.push(met);
+    const identified = node('a', 1, elsewhere);
+    harness.fleet.requests.provision(request({ identified, addressOverridden: true }));
+    harness.stillThere.push(identified);
     harness.fleet.handle(sighted('a', 2));
     await settle();
     expect(harness.sink.of('NODE_CONFLICT')).toHaveLength(1);

@@ -4,8 +4,8 @@ import { StalenessPolicy } from './staleness.js';
 
 const interval = 60_000;
 
-describe('begins after two intervals without a sighting', () => {
-  it('is twice the interval without a sighting', async () => {
+describe('staleness', () => {
+  it('begins after two intervals without a sighting', async () => {
     const clock = new FakeClock();
     const staleness = new StalenessPolicy(clock, interval);
     staleness.synced('d', 1_000);

@@ -22,8 +22,8 @@ export interface HelperDryRunner {
    * Runs the helper on a raw input. Dry runs wait for a helper slot like other callers and execute one at a time, so
    * together they occupy at most one slot.
    *
-   * @param asked the identity in the input, if it has one
+   * @param expectedIdentity the identity in the input, if it has one
    * @throws the signal's reason if it is aborted
    */
-  dryRun(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperDryRun>;
+  dryRun(input: Buffer, signal: AbortSignal, expectedIdentity?: Identity): Promise<HelperDryRun>;
 }

@@ -15,7 +15,7 @@ export function maxOutputBytes(filesEnabled = false): number {
 
 export interface HelperRun extends ReplyOptions {
   /** The caller handles helpers that were cancelled or did not start. */
-  readonly end: Exclude<ProgramEnd, { how: 'KILLED' | 'NOT_STARTED' }>;
+  readonly end: Exclude<ProgramEnd, { kind: 'KILLED' | 'NOT_STARTED' }>;
   readonly stdout: { readonly length: number; toString(): string };
   /** The tail of stderr. */
   readonly stderr: string;
@@ -25,7 +25,7 @@ export interface HelperRun extends ReplyOptions {
 /** Returns the helper's reply. @throws HelperError if the helper failed or its output is invalid */
 export function interpretHelperResult(run: HelperRun): HelperReply {
   const { end, stdout, filesEnabled } = run;
-  switch (end.how) {
+  switch (end.kind) {
     case 'TIMED_OUT':
       throw new HelperError(
         'HELPER_TIMEOUT',
@@ -62,9 +62,9 @@ function timedOut(timeoutMs: number, answered: number | undefined): string {
 /** A persistent helper that never answers was most likely written for exec mode. */
 const hint = 'helper_mode: persistent needs a program that answers line by line';
 
-function unanswered({ cause, answered }: ProgramEnd & { how: 'UNANSWERED' }, bytes: number): string {
+function unanswered({ cause, answered }: ProgramEnd & { kind: 'UNANSWERED' }, bytes: number): string {
   const message = `the helper ${describeEnd(cause)} ${bytes === 0 ? 'before it answered' : 'in the middle of its answer'}`;
-  const looksLikeExecHelper = answered === 0 && (cause.how === 'CLOSED' || cause.code === 0);
+  const looksLikeExecHelper = answered === 0 && (cause.kind === 'CLOSED' || cause.code === 0);
   return looksLikeExecHelper ? `${message}; ${hint}` : message;
 }
 
@@ -80,11 +80,11 @@ export function isWrongNodeError(error: unknown): boolean {
 }
 
 /** @throws HelperError */
-function parseLine(line: string, { stderr, asked, filesEnabled }: HelperRun): HelperReply {
+function parseLine(line: string, { stderr, expectedIdentity, filesEnabled }: HelperRun): HelperReply {
   if (line.trim() === '')
     throw new HelperError('HELPER_EMPTY', `the helper answered with an empty line${stderrSuffix(stderr)}`);
   try {
-    return parseReply(line, { asked, filesEnabled });
+    return parseReply(line, { expectedIdentity, filesEnabled });
   } catch (error) {
     if (!(error instanceof HelperError && error.cause instanceof JsonError)) throw error;
     const message = `${error.message}; with helper_mode: persistent, an answer must be one line`;

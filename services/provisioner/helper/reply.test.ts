@@ -167,7 +167,7 @@ test.each([
   ['[]', 'output: expected an object, got an array'],
   ['"{}"', 'output: expected an object, got a string'],
   ['null', 'output: expected an object, got null'],
-  ['{}\n{}', 'line 2, column 1: nothing but white space may follow the object'],
+  ['{}\n{}', 'line 2, column 1: unexpected text after the JSON value'],
   ['\n', 'line 2, column 1: unexpected end of the text'],
 ])('rejects %s: %s', (text, message) => {
   expect(errorOf(text)).toBe(message);
@@ -230,7 +230,7 @@ test.each([
   // The identity error takes precedence over other errors.
   ['{"msg":1,"identity":"n2"}', 'identity: the answer is for n2, but the input was for n1.example.net'],
 ])('requires the identity, if present, to match the input: %s', (text, message) => {
-  const read = () => parseReply(text, { asked: 'n1.example.net' as Identity });
+  const read = () => parseReply(text, { expectedIdentity: 'n1.example.net' as Identity });
   if (message === undefined) expect(read()).toEqual(emptyReply);
   else expect(read).toThrow(expect.objectContaining({ reason: 'HELPER_INVALID', message }));
 });

@@ -22,15 +22,15 @@ import { readFiles } from './reply-files.js';
 
 /** The reply's `identity` differs from the identity in the input. */
 export class WrongNodeError extends FieldError {
-  constructor(path: string, actual: string, asked: Identity) {
+  constructor(path: string, actual: string, expectedIdentity: Identity) {
     const shown = parseIdentity(actual) ?? 'an invalid identity';
-    super(`${path}: the answer is for ${shown}, but the input was for ${asked}`);
+    super(`${path}: the answer is for ${shown}, but the input was for ${expectedIdentity}`);
   }
 }
 
 export interface ReplyOptions {
   /** The identity that was sent to a persistent helper. If set, a reply for another node is rejected. */
-  readonly asked?: Identity | undefined;
+  readonly expectedIdentity?: Identity | undefined;
   /** The value of features.files. Default false, which ignores a `files` key of any shape. */
   readonly filesEnabled?: boolean | undefined;
 }
@@ -40,13 +40,16 @@ export interface ReplyOptions {
  *
  * @throws HelperError HELPER_INVALID, with the position of a syntax error or the path of an invalid key
  */
-export function parseReply(text: string, { asked, filesEnabled = false }: ReplyOptions = {}): HelperReply {
+export function parseReply(
+  text: string,
+  { expectedIdentity, filesEnabled = false }: ReplyOptions = {},
+): HelperReply {
   try {
     const root = parseJson(text);
     if (root.type !== 'object') throw mismatch({ path: '', value: root }, 'an object');
     const fields = fixedKeys('', root.members);
     // Check the identity first: other errors are irrelevant in a reply for another node.
-    if (asked !== undefined) checkIdentity(fields.get('identity'), asked);
+    if (expectedIdentity !== undefined) checkIdentity(fields.get('identity'), expectedIdentity);
     return readReply(fields, filesEnabled);
   } catch (error) {
     if (error instanceof JsonError || error instanceof FieldError) {
@@ -56,10 +59,10 @@ export function parseReply(text: string, { asked, filesEnabled = false }: ReplyO
   }
 }
 
-function checkIdentity(field: Field | undefined, asked: Identity): void {
+function checkIdentity(field: Field | undefined, expectedIdentity: Identity): void {
   const actual = stringField(field);
-  if (field === undefined || actual === undefined || parseIdentity(actual) === asked) return;
-  throw new WrongNodeError(field.path, actual, asked);
+  if (field === undefined || actual === undefined || parseIdentity(actual) === expectedIdentity) return;
+  throw new WrongNodeError(field.path, actual, expectedIdentity);
 }
 
 function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): HelperReply {

@@ -21,7 +21,7 @@ const input: HelperInput = {
     factsJson: '{}',
   },
 };
-const exited = { how: 'EXITED', code: 0, signal: null } as const;
+const exited = { kind: 'EXITED', code: 0, signal: null } as const;
 const never = new AbortController().signal;
 
 function setUp(concurrency = 1, mode: HelperMode = 'exec') {
@@ -80,7 +80,7 @@ test('calls onStart when a slot is acquired', async () => {
 test('releases the slot when the helper fails', async () => {
   const { helper, program } = setUp();
   const first = helper.ask(input, never);
-  (await program(1)).end({ how: 'TIMED_OUT' });
+  (await program(1)).end({ kind: 'TIMED_OUT' });
   await expect(first).rejects.toMatchObject({ reason: 'HELPER_TIMEOUT' });
   const second = helper.ask(input, never);
   (await program(2)).end(exited, '{}');
@@ -90,10 +90,10 @@ test('releases the slot when the helper fails', async () => {
 test('kills the helper on abort and rejects with the abort reason', async () => {
   const { helper, observed } = setUp();
   const controller = new AbortController();
-  const asked = helper.ask(input, controller.signal);
+  const pending = helper.ask(input, controller.signal);
   await settle();
   controller.abort(new Error('superseded'));
-  await expect(asked).rejects.toThrow('superseded');
+  await expect(pending).rejects.toThrow('superseded');
   expect(helper.busy).toBe(0);
   expect(observed).toEqual([]);
 });
@@ -102,10 +102,10 @@ test('starts no helper if aborted while waiting for a slot', async () => {
   const { helper, runner } = setUp();
   void helper.ask(input, never);
   const controller = new AbortController();
-  const asked = helper.ask(input, controller.signal);
+  const pending = helper.ask(input, controller.signal);
   await settle();
   controller.abort(new Error('paused'));
-  await expect(asked).rejects.toThrow('paused');
+  await expect(pending).rejects.toThrow('paused');
   expect(runner.started).toHaveLength(1);
 });
 
@@ -145,9 +145,9 @@ test('records the duration and failure reason of each call', async () => {
 
 test('reports why the helper could not be started', async () => {
   const { helper, program } = setUp();
-  const asked = helper.ask(input, never);
-  (await program(1)).end({ how: 'NOT_STARTED', code: 'ENOENT' });
-  await expect(asked).rejects.toMatchObject({
+  const pending = helper.ask(input, never);
+  (await program(1)).end({ kind: 'NOT_STARTED', code: 'ENOENT' });
+  await expect(pending).rejects.toMatchObject({
     reason: 'HELPER_NOT_FOUND',
     message: 'helper /no/such/helper does not exist',
   });
@@ -180,7 +180,7 @@ test('sends a persistent helper one line per input and reports no exit code', as
   const dryRun = helper.dryRun(Buffer.from('{\n  "identity": "n\u2028"\r\n}'), never);
   const helperProgram = await program(1);
   expect(helperProgram.input).toBe('{   "identity": "n\\u2028" }\n');
-  helperProgram.end({ how: 'ANSWERED' }, '{"msg":"hello"}');
+  helperProgram.end({ kind: 'ANSWERED' }, '{"msg":"hello"}');
   expect(await dryRun).toMatchObject({
     verdict: { kind: 'REPLY', text: '{"msg":"hello"}' },
     exitCode: undefined,
@@ -194,15 +194,15 @@ test.each([
   ['{"identity":"n2.example.net"}', false, 'HELPER_INVALID'],
 ])('reuses a persistent process unless its answer is for another node: %s', async (line, fits, why) => {
   const { helper, program, observed } = setUp(1, 'persistent');
-  const asked = helper.ask(input, never).catch((error: unknown) => error);
+  const pending = helper.ask(input, never).catch((error: unknown) => error);
   const runProgram = await program(1);
   expect(runProgram.fits).toBeUndefined();
-  runProgram.end({ how: 'ANSWERED' }, line);
-  await asked;
+  runProgram.end({ kind: 'ANSWERED' }, line);
+  await pending;
   expect([runProgram.fits, observed[0]?.reason]).toEqual([fits, why]);
   const dryRun = helper.dryRun(Buffer.from('{}'), never, input.identity);
   const dryRunProgram = await program(2);
-  dryRunProgram.end({ how: 'ANSWERED' }, line);
+  dryRunProgram.end({ kind: 'ANSWERED' }, line);
   const { verdict } = await dryRun;
   expect([dryRunProgram.fits, verdict.kind === 'FAILED' ? verdict.reason : undefined]).toEqual([fits, why]);
 });
@@ -210,21 +210,21 @@ test.each([
 test('validates an answer and reuses the process even if the call was aborted', async () => {
   const { helper, program } = setUp(1, 'persistent');
   const aborter = new AbortController();
-  const asked = helper.ask(input, aborter.signal);
+  const pending = helper.ask(input, aborter.signal);
   const runProgram = await program(1);
-  runProgram.end({ how: 'ANSWERED' }, '{}');
+  runProgram.end({ kind: 'ANSWERED' }, '{}');
   aborter.abort(new Error('superseded'));
-  await expect(asked).rejects.toThrow('superseded');
+  await expect(pending).rejects.toThrow('superseded');
   expect(runProgram.fits).toBe(true);
 });
 
 test.each([
-  [{ how: 'EXITED', code: 3, signal: null }, '', 'HELPER_EXIT', 3],
-  [{ how: 'EXITED', code: null, signal: 'SIGSEGV' }, '', 'HELPER_EXIT', undefined],
+  [{ kind: 'EXITED', code: 3, signal: null }, '', 'HELPER_EXIT', 3],
+  [{ kind: 'EXITED', code: null, signal: 'SIGSEGV' }, '', 'HELPER_EXIT', undefined],
   [exited, '[]', 'HELPER_INVALID', 0],
   [exited, '', 'HELPER_EMPTY', 0],
-  [{ how: 'TIMED_OUT' }, '', 'HELPER_TIMEOUT', undefined],
-  [{ how: 'NOT_STARTED', code: 'ENOENT' }, '', 'HELPER_NOT_FOUND', undefined],
+  [{ kind: 'TIMED_OUT' }, '', 'HELPER_TIMEOUT', undefined],
+  [{ kind: 'NOT_STARTED', code: 'ENOENT' }, '', 'HELPER_NOT_FOUND', undefined],
 ] as const)('a dry run reports the failure: %o', async (end, stdout, reason, exitCode) => {
   const { helper, program } = setUp();
   const dryRun = helper.dryRun(Buffer.from('{}'), never);

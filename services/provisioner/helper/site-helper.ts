@@ -128,12 +128,12 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     }
   }
 
-  async dryRun(input: Buffer, signal: AbortSignal, asked?: Identity): Promise<HelperDryRun> {
+  async dryRun(input: Buffer, signal: AbortSignal, expectedIdentity?: Identity): Promise<HelperDryRun> {
     const unlock = await this.#dryRunLock.acquire(signal);
     try {
       const release = await this.#slots.acquire(signal);
       try {
-        return await this.#executeDryRun(input, signal, asked);
+        return await this.#executeDryRun(input, signal, expectedIdentity);
       } finally {
         release();
       }
@@ -186,14 +186,14 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
   async #executeDryRun(
     input: Buffer,
     signal: AbortSignal,
-    asked: Identity | undefined,
+    expectedIdentity: Identity | undefined,
   ): Promise<HelperDryRun> {
     const { clock } = this.#options;
     const startedAt = clock.monotonic();
     let result: ProgramResult | undefined;
     let verdict: HelperDryRun['verdict'];
     try {
-      const interpreted = await this.#run(input.toString(), signal, asked);
+      const interpreted = await this.#run(input.toString(), signal, expectedIdentity);
       result = interpreted.result;
       if ('error' in interpreted.verdict) throw interpreted.verdict.error;
       verdict = { kind: 'REPLY', reply: interpreted.verdict.reply, text: result.stdout.toString() };
@@ -201,7 +201,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
       if (!(error instanceof HelperError)) throw error;
       verdict = { kind: 'FAILED', reason: error.reason, message: error.message };
     }
-    const code = result?.end.how === 'EXITED' ? result.end.code : null;
+    const code = result?.end.kind === 'EXITED' ? result.end.code : null;
     return {
       verdict,
       exitCode: code ?? undefined,
@@ -210,12 +210,19 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     };
   }
 
-  async #run(json: string, signal: AbortSignal, asked: Identity | undefined): Promise<Interpreted> {
+  async #run(
+    json: string,
+    signal: AbortSignal,
+    expectedIdentity: Identity | undefined,
+  ): Promise<Interpreted> {
     const encoded = Buffer.from(this.#options.mode === 'persistent' ? asLine(json) : json);
     for (let attempt = 1; ; attempt += 1) {
       signal.throwIfAborted();
       try {
-        const interpreted = await this.#interpretAndRelease(await this.#runner.run(encoded, signal), asked);
+        const interpreted = await this.#interpretAndRelease(
+          await this.#runner.run(encoded, signal),
+          expectedIdentity,
+        );
         signal.throwIfAborted();
         return interpreted;
       } catch (error) {
@@ -228,10 +235,13 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
   }
 
   /** Interprets the result, then releases a persistent process for reuse unless it replied for another node. */
-  async #interpretAndRelease(result: ProgramResult, asked: Identity | undefined): Promise<Interpreted> {
+  async #interpretAndRelease(
+    result: ProgramResult,
+    expectedIdentity: Identity | undefined,
+  ): Promise<Interpreted> {
     let reusable = false;
     try {
-      const reply = await this.#interpret(result, asked);
+      const reply = await this.#interpret(result, expectedIdentity);
       reusable = true;
       return { result, verdict: { reply } };
     } catch (error) {
@@ -246,10 +256,10 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
   /** @throws HelperError */
   async #interpret(
     { end, stdout, stderr }: ProgramResult,
-    asked: Identity | undefined,
+    expectedIdentity: Identity | undefined,
   ): Promise<HelperReply> {
     const { command, timeoutMs, filesEnabled } = this.#options;
-    switch (end.how) {
+    switch (end.kind) {
       case 'KILLED':
         throw new HelperError('HELPER_EXIT', 'the helper was killed because the service is stopping');
       case 'NOT_STARTED': {
@@ -260,7 +270,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
         );
       }
       default:
-        return interpretHelperResult({ end, stdout, stderr, timeoutMs, asked, filesEnabled });
+        return interpretHelperResult({ end, stdout, stderr, timeoutMs, expectedIdentity, filesEnabled });
     }
   }
 }

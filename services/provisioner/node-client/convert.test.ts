@@ -172,7 +172,7 @@ describe('an inventory', () => {
   });
 });
 
-describe('a run’s status', () => {
+describe("a run's status", () => {
   it('is converted', () => {
     const reply = {
       stage: RunStage.CONFIRMED,

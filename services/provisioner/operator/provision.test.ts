@@ -14,7 +14,7 @@ class Harness extends FleetHarness {
       operatorRequests: this.fleet.requests,
       hostReader: this.fleet.hostReader,
       dial: this.node.dial,
-      firstContact: this.node.meet,
+      firstContact: this.node.firstContact,
       networks: [],
       lookup: () => Promise.resolve(['192.0.2.1']),
       identifyTimeoutMs: 2_000,

@@ -34,7 +34,7 @@ class Harness {
     const call = reprovision(
       {
         dial: node.dial,
-        firstContact: node.meet,
+        firstContact: node.firstContact,
         networks: [],
         lookup: (host) => Promise.reject(new Error(`ENOTFOUND ${host}`)),
         identifyTimeoutMs: 2_000,

@@ -147,7 +147,7 @@ describe('upgrades', () => {
     ['a line break', '2.0\n', 'it has a control character'],
     ['a secret in its place', '-----BEGIN PRIVATE KEY-----\nMC4CAQ', 'it has a control character'],
   ])('an invalid version, such as %s, is not quoted in the message', (_what, upgrade, why) => {
-    const message = `the helper’s upgrade field is not a valid version: ${why}`;
+    const message = `the helper's upgrade field is not a valid version: ${why}`;
     expect(decided({ upgrade })).toEqual({ kind: 'UPGRADE_FAILED', reason: 'UPGRADE_REFUSED', message });
     expect(decided({ upgrade }, { upgradesOptional: true })).toMatchObject({
       kind: 'CONFIGURE',

@@ -168,7 +168,7 @@ export function decideCredentials(
     return {
       kind: 'FAILED',
       reason: 'KEY_INVALID',
-      message: `the helper’s key cannot be used: ${error.message}`,
+      message: `the helper's key cannot be used: ${error.message}`,
     };
   }
 }
@@ -199,7 +199,7 @@ export function decideUpgrade(target: string, context: UpgradeContext): UpgradeD
   if (target === '') return none;
   const problem = versionProblem(target);
   if (problem !== undefined) {
-    const message = `the helper’s upgrade field is not a valid version: ${problem}`;
+    const message = `the helper's upgrade field is not a valid version: ${problem}`;
     return { kind: 'UPGRADE_FAILED', reason: 'UPGRADE_REFUSED', message };
   }
   if (isSameRelease(node.version, target)) return none;

@@ -7,7 +7,7 @@ import { Fences } from './fences.js';
 
 const dayMs = 24 * 3_600_000;
 
-function benchWithFence(ahead: number | bigint, idleSeconds: string) {
+function harnessWithFence(ahead: number | bigint, idleSeconds: string) {
   const harness = new RunHarness();
   const value = typeof ahead === 'bigint' ? ahead : BigInt(harness.clock.now() + ahead);
   harness.node.fence = { value, runId: undefined, idleSeconds };
@@ -28,7 +28,7 @@ describe('fences', () => {
 
 describe('a node that has seen a higher fence', () => {
   it('is taken over if it has been idle for 30 s', async () => {
-    const { harness, value } = benchWithFence(5_000, '30');
+    const { harness, value } = harnessWithFence(5_000, '30');
     expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
     expect(harness.node.calls.map((call) => call.caller?.fence)).toEqual([
       undefined,
@@ -40,20 +40,20 @@ describe('a node that has seen a higher fence', () => {
   });
 
   it('is left to the other provisioner if it has been idle for less than 30 s', async () => {
-    const { harness } = benchWithFence(5_000, '29.9');
+    const { harness } = harnessWithFence(5_000, '29.9');
     expect((await harness.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
     expect(harness.node.count('getInventory')).toBe(1);
   });
 
   it('is not taken over if its idle time is missing or invalid', async () => {
     for (const idle of ['', 'long', '-1', '1e9']) {
-      const { harness } = benchWithFence(5_000, idle);
+      const { harness } = harnessWithFence(5_000, idle);
       expect((await harness.run()).outcome).toMatchObject({ kind: 'SUPERSEDED', by: 'FENCE' });
     }
   });
 
   it('is taken over at most once per run', async () => {
-    const { harness, value } = benchWithFence(5_000, '60');
+    const { harness, value } = harnessWithFence(5_000, '60');
     let calls = 0;
     harness.node.onCall = ({ rpc }) => {
       if (rpc !== 'getInventory') return;
@@ -89,27 +89,27 @@ describe('a node that has seen a higher fence', () => {
   });
 
   it('fails the run if the fence is more than a day ahead of the clock', async () => {
-    const { harness } = benchWithFence(dayMs + 1, '60');
+    const { harness } = harnessWithFence(dayMs + 1, '60');
     expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'FENCE_AHEAD' });
   });
 
   it('is taken over if the fence is exactly a day ahead', async () => {
-    const { harness } = benchWithFence(dayMs, '60');
+    const { harness } = harnessWithFence(dayMs, '60');
     expect((await harness.run()).outcome.kind).toBe('PROVISIONED');
   });
 
   it('is taken over with force, however far ahead the fence is', async () => {
-    const { harness } = benchWithFence(400 * dayMs, '0');
+    const { harness } = harnessWithFence(400 * dayMs, '0');
     expect((await harness.run({ force: true })).outcome.kind).toBe('PROVISIONED');
   });
 
   it('fails the run if the fence is the maximum, even with force', async () => {
-    const { harness } = benchWithFence(maxFence, '60');
+    const { harness } = harnessWithFence(maxFence, '60');
     expect((await harness.run({ force: true })).outcome).toMatchObject({ reason: 'FENCE_AHEAD' });
   });
 
   it('does not raise the fences of later runs', async () => {
-    const { harness } = benchWithFence(dayMs, '60');
+    const { harness } = harnessWithFence(dayMs, '60');
     await harness.run();
     harness.node.reboot({ configured: false });
     harness.node.fence = undefined;

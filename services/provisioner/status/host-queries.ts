@@ -62,7 +62,7 @@ export interface PendingConfirmation {
 
 export interface HostQueriesOptions {
   readonly clock: Clock;
-  readonly roster: HostReader;
+  readonly hostReader: HostReader;
   readonly history: History;
   /** Returns the run's confirmation if it is still pending. */
   readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
@@ -79,12 +79,12 @@ export class HostQueries {
   /** Returns one page of the hosts in the fleet, ordered by identity. */
   page(query: HostQuery): { readonly hosts: readonly HostSummary[]; readonly more: boolean } {
     const { history } = this.#options;
-    const roster = this.#options.roster;
-    const { hosts, more } = roster.page(query);
+    const hostReader = this.#options.hostReader;
+    const { hosts, more } = hostReader.page(query);
     const queued = hosts.filter(({ state }) => state === 'QUEUED').map(({ identity }) => identity);
-    const places = roster.queuePositions(new Set(queued));
+    const positions = hostReader.queuePositions(new Set(queued));
     const summaries = hosts.map((view) =>
-      this.#summary(view, history.lastEnded(view.identity), places.get(view.identity) ?? 0),
+      this.#summary(view, history.lastEnded(view.identity), positions.get(view.identity) ?? 0),
     );
     return { hosts: summaries, more };
   }
@@ -98,17 +98,17 @@ export class HostQueries {
     identity: Identity,
     loadFromLog: (identity: Identity) => HostHistory | undefined = () => undefined,
   ): HostDetails | undefined {
-    const roster = this.#options.roster;
-    const view = roster.get(identity);
+    const hostReader = this.#options.hostReader;
+    const view = hostReader.get(identity);
     const cached = this.#options.history.of(identity);
     const isComplete = cached !== undefined && cached.runs.length >= maxRunsPerHost;
     const past = isComplete ? cached : mergeHistory(cached, loadFromLog(identity), view !== undefined);
     if (view === undefined) return past && this.#releasedDetails(past);
-    const place =
-      view.state === 'QUEUED' ? (roster.queuePositions(new Set([identity])).get(identity) ?? 0) : 0;
-    const host = this.#summary(view, lastEnded(past), place);
+    const position =
+      view.state === 'QUEUED' ? (hostReader.queuePositions(new Set([identity])).get(identity) ?? 0) : 0;
+    const host = this.#summary(view, lastEnded(past), position);
     const known = past ?? { identity, runs: [], released: undefined, loop: undefined, conflict: undefined };
-    return this.#details(host, situationOf(view, place), known, view);
+    return this.#details(host, situationOf(view, position), known, view);
   }
 
   #summary(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostSummary {
@@ -129,7 +129,7 @@ export class HostQueries {
       queuePlace,
       runId: run?.runId,
       step: run?.progress.step,
-      failuresInRow: this.#options.roster.failuresInRow(identity),
+      failuresInRow: this.#options.hostReader.failuresInRow(identity),
       lastRun,
     };
   }
@@ -147,7 +147,7 @@ export class HostQueries {
       queuePlace: 0,
       runId: undefined,
       step: undefined,
-      failuresInRow: this.#options.roster.failuresInRow(identity),
+      failuresInRow: this.#options.hostReader.failuresInRow(identity),
       lastRun,
     };
     return this.#details(host, { state: 'RELEASED' }, past, undefined);
@@ -206,10 +206,10 @@ const unknownRecord = {
   lastSightedAt: undefined,
 };
 
-function situationOf({ state, until, run, since }: HostView, place: number): HostSituation {
+function situationOf({ state, until, run, since }: HostView, position: number): HostSituation {
   switch (state) {
     case 'QUEUED':
-      return { state, place };
+      return { state, position };
     case 'RUNNING':
       return {
         state,

@@ -59,7 +59,7 @@ export class Overview implements EventSink {
     });
     this.hosts = new HostQueries({
       clock,
-      roster: hostReader,
+      hostReader,
       history: this.#history,
       pendingConfirmation: (runId) => confirmations.waitsFor(runId),
       waitContext: () => this.#waitContext(),

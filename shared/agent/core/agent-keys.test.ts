@@ -181,7 +181,7 @@ describe('GenerateEd25519Key', () => {
 });
 
 describe('GenerateCsr', () => {
-  test("stores the request and its key in the node's folder", async () => {
+  test("stores the request and its key in the node's directory", async () => {
     const agent = await harness.boot();
     const run = harness.newRun();
     const { csrPem, sslDirectory } = await agent.generateCsr(harness.callOf(run), subject);

@@ -6,7 +6,7 @@ import { isMissing } from './missing.js';
 
 /** A file that has not been written yet. */
 export interface FileContent {
-  /** Absolute, or relative to the node's folder. */
+  /** Absolute, or relative to the node's directory. */
   readonly path: string;
   readonly content: string | Buffer;
   readonly mode: number;

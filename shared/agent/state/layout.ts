@@ -52,7 +52,7 @@ export function stagedPath(nodeDirectory: string, staging: string, index: number
   return join(stagingDirectory(nodeDirectory, staging), String(index));
 }
 
-/** @param path the key's path, relative to the node's folder */
+/** @param path the key's path, relative to the node's directory */
 export function stagedKeyPath(nodeDirectory: string, path: string): string {
   return join(stateDirectory(nodeDirectory), `${stagingPrefix}${basename(path)}`);
 }

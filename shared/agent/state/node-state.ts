@@ -32,7 +32,7 @@ export interface StoredLockHolder {
   readonly lastCallAt: number;
 }
 
-/** A file of a configuration. The path is absolute, or relative to the node's folder. */
+/** A file of a configuration. The path is absolute, or relative to the node's directory. */
 export interface ManifestFile {
   readonly path: string;
   /** Hex SHA-256 of the content. */

@@ -49,7 +49,7 @@ export interface StartResult {
 
 export interface NodeStoreOptions {
   readonly identity: Identity;
-  /** The node's folder. It is created on the first write. */
+  /** The node's directory. It is created on the first write. */
   readonly directory: string;
   readonly files: Files;
   /** Limits how many nodes use the disk concurrently. */
@@ -246,7 +246,7 @@ export class NodeStore {
     }
   }
 
-  /** Creates the node's folder and syncs its directory entry before anything depends on it. */
+  /** Creates the node's directory and syncs its directory entry before anything depends on it. */
   async #makeDirectory(): Promise<void> {
     if (this.#directoryExists) return;
     await this.#files.makeDirectory(stateDirectory(this.#directory));

@@ -72,7 +72,7 @@ export class Injectors {
   }
 
   /** Closes the connections that match now, after `graceMs`. */
-  cut(matches: (socket: Socket) => boolean, graceMs: number): void {
+  disconnect(matches: (socket: Socket) => boolean, graceMs: number): void {
     const selected = [...this.#sockets].filter(matches);
     if (graceMs === 0) destroyAll(selected);
     else if (selected.length > 0) this.#schedule(graceMs, () => destroyAll(selected));

@@ -78,7 +78,7 @@ export interface RunningServer {
   /** Sends a TCP reset on the matching connections. Their open calls get no response. */
   reset(matches: (socket: Socket) => boolean): void;
   /** Closes the connections that match now after `graceMs`, even if they have open calls. */
-  cut(matches: (socket: Socket) => boolean, graceMs: number): void;
+  disconnect(matches: (socket: Socket) => boolean, graceMs: number): void;
   /**
    * Stops gracefully. Health becomes NOT_SERVING, new calls are rejected and streams end with UNAVAILABLE.
    * Unary calls are aborted after `graceMs`. Idempotent, and never rejects.
@@ -165,7 +165,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     setServing: (serving) => health.setServing(serving && stopped === undefined),
     release: (credentials, graceMs) => injectors.release(credentials, graceMs),
     reset: (matches) => injectors.reset(matches),
-    cut: (matches, graceMs) => injectors.cut(matches, graceMs),
+    disconnect: (matches, graceMs) => injectors.disconnect(matches, graceMs),
     stop: (graceMs) => {
       stopped ??= stop(graceMs);
       return stopped;

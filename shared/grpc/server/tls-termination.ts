@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { Logger } from '../../telemetry/logger.js';
-import { leadsTo, pathFrom, pemCertificates } from '../../tls/certificate-chain.js';
+import { buildCertificatePath, containsAuthority, pemCertificates } from '../../tls/certificate-chain.js';
 import { presentedChain } from '../../tls/handshake.js';
 
 /**
@@ -76,5 +76,6 @@ function recheckTrust(socket: TLSSocket, { ca }: SecureContextOptions): void {
   const [leaf, ...others] = presentedChain(socket).map((der) => new X509Certificate(der));
   const trusted = pemCertificates(String(ca)).map((pem) => new X509Certificate(pem));
   // grpc-js checks this flag on every call before it exposes the peer's certificate.
-  socket.authorized = leaf !== undefined && leadsTo(pathFrom(leaf, [...trusted, ...others]), trusted);
+  socket.authorized =
+    leaf !== undefined && containsAuthority(buildCertificatePath(leaf, [...trusted, ...others]), trusted);
 }

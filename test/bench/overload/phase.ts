@@ -137,7 +137,7 @@ function sumOf(samples: readonly ReportCounts[], of: (counts: ReportCounts) => n
 }
 
 function maxOf(samples: readonly ReportCounts[], of: (counts: ReportCounts) => number): number {
-  return samples.reduce((most, counts) => Math.max(most, of(counts)), 0);
+  return samples.reduce((max, counts) => Math.max(max, of(counts)), 0);
 }
 
 function failedOf(samples: readonly ReportCounts[]): Record<string, number> {

@@ -23,8 +23,12 @@ export type Answer = (request: Message, call: RecordedCall) => Message | Promise
 export type Answers = Readonly<Record<string, Answer>>;
 
 /** Starts a fake agent. Methods without a handler fail. */
-export function startAgent(place: ListenAddress, signer: Signer, answers: Answers): Promise<RecordingServer> {
-  return RecordingServer.start(place, signer, agentPaths, async (call) => {
+export function startAgent(
+  listenAddress: ListenAddress,
+  signer: Signer,
+  answers: Answers,
+): Promise<RecordingServer> {
+  return RecordingServer.start(listenAddress, signer, agentPaths, async (call) => {
     const method = methodOf(call.path);
     const answer = answers[method];
     if (answer === undefined) throw new Error(`${method} has no handler`);

@@ -34,8 +34,12 @@ test('logs a conflict if an impostor claims an identity first, and provisions th
   await stack.start('discovery');
   await stack.start('provisioner');
   const [bootId, signer, token] = [randomUUID(), await newSigner(), fleetToken(stack)];
-  const place = { host: '127.0.0.66' };
-  const agent = await startAgent(place, signer, normalHandlers(identifyResponse(identity, bootId), token));
+  const listenAddress = { host: '127.0.0.66' };
+  const agent = await startAgent(
+    listenAddress,
+    signer,
+    normalHandlers(identifyResponse(identity, bootId), token),
+  );
   const discovery = `127.0.0.1:${stack.ports.nodes}`;
   const registry = registryAt(stack, discovery);
   const [host = '', agentPort = ''] = agent.address.split(':');

@@ -40,7 +40,7 @@ export class RecordingServer {
 
   /** @param paths the methods to serve */
   static async start(
-    place: ListenAddress,
+    listenAddress: ListenAddress,
     certificate: Pick<TestCertificate, 'certificatePem' | 'keyPem'>,
     paths: readonly string[],
     answer: AnswerCall,
@@ -52,7 +52,7 @@ export class RecordingServer {
       cert_chain: Buffer.from(certificate.certificatePem),
     };
     const injector = started.#server.createConnectionInjector(ServerCredentials.createSsl(null, [pair]));
-    const listener = await listen(place, { pauseOnConnect: true }, (socket) => {
+    const listener = await listen(listenAddress, { pauseOnConnect: true }, (socket) => {
       started.connections++;
       injector.injectConnection(socket);
       socket.resume();

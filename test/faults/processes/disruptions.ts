@@ -11,9 +11,9 @@ import type { Disruption } from './variants.js';
  *
  * @returns a function to call after unblocking the runs, which ends a pause
  */
-export async function disrupt(scenario: Scenario, how: Disruption): Promise<() => Promise<void>> {
+export async function disrupt(scenario: Scenario, disruption: Disruption): Promise<() => Promise<void>> {
   const { stack } = scenario;
-  switch (how) {
+  switch (disruption) {
     case 'KILL_PROVISIONER':
       await stack.end('provisioner', 'SIGKILL');
       await scenario.startProvisioner();

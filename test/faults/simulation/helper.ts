@@ -20,7 +20,7 @@ export interface SimulatedHelperOptions {
 
 const durationMs = 200;
 
-const exited: ProgramEnd = { how: 'EXITED', code: 0, signal: null };
+const exited: ProgramEnd = { kind: 'EXITED', code: 0, signal: null };
 
 /**
  * Returns the helper runner. On LOSE_REQUEST the helper exits with code 1, on LOSE_REPLY it prints nothing,
@@ -40,7 +40,7 @@ function runUnlessKilled(
   signal: AbortSignal,
 ): Promise<ProgramResult> {
   return new Promise((resolve, reject) => {
-    const onAbort = () => resolve(result({ how: 'KILLED' }));
+    const onAbort = () => resolve(result({ kind: 'KILLED' }));
     signal.addEventListener('abort', onAbort, { once: true });
     run(options, input)
       .then(resolve, reject)
@@ -57,9 +57,9 @@ async function run(
   await call.runActions('ARRIVES');
   if (call.has('HANG')) {
     await sleep(clock, timeoutMs);
-    return result({ how: 'TIMED_OUT' });
+    return result({ kind: 'TIMED_OUT' });
   }
-  if (call.has('LOSE_REQUEST')) return result({ how: 'EXITED', code: 1, signal: null });
+  if (call.has('LOSE_REQUEST')) return result({ kind: 'EXITED', code: 1, signal: null });
   await sleep(clock, durationMs + call.delayMs);
   const reply = JSON.stringify(await work.track(Promise.resolve(decide(request))));
   await call.runActions('DONE');

@@ -83,10 +83,10 @@ function untilLogged(
 }
 
 /** Restores the connection, and expects a later run to provision the node and name the incomplete run. */
-async function expectRecovery(node: ProxiedNode, incomplete: LogLine, how: string): Promise<void> {
+async function expectRecovery(node: ProxiedNode, incomplete: LogLine, verb: string): Promise<void> {
   node.proxy.set({ kind: 'PASS' });
   const recovered = await untilLogged(node, { event: 'run_finished', outcome: 'PROVISIONED' }, [incomplete]);
-  expect(recovered.message).toBe(`run ${incomplete.run_id} had ${how} it and could not restart it`);
+  expect(recovered.message).toBe(`run ${incomplete.run_id} had ${verb} it and could not restart it`);
   const confirmed = await untilLogged(node, { event: 'node_confirmed' });
   expect(confirmed.run_id).toBe(recovered.run_id);
   const state = await node.state();

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Stack } from '../../../cli/launch/stack.js';
 
-/** One node's folder. */
+/** One node's directory. */
 export class NodeFiles {
   readonly identity: string;
   readonly directory: string;

@@ -139,7 +139,7 @@ export class FakeNode {
   }
 
   /** Opens a channel without a pinned certificate. */
-  readonly meet: FirstContact = (address) => {
+  readonly firstContact: FirstContact = (address) => {
     const agent = this.dial({ address, certificateSha256: '' });
     return { agent, certificateSha256: () => this.certificateSha256 };
   };

@@ -11,7 +11,7 @@ import type { ProgramEnd } from '../../../services/provisioner/helper/spawner/pr
 export interface FakeProgram {
   readonly input: string;
   readonly signal: AbortSignal;
-  end(how: ProgramEnd, stdout?: string, stderr?: string): void;
+  end(programEnd: ProgramEnd, stdout?: string, stderr?: string): void;
   /** For a persistent program, whether it may be reused. Undefined until the caller releases it. */
   readonly fits: boolean | undefined;
   /** Simulates the spawner exiting while the program runs. */
@@ -28,13 +28,13 @@ export class FakeProgramRunner implements ProgramRunner {
       const release = (fits: boolean) => {
         program.fits = fits;
       };
-      const end = (how: ProgramEnd, stdout = '', stderr = '') => {
+      const end = (programEnd: ProgramEnd, stdout = '', stderr = '') => {
         const bytes = new Bytes();
         bytes.push(Buffer.from(stdout));
         signal.removeEventListener('abort', onAbort);
-        resolve({ end: how, stdout: bytes, stderr, stderrBytes: stderr.length, release });
+        resolve({ end: programEnd, stdout: bytes, stderr, stderrBytes: stderr.length, release });
       };
-      const onAbort = () => end({ how: 'KILLED' });
+      const onAbort = () => end({ kind: 'KILLED' });
       signal.addEventListener('abort', onAbort);
       const lose = () => {
         signal.removeEventListener('abort', onAbort);

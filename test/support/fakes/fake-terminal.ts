@@ -32,13 +32,10 @@ export interface SlipwayOptions {
 }
 
 /** Runs one command to completion. */
-export async function slipway(
-  words: readonly string[],
-  options: SlipwayOptions = {},
-): Promise<SlipwayResult> {
+export async function slipway(argv: readonly string[], options: SlipwayOptions = {}): Promise<SlipwayResult> {
   let out = '';
   let err = '';
-  const code = await runSlipway(words, {
+  const code = await runSlipway(argv, {
     out: (text) => {
       out += text;
       options.onOut?.(out);

@@ -138,7 +138,7 @@ function encrypt(key: Secret): EncryptedKey {
 function toRun({ stdout, exit_code: code, signal }: Vector): HelperRun {
   const timedOut = code === null && signal === 'SIGKILL';
   return {
-    end: timedOut ? { how: 'TIMED_OUT' } : { how: 'EXITED', code, signal: signal ?? null },
+    end: timedOut ? { kind: 'TIMED_OUT' } : { kind: 'EXITED', code, signal: signal ?? null },
     stdout: Buffer.from(stdout),
     stderr: '',
     timeoutMs: 10_000,

@@ -264,7 +264,7 @@ export class EventLog implements EventSink, EventLogReader {
     if (this.#error === undefined) this.#failingSince = now.monotonic;
     this.#error = why;
     const cutoff = now.monotonic - writeRetryTimeoutMs;
-    if (this.#failingSince <= cutoff) this.#countLost(this.#pending.loseOlder(cutoff, now));
+    if (this.#failingSince <= cutoff) this.#countLost(this.#pending.dropOlderThan(cutoff, now));
     this.#scheduleWake(retryMs);
   }
 

@@ -16,7 +16,7 @@ function at(monotonic: number) {
 }
 
 /** Returns a buffer with the given number of events, added one millisecond apart. */
-function waiting(events: number, limit = 1_000): PendingEvents {
+function bufferWith(events: number, limit = 1_000): PendingEvents {
   const pending = new PendingEvents(limit);
   for (let n = 1; n <= events; n += 1) expect(pending.add(record(n), at(n))).toBe(0);
   return pending;
@@ -32,7 +32,7 @@ const all = (pending: PendingEvents) => summarise(pending.take(1_000));
 
 describe('pending events', () => {
   it('stay buffered in order until they are written', () => {
-    const pending = waiting(4);
+    const pending = bufferWith(4);
     expect(summarise(pending.take(2))).toEqual(['1', '2']);
     pending.writeFailed(later);
     expect(summarise(pending.take(3))).toEqual(['1', '2', '3']);
@@ -43,7 +43,7 @@ describe('pending events', () => {
   });
 
   it('are dropped oldest first if the buffer is full', () => {
-    const pending = waiting(4);
+    const pending = bufferWith(4);
     expect(pending.add(record(5), at(5))).toBe(1);
     expect(pending.add(record(6, 2 * quarter), at(6))).toBe(2);
     expect(all(pending)).toEqual(['1-3 at 1006', '4', '5', '6']);
@@ -51,44 +51,44 @@ describe('pending events', () => {
   });
 
   it('are dropped without evicting others if they exceed the whole buffer', () => {
-    const pending = waiting(2);
+    const pending = bufferWith(2);
     expect(pending.add(record(3, 2_000), at(3))).toBe(1);
     expect(all(pending)).toEqual(['1', '2', '3-3 at 1003']);
   });
 
   it('are merged into one gap when they time out', () => {
-    const pending = waiting(4);
-    expect(pending.loseOlder(0, at(10))).toBe(0);
-    expect(pending.loseOlder(2, at(10))).toBe(2);
-    expect(pending.loseOlder(2, at(11))).toBe(0);
-    expect(pending.loseOlder(3, at(12))).toBe(1);
+    const pending = bufferWith(4);
+    expect(pending.dropOlderThan(0, at(10))).toBe(0);
+    expect(pending.dropOlderThan(2, at(10))).toBe(2);
+    expect(pending.dropOlderThan(2, at(11))).toBe(0);
+    expect(pending.dropOlderThan(3, at(12))).toBe(1);
     expect(all(pending)).toEqual(['1-3 at 1012', '4']);
     pending.writeFailed(later);
-    expect(pending.loseOlder(100, at(200))).toBe(1);
+    expect(pending.dropOlderThan(100, at(200))).toBe(1);
     expect(all(pending)).toEqual(['1-4 at 1200']);
     expect(pending.bytes).toBe(0);
   });
 
   it('merge with an existing gap without counting it twice', () => {
-    const pending = waiting(1);
+    const pending = bufferWith(1);
     pending.lose(2, at(2));
     pending.lose(3, at(3));
     pending.add(record(4), at(4));
     expect(all(pending)).toEqual(['1', '2-3 at 1003', '4']);
     pending.writeFailed(later);
-    expect(pending.loseOlder(4, at(9))).toBe(2);
+    expect(pending.dropOlderThan(4, at(9))).toBe(2);
     expect(all(pending)).toEqual(['1-4 at 1009']);
   });
 
   it('are not dropped in flight, but join the following gap if the write fails', () => {
-    const written = waiting(4);
+    const written = bufferWith(4);
     written.take(2);
     expect(written.add(record(5), at(5))).toBe(1);
     expect(written.add(record(6), at(6))).toBe(1);
     written.written();
     expect(all(written)).toEqual(['3-4 at 1006', '5', '6']);
 
-    const failed = waiting(4);
+    const failed = bufferWith(4);
     failed.take(2);
     failed.add(record(5), at(5));
     expect(failed.writeFailed(at(7))).toBe(2);
@@ -128,7 +128,7 @@ describe('pending events', () => {
           } else {
             lost += pending.writeFailed(at(now));
             taken = [];
-            if (one.kind === 'age') lost += pending.loseOlder(now - one.ms, at(now));
+            if (one.kind === 'age') lost += pending.dropOlderThan(now - one.ms, at(now));
           }
           expect(pending.bytes).toBeLessThanOrEqual(limit);
         }

@@ -76,7 +76,7 @@ export class PendingEvents {
    *
    * @returns the number of events lost
    */
-  loseOlder(since: number, { at }: Moment): number {
+  dropOlderThan(since: number, { at }: Moment): number {
     const index = this.#waiting.findIndex((entry) => entry.since > since);
     return this.#loseUntil(index < 0 ? this.#waiting.length : index, at);
   }

@@ -257,9 +257,9 @@ describe('a bookmark', () => {
       log.append(plain(10));
       await clock.advance(1000);
     }
-    const heard = reader.takeReceived();
-    expect(heard.length).toBe(3);
-    expect(heard.every((word) => word.startsWith('='))).toBe(true);
+    const received = reader.takeReceived();
+    expect(received.length).toBe(3);
+    expect(received.every((word) => word.startsWith('='))).toBe(true);
   });
 });
 

@@ -67,7 +67,7 @@ export class SpawnerConnection {
     this.#channel.on('error', () => this.kill());
     this.#channel.write(encodeMessage({ type: 'SETUP', setup }));
     this.ended = new Promise((resolve) => {
-      const end = (how: string) => resolve(this.#handleExit(how));
+      const end = (status: string) => resolve(this.#handleExit(status));
       this.#child.on('close', (code, signal) => end(signal ?? `exit code ${code}`));
       this.#child.on('error', (error) => {
         if (this.#child.pid === undefined) end(error.message);
@@ -126,7 +126,7 @@ export class SpawnerConnection {
         running?.resolve({
           stdout: running.stdout,
           ...message.report,
-          ...(message.report.end.how === 'ANSWERED' && {
+          ...(message.report.end.kind === 'ANSWERED' && {
             release: (reusable) => this.#send({ type: 'RELEASE', id: message.id, reusable }),
           }),
         });
@@ -135,8 +135,8 @@ export class SpawnerConnection {
     }
   }
 
-  #handleExit(how: string): SpawnerLostError {
-    const error = new SpawnerLostError(`the helper spawner process exited (${how})`);
+  #handleExit(status: string): SpawnerLostError {
+    const error = new SpawnerLostError(`the helper spawner process exited (${status})`);
     this.#gone = error;
     for (const pid of this.#groups) killGroup(pid, false);
     this.#groups.clear();

@@ -46,7 +46,7 @@ export async function launch(setup: Setup, pipes: ProgramPipes | undefined): Pro
 /** Returns the report for a program that could not be started. */
 export function notStarted(error: unknown): ProgramReport {
   const code = error instanceof Error && 'code' in error ? String(error.code) : String(error);
-  return { end: { how: 'NOT_STARTED', code }, stderr: '', stderrBytes: 0 };
+  return { end: { kind: 'NOT_STARTED', code }, stderr: '', stderrBytes: 0 };
 }
 
 function spawnWithPipes({ command, env }: Setup, pipes: ProgramPipes | undefined): ChildProcess {

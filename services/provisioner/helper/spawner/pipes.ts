@@ -21,7 +21,7 @@ export interface ProgramPipes {
   readonly stderr: Socket;
   closeChildFds(): void;
   /** Returns the pipes to the pool, except those that another process may still have open. */
-  release(how: 'used' | 'unused'): void;
+  release(usage: 'used' | 'unused'): void;
 }
 
 /**
@@ -68,12 +68,12 @@ export class PipePool {
       const stdin = new Socket({ fd: parentFds[0], readable: false, writable: true });
       const stdout = new Socket({ fd: parentFds[1], readable: true, writable: false });
       const stderr = new Socket({ fd: parentFds[2], readable: true, writable: false });
-      const release = (how: 'used' | 'unused') => {
+      const release = (usage: 'used' | 'unused') => {
         for (const stream of [stdin, stdout, stderr]) stream.destroy();
-        this.#recycle(input, how === 'unused' || !hasReader(input));
+        this.#recycle(input, usage === 'unused' || !hasReader(input));
         // A leftover process with an open write end could inject data into the next program's output.
-        this.#recycle(output, how === 'unused' || stdout.readableEnded);
-        this.#recycle(errors, how === 'unused' || stderr.readableEnded);
+        this.#recycle(output, usage === 'unused' || stdout.readableEnded);
+        this.#recycle(errors, usage === 'unused' || stderr.readableEnded);
       };
       return { childFds, stdin, stdout, stderr, closeChildFds: () => closeAll(childFds), release };
     } catch (error) {

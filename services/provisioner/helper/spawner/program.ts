@@ -78,7 +78,7 @@ class Running implements Program {
     this.#clock = clock;
     this.#groups = groups;
     this.#events = events;
-    this.#timer = clock.setTimer(setup.timeoutMs, () => this.#settle({ how: 'TIMED_OUT' }));
+    this.#timer = clock.setTimer(setup.timeoutMs, () => this.#settle({ kind: 'TIMED_OUT' }));
     const { child, stdin, stdout, stderr } = launched;
     child.on('exit', (code, signal) => {
       this.#exit = { code, signal };
@@ -92,7 +92,7 @@ class Running implements Program {
   }
 
   kill(): void {
-    this.#settle({ how: 'KILLED' });
+    this.#settle({ kind: 'KILLED' });
   }
 
   pause(): void {
@@ -106,7 +106,7 @@ class Running implements Program {
   #output(chunk: Buffer, limit: number): void {
     if (this.#end !== undefined) return;
     this.#outputBytes += chunk.length;
-    if (this.#outputBytes > limit) this.#settle({ how: 'TOO_LARGE' });
+    if (this.#outputBytes > limit) this.#settle({ kind: 'TOO_LARGE' });
     else this.#events.output(chunk);
   }
 
@@ -117,7 +117,7 @@ class Running implements Program {
   #settleIfDone(): void {
     const { stdout, stderr } = this.#launched;
     if (this.#exit === undefined) return;
-    if (this.#exit.code !== 0 || stdout.closed) this.#settle({ how: 'EXITED', ...this.#exit });
+    if (this.#exit.code !== 0 || stdout.closed) this.#settle({ kind: 'EXITED', ...this.#exit });
     if (stdout.closed && stderr.closed) this.#report();
   }
 
@@ -137,7 +137,7 @@ class Running implements Program {
     this.#timer.cancel();
     this.#launched.release();
     this.#groups.gone(this.#launched.pid);
-    const end = this.#end ?? { how: 'KILLED' };
+    const end = this.#end ?? { kind: 'KILLED' };
     this.#events.ended({ end, stderr: this.#stderr.toString(), stderrBytes: this.#stderr.total });
   }
 }

@@ -21,14 +21,14 @@ export interface Setup {
 
 /** A process's exit status. */
 export interface Exit {
-  readonly how: 'EXITED';
+  readonly kind: 'EXITED';
   readonly code: number | null;
   readonly signal: string | null;
 }
 
 /** A persistent process closed its stdin or stdout but kept running. */
 export interface Closed {
-  readonly how: 'CLOSED';
+  readonly kind: 'CLOSED';
   readonly stream: 'stdin' | 'stdout';
 }
 
@@ -38,17 +38,17 @@ export interface Closed {
  */
 export type ProgramEnd =
   | Exit
-  | { readonly how: 'TIMED_OUT'; readonly answered?: number }
-  | { readonly how: 'TOO_LARGE' }
+  | { readonly kind: 'TIMED_OUT'; readonly answered?: number }
+  | { readonly kind: 'TOO_LARGE' }
   /** `code` is the system error code, such as ENOENT. */
-  | { readonly how: 'NOT_STARTED'; readonly code: string }
-  | { readonly how: 'KILLED' }
+  | { readonly kind: 'NOT_STARTED'; readonly code: string }
+  | { readonly kind: 'KILLED' }
   /** A persistent process answered with one line. */
-  | { readonly how: 'ANSWERED' }
+  | { readonly kind: 'ANSWERED' }
   /** A persistent process ended without answering. */
-  | { readonly how: 'UNANSWERED'; readonly cause: Exit | Closed; readonly answered: number }
+  | { readonly kind: 'UNANSWERED'; readonly cause: Exit | Closed; readonly answered: number }
   /** A persistent process wrote output that cannot be attributed to this input. */
-  | { readonly how: 'PROTOCOL_ERROR'; readonly fault: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' };
+  | { readonly kind: 'PROTOCOL_ERROR'; readonly fault: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' };
 
 export interface ProgramReport {
   readonly end: ProgramEnd;
@@ -60,9 +60,9 @@ export interface ProgramReport {
 /** Describes a persistent process that ended without failing a run. */
 export interface ProcessLoss {
   /** PROTOCOL_ERROR means that it wrote to stdout while idle. */
-  readonly cause: Exit | Closed | { readonly how: 'PROTOCOL_ERROR' };
+  readonly cause: Exit | Closed | { readonly kind: 'PROTOCOL_ERROR' };
   /** True if it had a request, which is retried on another process. */
-  readonly asked: boolean;
+  readonly hadRequest: boolean;
   /** The number of inputs that it answered. */
   readonly answered: number;
   /** At most the last 2 KiB since its last answer. */

@@ -83,8 +83,8 @@ async function dryRunOn(
   signal: AbortSignal,
 ): Promise<DryRun> {
   const node = readInput(inputJson);
-  const asked = parseIdentity(node.identity);
-  const helperRun = await options.helper.dryRun(Buffer.from(inputJson), signal, asked);
+  const expectedIdentity = parseIdentity(node.identity);
+  const helperRun = await options.helper.dryRun(Buffer.from(inputJson), signal, expectedIdentity);
   const common = { inputJson, helperRun, currentVersion: node.version };
   const { verdict } = helperRun;
   if (verdict.kind === 'FAILED') {

@@ -50,7 +50,7 @@ function provisioningProblems(
   if (!enables) return [];
   const why =
     setting === undefined
-      ? 'is not set, and the node’s token leaves provisioning on'
+      ? "is not set, and the node's token leaves provisioning on"
       : 'leaves provisioning on';
   return [`configuration.${provisionKey}: ${why}: the node would refuse to restart (PROVISIONING_ENABLED)`];
 }

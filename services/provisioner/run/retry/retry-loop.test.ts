@@ -15,7 +15,7 @@ describe('a failed call', () => {
     ['UNKNOWN', status('UNKNOWN')],
     ['INTERNAL', status('INTERNAL')],
     ['RESOURCE_EXHAUSTED with RetryInfo', status('RESOURCE_EXHAUSTED', { retryAfterMs: 100 })],
-    ['ABORTED · LOCKED', locked()],
+    ['ABORTED with reason LOCKED', locked()],
   ])('is retried after %s', async (_name, failure) => {
     const harness = new RunHarness();
     harness.node.fault('getInventory', fail(failure));

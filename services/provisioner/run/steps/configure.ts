@@ -11,7 +11,7 @@ import { describe } from '../retry/retry-policy.js';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
-  const reply = required(run.reply, 'the helper’s reply');
+  const reply = required(run.reply, "the helper's reply");
   const refusal = configurationRefusal(reply, required(run.node, 'the node').features.files);
   if (refusal !== undefined) return failStep(run, 'CONFIGURE', refusal, 0);
   const configuration = configurationFrom({

@@ -27,7 +27,7 @@ export async function generateKey(run: RunContext, maxAttempts: number): Promise
   const { nonce, key } = result.value;
   const { identity } = run.task.node;
   if (!verifyChallenge({ identity, runId: run.session.runId, nonce }, key.publicKey, key.signature)) {
-    const message = 'the node’s challenge signature does not match its ed25519 public key';
+    const message = "the node's challenge signature does not match its ed25519 public key";
     const outcome = { kind: 'FAILED', reason: 'KEY_PROOF_INVALID', message } as const;
     return failStep(run, 'GENERATE_KEY', outcome, run.clock.monotonic() - startedAt);
   }

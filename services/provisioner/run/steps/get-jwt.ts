@@ -10,7 +10,7 @@ import { cacheFetched, failStep, type RunContext, required, type StepResult } fr
 
 export async function getJwt(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.token;
-  if (cached !== undefined && !hasExpired(cached.claims, seconds(run))) {
+  if (cached !== undefined && !hasExpired(cached.claims, unixSeconds(run))) {
     run.token = cached;
     return { kind: 'SKIPPED' };
   }
@@ -27,19 +27,19 @@ export async function getJwt(run: RunContext, maxAttempts: number): Promise<Step
     failStep(run, 'GET_JWT', { kind: 'FAILED', reason, message }, run.clock.monotonic() - startedAt);
 
   const { jwt, ecdhPublic } = result.value;
-  const claims = await verified(run, jwt);
+  const claims = await verifyToken(run, jwt);
   if (claims instanceof TrustError) return refuse('TOKEN_INVALID', claims.message);
   if (!isSame(claims.secret, run.session.secret)) {
-    return refuse('SECRET_MISMATCH', mismatchOf(claims.secret, run.session.secret));
+    return refuse('SECRET_MISMATCH', describeMismatch(claims.secret, run.session.secret));
   }
   run.token = { claims, ecdhPublic };
   cacheFetched(run, { token: run.token });
   return { kind: 'COMPLETED', tries: result.tries };
 }
 
-async function verified(run: RunContext, jwt: Secret): Promise<ProvisioningClaims | TrustError> {
+async function verifyToken(run: RunContext, jwt: Secret): Promise<ProvisioningClaims | TrustError> {
   try {
-    return await required(run.enrolment.tokens, 'the token verifier').verify(jwt.reveal(), seconds(run));
+    return await required(run.enrolment.tokens, 'the token verifier').verify(jwt.reveal(), unixSeconds(run));
   } catch (error) {
     if (error instanceof TrustError) return error;
     throw error;
@@ -51,7 +51,7 @@ function hasExpired({ expiresAt }: ProvisioningClaims, now: number): boolean {
 }
 
 /** Wall clock, Unix seconds. */
-function seconds({ clock }: RunContext): number {
+function unixSeconds({ clock }: RunContext): number {
   return clock.now() / 1000;
 }
 
@@ -59,10 +59,10 @@ function isSame(one: Secret | undefined, other: Secret | undefined): boolean {
   return one === undefined || other === undefined ? one === other : one.equals(other);
 }
 
-function mismatchOf(inToken: Secret | undefined, used: Secret | undefined): string {
-  if (inToken === undefined) return 'the node’s provisioning token contains no secret';
+function describeMismatch(inToken: Secret | undefined, used: Secret | undefined): string {
+  if (inToken === undefined) return "the node's provisioning token contains no secret";
   if (used === undefined) {
-    return 'the node’s provisioning token contains a secret, but the provisioner has none: set token or token_file';
+    return "the node's provisioning token contains a secret, but the provisioner has none: set token or token_file";
   }
-  return 'the node’s provisioning token contains a different secret than the one its agent accepted';
+  return "the node's provisioning token contains a different secret than the one its agent accepted";
 }

@@ -22,7 +22,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
 
   // Read the clock after the wait, because the helper's expiry may be relative to now.
   const now = Math.floor(clock.now() / 1000);
-  const decided = decideCredentials(required(run.reply, 'the helper’s reply'), {
+  const decided = decideCredentials(required(run.reply, "the helper's reply"), {
     identity: run.task.node.identity,
     features: settings.features,
     publicKey: run.key && Buffer.from(run.key.publicKey).toString('hex'),

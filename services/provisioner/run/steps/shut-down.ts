@@ -9,7 +9,7 @@ import { describe } from '../retry/retry-policy.js';
 import { type RunContext, required, type StepResult } from '../run-context.js';
 
 export async function shutDown(run: RunContext, maxAttempts: number): Promise<StepResult> {
-  const message = helperMessage(required(run.reply, 'the helper’s reply'));
+  const message = helperMessage(required(run.reply, "the helper's reply"));
   if (message === '')
     warn(run, 'shutdown_reason_missing', 'the helper requested a shutdown without a reason');
   const outcome: Outcome = { kind: 'SHUT_DOWN', message };

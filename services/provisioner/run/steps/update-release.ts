@@ -10,7 +10,7 @@ import { failStep, type RunContext, required, type StepResult } from '../run-con
 
 export async function updateRelease(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const { version: from, upgradable } = required(run.inventory, 'the inventory');
-  const decided = decideUpgrade(required(run.reply, 'the helper’s reply').upgrade, {
+  const decided = decideUpgrade(required(run.reply, "the helper's reply").upgrade, {
     node: { version: from, upgradable },
     upgradesRepository: run.settings.upgrades.repository,
     upgradedFrom: run.task.upgradedFrom ?? [],

@@ -71,10 +71,10 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => RunDescription
 };
 
 function failed({ outcome, lastStep, reason, message }: RunRecord): RunDescription {
-  const how = outcome === 'UPGRADE_FAILED' ? 'failed to upgrade the node' : 'failed';
+  const verb = outcome === 'UPGRADE_FAILED' ? 'failed to upgrade the node' : 'failed';
   const where = lastStep === undefined ? '' : ` at ${lastStep}`;
   return {
-    summary: joinSentences(`The last run ${how}${where}: ${reason}${colon(message)}`),
+    summary: joinSentences(`The last run ${verb}${where}: ${reason}${colon(message)}`),
     advice: adviceFor(reason),
   };
 }

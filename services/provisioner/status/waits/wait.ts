@@ -34,7 +34,7 @@ export interface Wait {
 
 /** The host's state, with the data specific to that state. */
 export type HostSituation =
-  | { readonly state: 'QUEUED'; readonly place: number }
+  | { readonly state: 'QUEUED'; readonly position: number }
   /** Times in `progress` are Unix milliseconds here. */
   | { readonly state: 'RUNNING'; readonly progress: RunProgress }
   | { readonly state: 'HELD' | 'BACKING_OFF'; readonly until: number }

@@ -11,7 +11,7 @@ import { adviceByReason } from './remediation.js';
 import type { HostSituation } from './wait.js';
 
 describe('a queued host', () => {
-  const second: HostSituation = { state: 'QUEUED', place: 13 };
+  const second: HostSituation = { state: 'QUEUED', position: 13 };
 
   it('reports its position, the busy workers and an estimated start time', () => {
     const busy = { workers: { busy: 64, total: 64 }, runsPerSecond: 0.5 };
@@ -25,11 +25,11 @@ describe('a queued host', () => {
   });
 
   it('reports that it is next', () => {
-    expect(messages(waits({ situation: { state: 'QUEUED', place: 1 } }))).toBe(
+    expect(messages(waits({ situation: { state: 'QUEUED', position: 1 } }))).toBe(
       'The host is next in the queue; 3 of 64 workers are busy',
     );
     const one = { workers: { busy: 1, total: 1 } };
-    expect(messages(waits({ situation: { state: 'QUEUED', place: 1 }, under: one }))).toMatch(
+    expect(messages(waits({ situation: { state: 'QUEUED', position: 1 }, under: one }))).toMatch(
       /; the only worker is busy$/,
     );
   });
@@ -154,7 +154,7 @@ describe('a running host', () => {
 
 it('reports an identity conflict in any state', () => {
   const conflict = { at: now - 60_000, address: '192.0.2.1:1', newcomerAddress: '192.0.2.2:1' };
-  for (const situation of [{ state: 'RELEASED' }, { state: 'QUEUED', place: 1 }] as const) {
+  for (const situation of [{ state: 'RELEASED' }, { state: 'QUEUED', position: 1 }] as const) {
     expect(messages(waits({ situation, past: { conflict } }))).toMatch(
       /Two machines report this identity: 192\.0\.2\.1:1 and 192\.0\.2\.2:1/,
     );

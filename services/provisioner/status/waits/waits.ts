@@ -17,7 +17,7 @@ function waitsIn(subject: HostFacts, context: WaitContext): Wait[] {
     case 'QUEUED':
       return [
         ...globalWaits(context),
-        queueWait(situation.place, context),
+        queueWait(situation.position, context),
         ...staleWait(subject, context, skippedConsequence),
       ];
     case 'RUNNING':
@@ -31,9 +31,9 @@ function waitsIn(subject: HostFacts, context: WaitContext): Wait[] {
   }
 }
 
-function queueWait(place: number, context: WaitContext): Wait {
+function queueWait(position: number, context: WaitContext): Wait {
   const { workers, runsPerSecond, now } = context;
-  const before = place - 1;
+  const before = position - 1;
   const isFull = workers.busy >= workers.total;
   const turn =
     before <= 0

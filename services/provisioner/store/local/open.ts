@@ -42,7 +42,7 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
     const aside = await quarantine(folder, options, error);
     log.warn(
       { event: 'event_log_quarantined', folder, aside, why: messageOf(error) },
-      'the event log cannot be used and was set aside; a new one begins, and its numbers start at 1',
+      'the event log is unusable and was moved; creating a new log whose sequence numbers start at 1',
     );
   }
   try {

@@ -1,7 +1,7 @@
 // Derives timings and run statistics from the provisioner's event log.
 
 import type { Stack } from '../../../../cli/launch/stack.js';
-import { nameOf } from '../../../../cli/text/enum-name.js';
+import { enumName } from '../../../../cli/text/enum-name.js';
 import {
   type Event,
   type ListEventsResponse,
@@ -37,11 +37,11 @@ export class Timeline {
         return;
       case 'stepFailed': {
         const { step, code, reason } = details.value;
-        count(this.#failedAttempts, [nameOf(Step, step), code, reason].filter(Boolean).join(' '));
+        count(this.#failedAttempts, [enumName(Step, step), code, reason].filter(Boolean).join(' '));
         return;
       }
       case 'runFinished':
-        count(this.#outcomes, nameOf(Outcome, details.value.outcome));
+        count(this.#outcomes, enumName(Outcome, details.value.outcome));
         this.#lastRestart = Math.max(this.#lastRestart, at);
         return;
       case 'nodeConfirmed':

@@ -26,8 +26,8 @@ const exitGraceMs = 1_000;
 type Cause =
   | Exit
   | Closed
-  | { readonly how: 'PROTOCOL_ERROR'; readonly fault?: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' }
-  | { readonly how: 'TOO_LARGE' | 'TIMED_OUT' | 'KILLED' };
+  | { readonly kind: 'PROTOCOL_ERROR'; readonly fault?: 'MULTIPLE_LINES' | 'INPUT_NOT_READ' }
+  | { readonly kind: 'TOO_LARGE' | 'TIMED_OUT' | 'KILLED' };
 
 /** The result of one request. */
 export interface Outcome {
@@ -77,7 +77,7 @@ export class Coprocess {
     const { child, stdin, stdout, stderr } = launched;
     stdout.on('data', (chunk: Buffer) => this.#onOutput(chunk));
     stderr.on('data', (chunk: Buffer) => this.#stderr.push(chunk));
-    child.on('exit', (code, signal) => this.#exited({ how: 'EXITED', code, signal }));
+    child.on('exit', (code, signal) => this.#exited({ kind: 'EXITED', code, signal }));
     stdin.on('close', () => this.#closed('stdin'));
     stdout.on('close', () => this.#closed('stdout'));
     stderr.on('close', () => this.#goneIfClosed());
@@ -108,8 +108,8 @@ export class Coprocess {
   }
 
   /** Kills the process group. */
-  kill(how: 'TIMED_OUT' | 'KILLED'): void {
-    this.#end({ how });
+  kill(kind: 'TIMED_OUT' | 'KILLED'): void {
+    this.#end({ kind });
   }
 
   /** Kills a busy process. Closes the stdin of an idle one and kills it if it does not exit in time. */
@@ -119,7 +119,7 @@ export class Coprocess {
     } else {
       this.#isStopping = true;
       this.#launched.stdin.end();
-      this.#wait(exitGraceMs, { how: 'KILLED' });
+      this.#wait(exitGraceMs, { kind: 'KILLED' });
     }
   }
 
@@ -135,7 +135,7 @@ export class Coprocess {
     if (this.#cause !== undefined) return;
     const request = this.#request;
     if (request === undefined) {
-      this.#end({ how: 'PROTOCOL_ERROR' });
+      this.#end({ kind: 'PROTOCOL_ERROR' });
       return;
     }
     const { answer } = request;
@@ -145,14 +145,14 @@ export class Coprocess {
     }
     const part = answer.push(chunk);
     if (answer.isTooLarge) {
-      this.#end({ how: 'TOO_LARGE' });
+      this.#end({ kind: 'TOO_LARGE' });
       return;
     }
     if (part.length > 0) request.output(part);
     if (!answer.isComplete) return;
     if (this.#launched.stdin.writableLength > 0) {
       // The unread part of the request would be taken for the next request.
-      this.#end({ how: 'PROTOCOL_ERROR', fault: 'INPUT_NOT_READ' });
+      this.#end({ kind: 'PROTOCOL_ERROR', fault: 'INPUT_NOT_READ' });
     } else {
       // Read pending stdout and stderr first, because that output belongs to this answer.
       void flushIo().then(() => this.#answer(request));
@@ -162,16 +162,16 @@ export class Coprocess {
   #answer(request: PendingRequest): void {
     if (this.#request !== request || this.#cause !== undefined) return;
     if (request.answer.isAmbiguous) {
-      this.#end({ how: 'PROTOCOL_ERROR', fault: 'MULTIPLE_LINES' });
+      this.#end({ kind: 'PROTOCOL_ERROR', fault: 'MULTIPLE_LINES' });
       return;
     }
     this.#request = undefined;
     this.#answered += 1;
     this.#answeredAt = this.#clock.monotonic();
-    const report = this.#report({ how: 'ANSWERED' });
+    const report = this.#report({ kind: 'ANSWERED' });
     this.#stderr = new Tail(maxStderrBytes);
     this.resume();
-    if (!request.answer.isAlone) this.#end({ how: 'PROTOCOL_ERROR' });
+    if (!request.answer.isAlone) this.#end({ kind: 'PROTOCOL_ERROR' });
     request.resolve({ report, isRetryable: false });
   }
 
@@ -187,7 +187,7 @@ export class Coprocess {
   /** Pipes usually close shortly before the exit event, so wait for it. */
   #closed(stream: 'stdin' | 'stdout'): void {
     if (this.#exit === undefined) {
-      if (!this.#isStopping) this.#wait(closeTimeoutMs, { how: 'CLOSED', stream });
+      if (!this.#isStopping) this.#wait(closeTimeoutMs, { kind: 'CLOSED', stream });
     } else if (stream === 'stdout') {
       this.#end(this.#exit);
     }
@@ -203,7 +203,7 @@ export class Coprocess {
   #end(cause: Cause): void {
     const request = this.#request;
     const hasAnswered =
-      request?.answer.isComplete === true && (cause.how === 'EXITED' || cause.how === 'CLOSED');
+      request?.answer.isComplete === true && (cause.kind === 'EXITED' || cause.kind === 'CLOSED');
     if (hasAnswered) this.#answer(request);
     if (this.#cause !== undefined) return;
     this.#cause = cause;
@@ -226,15 +226,15 @@ export class Coprocess {
     this.#timer?.cancel();
     this.#launched.release();
     const cause = this.#cause;
-    const endedOnItsOwn = cause.how === 'EXITED' || cause.how === 'CLOSED';
+    const endedOnItsOwn = cause.kind === 'EXITED' || cause.kind === 'CLOSED';
     const request = this.#request;
     this.#request = undefined;
     const isRetryable = endedOnItsOwn && this.#answered > 0 && request?.answer.hasBegun === false;
     const failsNoRun = request === undefined || isRetryable;
-    const isLoss = !this.#isStopping && (endedOnItsOwn || cause.how === 'PROTOCOL_ERROR') && failsNoRun;
+    const isLoss = !this.#isStopping && (endedOnItsOwn || cause.kind === 'PROTOCOL_ERROR') && failsNoRun;
     const stderr = this.#stderr.toString();
     this.#onGone(
-      isLoss ? { cause, asked: request !== undefined, answered: this.#answered, stderr } : undefined,
+      isLoss ? { cause, hadRequest: request !== undefined, answered: this.#answered, stderr } : undefined,
     );
     request?.resolve({ report: this.#report(endOf(cause, this.#answered)), isRetryable });
   }
@@ -245,16 +245,16 @@ export class Coprocess {
 }
 
 function endOf(cause: Cause, answered: number): ProgramEnd {
-  switch (cause.how) {
+  switch (cause.kind) {
     case 'EXITED':
     case 'CLOSED':
-      return { how: 'UNANSWERED', cause, answered };
+      return { kind: 'UNANSWERED', cause, answered };
     case 'TIMED_OUT':
-      return { how: 'TIMED_OUT', answered };
+      return { kind: 'TIMED_OUT', answered };
     case 'PROTOCOL_ERROR':
-      return { how: 'PROTOCOL_ERROR', fault: cause.fault ?? 'MULTIPLE_LINES' };
+      return { kind: 'PROTOCOL_ERROR', fault: cause.fault ?? 'MULTIPLE_LINES' };
     case 'TOO_LARGE':
     case 'KILLED':
-      return { how: cause.how };
+      return { kind: cause.kind };
   }
 }

@@ -3,8 +3,8 @@ import type { ProcessLoss } from '../protocol.js';
 import { describeLoss, isCleanExit } from './loss.js';
 
 const exited = (code: number | null, signal: string | null = null) =>
-  ({ how: 'EXITED', code, signal }) as const;
-const outOfTurn = { how: 'PROTOCOL_ERROR' } as const;
+  ({ kind: 'EXITED', code, signal }) as const;
+const unsolicitedOutput = { kind: 'PROTOCOL_ERROR' } as const;
 
 test.each<[ProcessLoss['cause'], boolean, number, string]>([
   [
@@ -26,25 +26,25 @@ test.each<[ProcessLoss['cause'], boolean, number, string]>([
     'a helper process was killed by SIGSEGV after 0 answers; another is started when it is needed',
   ],
   [
-    { how: 'CLOSED', stream: 'stdin' },
+    { kind: 'CLOSED', stream: 'stdin' },
     true,
     7,
     'a helper process closed its standard input after 7 answers; the request is retried on a new process',
   ],
   [
-    outOfTurn,
+    unsolicitedOutput,
     false,
     7,
     'a helper process wrote to standard output without being asked, after 7 answers, and was killed; another is started when it is needed',
   ],
-])('describes %o', (cause, asked, answered, logged) => {
-  expect(describeLoss({ cause, asked, answered, stderr: '' })).toBe(logged);
+])('describes %o', (cause, hadRequest, answered, logged) => {
+  expect(describeLoss({ cause, hadRequest, answered, stderr: '' })).toBe(logged);
 });
 
 test('only exit code 0 is a clean exit', () => {
   const isFine = (cause: ProcessLoss['cause']) =>
-    isCleanExit({ cause, asked: false, answered: 1, stderr: '' });
-  expect([exited(0), exited(1), exited(null, 'SIGTERM'), outOfTurn].map(isFine)).toEqual([
+    isCleanExit({ cause, hadRequest: false, answered: 1, stderr: '' });
+  expect([exited(0), exited(1), exited(null, 'SIGTERM'), unsolicitedOutput].map(isFine)).toEqual([
     true,
     false,
     false,

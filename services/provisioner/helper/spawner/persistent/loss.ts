@@ -4,20 +4,22 @@ import type { Closed, Exit, ProcessLoss } from '../protocol.js';
 
 /** Returns a phrase such as `exited with code 3`. */
 export function describeEnd(cause: Exit | Closed): string {
-  if (cause.how === 'CLOSED') return `closed its standard ${cause.stream === 'stdin' ? 'input' : 'output'}`;
+  if (cause.kind === 'CLOSED') return `closed its standard ${cause.stream === 'stdin' ? 'input' : 'output'}`;
   return cause.code === null ? `was killed by ${cause.signal}` : `exited with code ${cause.code}`;
 }
 
 /** Returns the log message for a persistent process that ended without failing a run. */
-export function describeLoss({ cause, asked, answered }: ProcessLoss): string {
+export function describeLoss({ cause, hadRequest, answered }: ProcessLoss): string {
   const after = answered === 1 ? 'after 1 answer' : `after ${answered} answers`;
-  const next = asked ? 'the request is retried on a new process' : 'another is started when it is needed';
-  if (cause.how === 'PROTOCOL_ERROR') {
+  const next = hadRequest
+    ? 'the request is retried on a new process'
+    : 'another is started when it is needed';
+  if (cause.kind === 'PROTOCOL_ERROR') {
     return `a helper process wrote to standard output without being asked, ${after}, and was killed; ${next}`;
   }
   return `a helper process ${describeEnd(cause)} ${after}; ${next}`;
 }
 
 export function isCleanExit({ cause }: ProcessLoss): boolean {
-  return cause.how === 'EXITED' && cause.code === 0;
+  return cause.kind === 'EXITED' && cause.code === 0;
 }

@@ -83,7 +83,7 @@ export class PersistentRequest implements Program {
     this.#coprocess = coprocess;
     const outcome = await coprocess.ask(this.#line, (chunk) => this.#events.output(chunk));
     this.#coprocess = undefined;
-    if (outcome.report.end.how === 'ANSWERED') {
+    if (outcome.report.end.kind === 'ANSWERED') {
       this.#release = (reusable) => {
         if (reusable) this.#coprocesses.putBack(coprocess);
         else coprocess.kill('KILLED');
@@ -93,7 +93,7 @@ export class PersistentRequest implements Program {
   }
 }
 
-function stopped(how: 'TIMED_OUT' | 'KILLED'): ProgramReport {
-  const end = how === 'TIMED_OUT' ? { how, answered: 0 } : { how };
+function stopped(kind: 'TIMED_OUT' | 'KILLED'): ProgramReport {
+  const end = kind === 'TIMED_OUT' ? { kind, answered: 0 } : { kind };
   return { end, stderr: '', stderrBytes: 0 };
 }
