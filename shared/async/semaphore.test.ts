@@ -59,3 +59,13 @@ test('releases the permit if the work fails', async () => {
   await expect(semaphore.use(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
   expect(await semaphore.use(async () => 'yes')).toBe('yes');
 });
+
+test('serves waiters in order after its queue has been empty', async () => {
+  const semaphore = new Semaphore(1);
+  const order: number[] = [];
+  for (const batch of [[1, 2, 3], [4], [5, 6]]) {
+    await Promise.all(batch.map((id) => semaphore.use(async () => order.push(id))));
+  }
+  expect(order).toEqual([1, 2, 3, 4, 5, 6]);
+  expect(semaphore.held).toBe(0);
+});

@@ -9,6 +9,8 @@ export class Semaphore {
   #available: number;
   // A Set keeps insertion order and lets an aborted waiter be removed from the middle.
   readonly #waiters = new Set<Waiter>();
+  // Reused, because a new iterator would rescan the deleted entries and make draining a long queue quadratic.
+  readonly #queue = this.#waiters.values();
 
   constructor(permits: number) {
     this.#permits = permits;
@@ -71,11 +73,13 @@ export class Semaphore {
   }
 
   #release(): void {
-    for (const next of this.#waiters) {
-      this.#waiters.delete(next);
-      next.grant();
+    // An iterator that reaches the end stays finished, so it is advanced only if there is a waiter.
+    const next = this.#waiters.size > 0 ? this.#queue.next().value : undefined;
+    if (next === undefined) {
+      this.#available++;
       return;
     }
-    this.#available++;
+    this.#waiters.delete(next);
+    next.grant();
   }
 }

@@ -112,6 +112,6 @@ test('checks the identity in the reply only in persistent mode', () => {
   };
   expect(interpretHelperResult({ ...run, end: { kind: 'EXITED', code: 0, signal: null } }).msg).toBe('fine');
   expect(() => interpretHelperResult({ ...run, end: { kind: 'ANSWERED' } })).toThrow(
-    'identity: the answer is for n2, but the input was for n1',
+    'identity: the answer is for n2, and n1 was asked about',
   );
 });

@@ -212,23 +212,20 @@ test.each([
   ['{}', undefined],
   [
     '{"identity":"N2.example.net"}',
-    'identity: the answer is for n2.example.net, but the input was for n1.example.net',
+    'identity: the answer is for n2.example.net, and n1.example.net was asked about',
   ],
   [
     '{"identity":"n1.example.net","Identity":"n2.example.net"}',
-    'Identity: the answer is for n2.example.net, but the input was for n1.example.net',
+    'Identity: the answer is for n2.example.net, and n1.example.net was asked about',
   ],
   [
     '{"identity":"n1.example.net."}',
-    'identity: the answer is for an invalid identity, but the input was for n1.example.net',
+    'identity: the answer is for an invalid identity, and n1.example.net was asked about',
   ],
-  [
-    '{"identity":""}',
-    'identity: the answer is for an invalid identity, but the input was for n1.example.net',
-  ],
+  ['{"identity":""}', 'identity: the answer is for an invalid identity, and n1.example.net was asked about'],
   ['{"identity":7}', 'identity: expected a string, got the number 7'],
   // The identity error takes precedence over other errors.
-  ['{"msg":1,"identity":"n2"}', 'identity: the answer is for n2, but the input was for n1.example.net'],
+  ['{"msg":1,"identity":"n2"}', 'identity: the answer is for n2, and n1.example.net was asked about'],
 ])('requires the identity, if present, to match the input: %s', (text, message) => {
   const read = () => parseReply(text, { expectedIdentity: 'n1.example.net' as Identity });
   if (message === undefined) expect(read()).toEqual(emptyReply);

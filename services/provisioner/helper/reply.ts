@@ -24,7 +24,7 @@ import { readFiles } from './reply-files.js';
 export class WrongNodeError extends FieldError {
   constructor(path: string, actual: string, expectedIdentity: Identity) {
     const shown = parseIdentity(actual) ?? 'an invalid identity';
-    super(`${path}: the answer is for ${shown}, but the input was for ${expectedIdentity}`);
+    super(`${path}: the answer is for ${shown}, and ${expectedIdentity} was asked about`);
   }
 }
 
