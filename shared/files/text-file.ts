@@ -29,10 +29,15 @@ export function readTextFile(path: string, maxBytes: number): string {
   }
 }
 
-/** Decodes UTF-8 or UTF-16. UTF-16 is recognised by its byte order mark, or by an ASCII first character. */
+/**
+ * Decodes UTF-8 or UTF-16. UTF-16 is recognised by its byte order mark, or by an ASCII first character.
+ * In a file without LF, CR is the line ending and becomes LF, because the YAML parser does not recognise it.
+ */
 export function decodeText(bytes: Uint8Array): string {
   const [first, second] = bytes;
   const isLittleEndian = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
   const isBigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-  return new TextDecoder(isLittleEndian ? 'utf-16le' : isBigEndian ? 'utf-16be' : 'utf-8').decode(bytes);
+  const encoding = isLittleEndian ? 'utf-16le' : isBigEndian ? 'utf-16be' : 'utf-8';
+  const text = new TextDecoder(encoding).decode(bytes);
+  return text.includes('\n') ? text : text.replaceAll('\r', '\n');
 }
