@@ -1,4 +1,4 @@
-// Starts one boot of a node: activates what is on disk, then creates the agent and its reporter.
+// Starts a node: activates the stored configuration, then creates the agent and its reporter.
 
 import { type Identity, newBootId } from '../model/identity.js';
 import type { Secret } from '../trust/secret.js';

@@ -106,7 +106,7 @@ async function resolveAccount(
   );
 }
 
-/** Fills in what the helper left out from the file that is being replaced. Special mode bits are not inherited. */
+/** Defaults the mode and owner to those of the existing file, except for setuid, setgid and sticky bits. */
 function withDefaults(file: NodeFile, { path, existing }: Target, uid?: number, gid?: number): FileContent {
   const previousOwner = isRoot() ? existing : undefined;
   return {

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFile, syncDirectory } from './safe-fs.js';
 
-/** What became of hooks.activate, as seen by an agent that did not start it. */
+/** The state of hooks.activate, as read by an agent process that did not start the hook. */
 export type HookProgress =
   | { readonly state: 'NOT_STARTED' }
   | { readonly state: 'RUNNING'; readonly pid: number }
