@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Entry point of the `slipway` command. Adapts `process` to the Terminal interface that commands use.
 
-import { buffer } from 'node:stream/consumers';
+import { readTextStream } from '../shared/files/text-file.js';
 import { exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
 import { serviceNames } from './terminal.js';
 
@@ -25,7 +25,7 @@ process.exitCode = await runSlipway(args, {
     return new Promise((resolve) => process.stdout.once('drain', resolve));
   },
   err: (text) => void process.stderr.write(text),
-  readInput: async () => (await buffer(process.stdin)).toString('utf8'),
+  readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
   now: () => new Date(),
   env: process.env,
   columns: process.stdout.isTTY ? process.stdout.columns : undefined,

@@ -1,5 +1,7 @@
 // The interface between commands and their process, which tests replace with a fake.
 
+import type { TextOptions } from '../shared/files/text-file.js';
+
 export interface Terminal {
   /** Writes results to standard output. */
   out(text: string): void;
@@ -7,8 +9,8 @@ export interface Terminal {
   drained(): Promise<void> | undefined;
   /** Writes notices and errors to standard error. */
   err(text: string): void;
-  /** Reads all of standard input. */
-  readInput(): Promise<string>;
+  /** Reads all of standard input. Throws a TextFileError if it has more than `maxBytes`. */
+  readInput(maxBytes: number, options: TextOptions): Promise<string>;
   now(): Date;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The terminal width, or undefined if standard output is not a terminal. */

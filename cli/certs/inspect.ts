@@ -1,8 +1,8 @@
 // Reads and validates the existing certificates and keys in a folder.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import type { IssuedCertificate } from '../../shared/trust/issue-certificate.js';
 import { parseHost } from './hosts.js';
 
@@ -102,7 +102,7 @@ async function readPair(directory: string, name: string): Promise<[string | unde
 
 async function readIfExists(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, 'utf8');
+    return await readTextFileAsync(path, maxFileBytes.tls);
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
     throw error;

@@ -1,7 +1,6 @@
 // Validates a configuration by loading it, and the certificates, keys, tokens and secrets that it names, with the
 // service's own startup code.
 
-import { readFile } from 'node:fs/promises';
 import { systemClock } from '../../shared/async/clock.js';
 import type { ConfigSource } from '../../shared/config/load.js';
 import type { Problem } from '../../shared/config-error.js';
@@ -35,7 +34,7 @@ export async function checkService(
       const { config, warnings } = loadDiscoveryConfig(source);
       for (const warning of warnings) warn(warning);
       const { openFiles } = await import('../../services/discovery/files.js');
-      const readText = (path: string) => readFile(path, 'utf8');
+      const { readTargetFile: readText } = await import('../../services/discovery/probes/targets.js');
       (await openFiles(config, { ...dependencies, readText })).close();
       return;
     }

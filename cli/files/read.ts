@@ -1,11 +1,22 @@
 // Reads a command's input from a file, or from standard input for "-".
 
-import { readFile } from 'node:fs/promises';
+import { messageOf } from '../../shared/errors.js';
+import {
+  maxFileBytes,
+  readTextFileAsync,
+  TextFileError,
+  type TextOptions,
+} from '../../shared/files/text-file.js';
 import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 
-/** In characters. Far more than any key, token or certificate needs. */
-const defaultMaxLength = 1024 * 1024;
+export interface InputOptions extends Pick<TextOptions, 'secret'> {
+  /** In characters. The default is far more than any key, token or certificate needs. */
+  readonly maxLength?: number;
+}
+
+/** The most bytes that one UTF-16 code unit takes in a supported encoding. */
+const maxBytesPerCharacter = 3;
 
 /**
  * Returns the text without surrounding white space.
@@ -17,21 +28,19 @@ export async function readText(
   path: string,
   description: string,
   terminal: Terminal,
-  maxLength = defaultMaxLength,
+  { maxLength = maxFileBytes.credential, ...options }: InputOptions = {},
 ): Promise<string> {
-  const text = path === '-' ? await terminal.readInput() : await readNamed(path, description);
   const source = path === '-' ? 'standard input' : path;
-  if (text.length > maxLength) throw new UsageError(`${source} is too large to be ${description}`);
+  const tooLarge = `${source} is too large to be ${description}; the limit is ${maxLength} characters`;
+  const maxBytes = maxLength * maxBytesPerCharacter;
+  const reading =
+    path === '-' ? terminal.readInput(maxBytes, options) : readTextFileAsync(path, maxBytes, options);
+  const text = await reading.catch((cause: unknown) => {
+    const message =
+      cause instanceof TextFileError ? tooLarge : `cannot read ${description}: ${messageOf(cause)}`;
+    throw new UsageError(message, { cause });
+  });
+  if (text.length > maxLength) throw new UsageError(tooLarge);
   if (text.trim() === '') throw new UsageError(`${source} is empty; expected ${description}`);
   return text.trim();
-}
-
-async function readNamed(path: string, description: string): Promise<string> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    throw new UsageError(`cannot read ${description}: ${error instanceof Error ? error.message : error}`, {
-      cause: error,
-    });
-  }
 }

@@ -60,6 +60,6 @@ async function requestOf(
     throw new UsageError('pass either a host ID or --input FILE');
   }
   if (input === undefined) return { input: { $case: 'identity', value: identity ?? '' } };
-  const value = await readText(input, 'the helper input', terminal, maxInputLength);
+  const value = await readText(input, 'the helper input', terminal, { maxLength: maxInputLength });
   return { input: { $case: 'inputJson', value } };
 }

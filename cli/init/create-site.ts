@@ -2,8 +2,9 @@
 
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';
-import { chmod, readFile } from 'node:fs/promises';
+import { chmod } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { certificateSha256 } from '../../shared/trust/report-envelope.js';
@@ -103,7 +104,7 @@ function refuseConflicts(directory: string, force: boolean): void {
 }
 
 async function readIfExists(path: string): Promise<string | undefined> {
-  return existsSync(path) ? readFile(path, 'utf8') : undefined;
+  return existsSync(path) ? readTextFileAsync(path, maxFileBytes.credential, { secret: true }) : undefined;
 }
 
 function parseSiteKey(text: string, path: string): SigningKey {

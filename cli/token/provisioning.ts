@@ -98,7 +98,9 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
   const signingKey = await readSigningKey(options.signingKey, terminal);
   const secret = await readSecret(options.secretFile, terminal);
   const caSha256 = options.ca === undefined ? undefined : await readAuthorityHash(options.ca, terminal);
-  const password = options.passwordFile && (await readText(options.passwordFile, 'the password', terminal));
+  const password =
+    options.passwordFile &&
+    (await readText(options.passwordFile, 'the password', terminal, { secret: true }));
   const now = Math.floor(terminal.now().getTime() / 1000);
   const { seconds } = options.validity;
   const expiresAt = seconds === undefined ? undefined : now + seconds;
@@ -159,7 +161,9 @@ async function readSigningKey(path: string, terminal: Terminal): Promise<Signing
 /** Uses the first line, because the provisioner's `token_file` lists the newest secret first. */
 async function readSecret(path: string | undefined, terminal: Terminal): Promise<Secret> {
   if (path === undefined) return new Secret(randomBytes(32).toString('base64url'));
-  const [first = ''] = (await readText(path, 'the provisioning secret', terminal)).split('\n');
+  const [first = ''] = (await readText(path, 'the provisioning secret', terminal, { secret: true })).split(
+    '\n',
+  );
   return new Secret(first.trim());
 }
 

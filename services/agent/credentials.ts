@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto';
 import { ConfigError } from '../../shared/config-error.js';
 import { errorCode, messageOf } from '../../shared/errors.js';
-import { readTextFile, TextFileError } from '../../shared/files/text-file.js';
+import { maxFileBytes, readTextFile, TextFileError } from '../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import { pemCertificates } from '../../shared/tls/certificate-chain.js';
 import { type ProvisioningClaims, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
@@ -16,8 +16,6 @@ export interface Credentials {
   /** The certificates in the `ca` file. If undefined, the token pins the CA. */
   readonly caPem: string | undefined;
 }
-
-const maxFileBytes = 2 ** 20;
 
 /**
  * @param now Unix milliseconds
@@ -48,7 +46,9 @@ export async function readCredentials(
 function readSetting<T>(setting: string, path: string, expected: string, parse: (text: string) => T): T {
   let text: string;
   try {
-    text = readTextFile(path, maxFileBytes).trim();
+    text = readTextFile(path, maxFileBytes[setting === 'ca' ? 'tls' : 'credential'], {
+      regularOnly: true,
+    }).trim();
   } catch (error) {
     if (error instanceof TextFileError) throw invalid(setting, `${path} ${error.message}`);
     if (errorCode(error) === 'ENOENT')

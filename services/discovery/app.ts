@@ -1,6 +1,5 @@
 // Wires the discovery service to its files, listeners and metrics.
 
-import { readFile } from 'node:fs/promises';
 import { systemClock } from '../../shared/async/clock.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { eventLoopMeter } from '../../shared/process/event-loop-meter.js';
@@ -14,6 +13,7 @@ import { type Dependencies, Discovery } from './discovery.js';
 import { openFiles } from './files.js';
 import { registerExpiryMetric } from './metrics.js';
 import { GrpcProber } from './probes/identify.js';
+import { readTargetFile } from './probes/targets.js';
 
 /** A running discovery service. */
 export interface DiscoveryApp extends App, AsyncDisposable {
@@ -31,7 +31,7 @@ export async function createApp(
   log: Logger,
   overrides: Partial<Dependencies> = {},
 ): Promise<DiscoveryApp> {
-  const { clock = systemClock, readText = (path) => readFile(path, 'utf8') } = overrides;
+  const { clock = systemClock, readText = readTargetFile } = overrides;
   const files = await openFiles(config, { clock, log, readText });
   const { tls, tokens } = files;
   const measureLoop = eventLoopMeter();

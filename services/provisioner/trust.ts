@@ -1,8 +1,8 @@
 // Loads the provisioner's certificates, keys, tokens and secrets at startup, and reports all problems together.
 
-import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
+import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
@@ -141,7 +141,7 @@ async function openSigning(
 async function isSameText(...settings: [string, string]): Promise<boolean> {
   const [one, other] = await Promise.all(
     settings.map(async (setting) => {
-      const text = await readFile(setting, 'utf8').catch(() => setting);
+      const text = await readTextFileAsync(setting, maxFileBytes.credential).catch(() => setting);
       return text.trim().toLowerCase();
     }),
   );

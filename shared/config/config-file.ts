@@ -1,10 +1,9 @@
 // Parses a YAML configuration file and records the line number of each setting.
 
-import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type Document, isNode, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
 import { ConfigError, type Problem } from '../config-error.js';
-import { decodeText } from '../files/text-file.js';
+import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
 
@@ -31,7 +30,7 @@ export function readConfigFile({ path, namedBy }: FileChoice): ConfigFile {
   const absolute = resolve(path);
   let text: string;
   try {
-    text = decodeText(readFileSync(absolute));
+    text = readTextFile(absolute, maxFileBytes.configuration);
   } catch (error) {
     if (namedBy === undefined && hasCode(error, 'ENOENT')) return missingFile(absolute);
     const named = namedBy === undefined ? '' : ` (named by ${namedBy})`;
@@ -141,6 +140,7 @@ function aliasProblems(document: Document, positionOf: (offset: number) => strin
 }
 
 function describeReadError(error: unknown): string {
+  if (error instanceof TextFileError) return `the configuration file ${error.message}`;
   if (hasCode(error, 'ENOENT')) return 'the configuration file does not exist';
   if (hasCode(error, 'EACCES')) return 'the configuration file is not readable by this user';
   if (hasCode(error, 'EISDIR')) return 'this is a directory, not a configuration file';

@@ -1,6 +1,26 @@
-// Reads text files as editors and shells save them.
+// Reads text files as editors and shells save them, up to a size limit.
 
-import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { open } from 'node:fs/promises';
+
+/** The size limit for each kind of file, in bytes. */
+export const maxFileBytes = {
+  configuration: 4 * 2 ** 20,
+  targets: 16 * 2 ** 20,
+  /** Tokens, secrets and signing or verification keys. */
+  credential: 2 ** 20,
+  /** TLS certificates, keys and CA bundles. */
+  tls: 4 * 2 ** 20,
+} as const;
+
+export interface TextOptions {
+  /** Rejects pipes and devices without blocking. Otherwise they are read to their end, as `/dev/stdin` needs. */
+  readonly regularOnly?: boolean;
+  /** Rejects invalid bytes, which otherwise become U+FFFD. */
+  readonly strictEncoding?: boolean;
+  /** The content may be random bytes. Unless it decodes to printable text, it is read as UTF-8 with nothing removed. */
+  readonly secret?: boolean;
+}
 
 /** The file exists but cannot be used as text. The message completes a sentence that starts with its path. */
 export class TextFileError extends Error {
@@ -8,36 +28,114 @@ export class TextFileError extends Error {
   readonly reason = 'TEXT_FILE_INVALID';
 }
 
+const chunkBytes = 16 * 1024;
+
 /**
- * Reads a regular file in UTF-8 or UTF-16, without its byte order mark.
+ * Reads a file in UTF-8 or UTF-16, without its byte order mark.
  *
- * @throws TextFileError if it is not a regular file, is larger than `maxBytes` or has another encoding; file system errors
+ * @throws TextFileError if it is larger than `maxBytes` or violates `options`; file system errors
  */
-export function readTextFile(path: string, maxBytes: number): string {
-  // Without O_NONBLOCK, opening a named pipe would block until something writes to it.
-  const descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+export function readTextFile(path: string, maxBytes: number, options: TextOptions = {}): string {
+  const descriptor = openSync(path, openFlags(options));
   try {
-    const stats = fstatSync(descriptor);
-    if (!stats.isFile()) throw new TextFileError('is not a regular file');
-    if (stats.size > maxBytes) throw new TextFileError(`has ${stats.size} bytes; the limit is ${maxBytes}`);
-    const text = decodeText(readFileSync(descriptor));
-    // The decoder substitutes U+FFFD for invalid bytes, which would silently change a value.
-    if (text.includes('\ufffd')) throw new TextFileError('is not valid UTF-8 or UTF-16; save it as UTF-8');
-    return text;
+    checkStats(fstatSync(descriptor), maxBytes, options);
+    const content = new BoundedContent(maxBytes);
+    const chunk = Buffer.allocUnsafe(chunkBytes);
+    for (;;) {
+      const length = readSync(descriptor, chunk);
+      if (length === 0) return decodeText(content.bytes, options);
+      content.append(chunk.subarray(0, length));
+    }
   } finally {
     closeSync(descriptor);
   }
 }
 
+/** The asynchronous form of `readTextFile`, for files that a running service polls. */
+export async function readTextFileAsync(
+  path: string,
+  maxBytes: number,
+  options: TextOptions = {},
+): Promise<string> {
+  const file = await open(path, openFlags(options));
+  try {
+    checkStats(await file.stat(), maxBytes, options);
+    const stream = file.createReadStream({ autoClose: false, highWaterMark: chunkBytes });
+    return await readTextStream(stream, maxBytes, options);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Reads a stream, such as standard input, in the same way as `readTextFile`. */
+export async function readTextStream(
+  stream: AsyncIterable<Uint8Array>,
+  maxBytes: number,
+  options: TextOptions = {},
+): Promise<string> {
+  const content = new BoundedContent(maxBytes);
+  for await (const chunk of stream) content.append(chunk);
+  return decodeText(content.bytes, options);
+}
+
+function openFlags({ regularOnly }: TextOptions): number {
+  // Without O_NONBLOCK, opening a named pipe blocks until something writes to it.
+  return constants.O_RDONLY | (regularOnly ? constants.O_NONBLOCK : 0);
+}
+
+function checkStats(stats: Stats, maxBytes: number, { regularOnly }: TextOptions): void {
+  if (regularOnly && !stats.isFile()) throw new TextFileError('is not a regular file');
+  if (stats.isFile() && stats.size > maxBytes)
+    throw new TextFileError(`has ${stats.size} bytes; the limit is ${maxBytes}`);
+}
+
+/** Enforces the limit while reading, because pipes, devices and growing files have no reliable size. */
+class BoundedContent {
+  readonly #chunks: Buffer[] = [];
+  readonly #maxBytes: number;
+  #length = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /** Copies the chunk, so that the caller can reuse its buffer. */
+  append(chunk: Uint8Array): void {
+    this.#length += chunk.length;
+    if (this.#length > this.#maxBytes)
+      throw new TextFileError(`is too large; the limit is ${this.#maxBytes} bytes`);
+    this.#chunks.push(Buffer.from(chunk));
+  }
+
+  get bytes(): Buffer {
+    return Buffer.concat(this.#chunks);
+  }
+}
+
+/** Matches control characters other than tab, CR and LF, invalid bytes, and private or unassigned code points. */
+const unprintable = /[^\P{Cc}\t\r\n]|[\p{Co}\p{Cn}\ufffd]/u;
+
 /**
  * Decodes UTF-8 or UTF-16. UTF-16 is recognised by its byte order mark, or by an ASCII first character.
  * In a file without LF, CR is the line ending and becomes LF, because the YAML parser does not recognise it.
+ *
+ * @throws TextFileError if `options.strictEncoding` is set and the bytes are invalid
  */
-export function decodeText(bytes: Uint8Array): string {
+export function decodeText(bytes: Uint8Array, options: TextOptions = {}): string {
   const [first, second] = bytes;
-  const isLittleEndian = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const isBigEndian = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
+  const hasMark = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
+  const isLittleEndian = hasMark ? first === 0xff : first !== 0 && second === 0;
+  const isBigEndian = hasMark ? first === 0xfe : first === 0 && second !== 0;
   const encoding = isLittleEndian ? 'utf-16le' : isBigEndian ? 'utf-16be' : 'utf-8';
-  const text = new TextDecoder(encoding).decode(bytes);
+  const decoded = new TextDecoder(encoding).decode(bytes);
+  if (options.secret) {
+    // Random bytes often form printable UTF-16, but not Latin text.
+    const isGuess = encoding !== 'utf-8' && !hasMark && /[\u0100-\uffff]{2}/.test(decoded);
+    if (isGuess || unprintable.test(decoded)) return Buffer.from(bytes).toString('utf8');
+  }
+  if (options.strictEncoding && decoded.includes('\ufffd'))
+    throw new TextFileError('is not valid UTF-8 or UTF-16; save it as UTF-8');
+  // Concatenating files, as for a CA bundle, leaves their byte order marks at the start of lines.
+  const text = decoded.replaceAll(/^\ufeff+/gm, '');
   return text.includes('\n') ? text : text.replaceAll('\r', '\n');
 }

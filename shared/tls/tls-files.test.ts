@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, rmSync } from 'node:fs';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { chmodSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { Writable } from 'node:stream';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import {
@@ -10,6 +11,7 @@ import {
   type TestCertificateOptions,
 } from '../../test/support/certificates.js';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
+import { encodings } from '../../test/support/text-encodings.js';
 import { TlsFolder } from '../../test/support/tls-folder.js';
 import { ConfigError } from '../config-error.js';
 import { loggerTo } from '../telemetry/logger.js';
@@ -64,6 +66,20 @@ async function issued(options: TestCertificateOptions = {}): Promise<TestCertifi
 }
 
 describe('TLS files', () => {
+  it.each(Object.entries(encodings))('give the same material in %s', async (_name, encode) => {
+    const folder = folderWith(service, ca);
+    for (const path of Object.values(folder.paths)) writeFileSync(path, encode(readFileSync(path, 'utf8')));
+    const { caPem, keyPem } = (await open(folder)).files.current;
+    expect(new X509Certificate(caPem).subject).toContain('site CA');
+    expect(createPrivateKey(keyPem).type).toBe('private');
+  });
+
+  it('are rejected above the size limit', async () => {
+    const folder = folderWith(service, ca);
+    truncateSync(folder.paths.ca, 2 ** 31);
+    expect(await problemsOf(folder)).toEqual([expect.stringContaining('the limit is 4194304')]);
+  });
+
   it('provide the chain with and without its root', async () => {
     const intermediate = await makeAuthority({ name: 'between', issuer: ca });
     const leaf = await makeCertificate({ issuer: intermediate });

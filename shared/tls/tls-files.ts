@@ -1,8 +1,8 @@
 // Loads a service's certificate, key and CA, and reloads them when they change without dropping connections.
 
-import { readFile } from 'node:fs/promises';
 import type { Clock, Timer } from '../async/clock.js';
 import { ConfigError, type Problem } from '../config-error.js';
+import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
 import { warnIfWorldReadable } from '../files/world-readable.js';
 import type { Logger } from '../telemetry/logger.js';
 import type { Usage } from './certificate-facts.js';
@@ -190,7 +190,7 @@ async function readTexts(paths: TlsPaths): Promise<TlsTexts> {
   const read = async (setting: keyof TlsPaths): Promise<TlsText> => {
     const path = paths[setting];
     try {
-      return { path, text: await readFile(path, 'latin1') };
+      return { path, text: await readTextFileAsync(path, maxFileBytes.tls) };
     } catch (error) {
       problems.push(
         problemOf(setting, path, `cannot be read: ${error instanceof Error ? error.message : error}`),

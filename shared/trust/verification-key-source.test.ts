@@ -99,16 +99,16 @@ test('retries after a transient read error', async () => {
   await writeFile(file, key(1));
   const source = await open(file);
   await writeFile(file, `${key(2)}\n`);
-  const { readFile } = promises;
-  const readWith = (read: typeof readFile) => {
-    promises.readFile = read;
+  const openFile = promises.open;
+  const readWith = (read: typeof openFile) => {
+    promises.open = read;
     syncBuiltinESMExports();
   };
-  readWith((() => Promise.reject(new Error('EMFILE: too many open files'))) as typeof readFile);
+  readWith((() => Promise.reject(new Error('EMFILE: too many open files'))) as typeof openFile);
   try {
     expect(await current(source)).toBe(key(1));
   } finally {
-    readWith(readFile);
+    readWith(openFile);
   }
   expect(await aSecondLater(source)).toBe(key(2));
 });

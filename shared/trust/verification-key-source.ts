@@ -1,8 +1,8 @@
 // Provides the configured token verification key, and reloads it when its file changes.
 
-import { readFile } from 'node:fs/promises';
 import type { Clock } from '../async/clock.js';
 import { fileVersion } from '../files/file-version.js';
+import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
 import { TrustError } from './trust-error.js';
 import { parseVerificationKey, type VerificationKey } from './verification-key.js';
 
@@ -102,7 +102,7 @@ interface LoadedKey {
 }
 
 async function loadKey(file: string, version: string): Promise<LoadedKey> {
-  return { key: parseVerificationKey(await readFile(file, 'utf8')), version };
+  return { key: parseVerificationKey(await readTextFileAsync(file, maxFileBytes.credential)), version };
 }
 
 function isMissing(error: unknown): boolean {

@@ -21,7 +21,9 @@ export function readCustomFacts(directory: string, warn: (message: string) => vo
   for (const name of listFactFiles(directory, warn)) {
     const path = join(directory, name);
     try {
-      const parsed = parseFacts(readTextFile(path, maxTotalBytes));
+      const parsed = parseFacts(
+        readTextFile(path, maxTotalBytes, { regularOnly: true, strictEncoding: true }),
+      );
       const bytes = Buffer.byteLength(stringifyFacts(parsed));
       if (bytes > remainingBytes) throw new Error('the files in facts_dir exceed 1 MiB in total');
       remainingBytes -= bytes;

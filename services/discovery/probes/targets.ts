@@ -1,9 +1,12 @@
 // Reads the static targets from the configuration and from files. Files are reread for every cycle, and an
 // unreadable file or invalid line does not affect other targets.
 
+import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { AddressError, parseHostPort } from '../../../shared/net/addresses.js';
 
 export type ReadText = (path: string) => Promise<string>;
+
+export const readTargetFile: ReadText = (path) => readTextFileAsync(path, maxFileBytes.targets);
 
 /** Called once when a problem appears, and not again while it persists. */
 export type WarningHandler = (problem: string) => void;

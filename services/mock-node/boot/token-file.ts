@@ -1,6 +1,6 @@
 // Reads the provisioning token from --jwt-file, and reloads it for each boot.
 
-import { readFileSync } from 'node:fs';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
 import { Secret } from '../../../shared/trust/secret.js';
@@ -106,7 +106,9 @@ const noToken: NodeToken = {
 export function readText(flag: string, path: string): string {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = readTextFile(path, flag === 'ca' ? maxFileBytes.tls : maxFileBytes.credential, {
+      secret: flag === 'secret-file',
+    });
   } catch (cause) {
     throw new StartError(`--${flag} ${path} cannot be read: ${messageOf(cause)}`, { cause });
   }

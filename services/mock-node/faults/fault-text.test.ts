@@ -39,5 +39,5 @@ test('rejects a device without reading it', async () => {
 
 test('rejects an oversized file without reading it', async () => {
   writeFileSync(path, '#'.repeat((1 << 20) + 1));
-  await expect(readFaultText(path)).rejects.toThrow('its size of 1048577 bytes exceeds the limit of 1048576');
+  await expect(readFaultText(path)).rejects.toThrow('has 1048577 bytes; the limit is 1048576');
 });

@@ -1,9 +1,9 @@
 // Loads the key and chain token that sign server tokens. The files are checked for each node, so they can be rotated
 // without a restart.
 
-import { readFile } from 'node:fs/promises';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { fileVersion } from '../../../shared/files/file-version.js';
+import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 
@@ -185,7 +185,7 @@ async function versionOf(paths: readonly string[]): Promise<string> {
 
 async function readText(path: string): Promise<string | { readonly why: string }> {
   try {
-    return await readFile(path, 'utf8');
+    return await readTextFileAsync(path, maxFileBytes.credential);
   } catch (error) {
     return { why: `cannot be read: ${error instanceof Error ? error.message : String(error)}` };
   }

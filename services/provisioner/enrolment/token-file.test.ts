@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { encodings } from '../../../test/support/text-encodings.js';
 import { readTokenFile, TokenFile, TokenFileError } from './token-file.js';
 
 let folder: string;
@@ -99,5 +100,20 @@ describe('a token file', () => {
     writeFileSync(join(folder, 'empty'), ' \n\n');
     expect(() => readTokenFile(join(folder, 'empty'))).toThrow(TokenFileError);
     expect(() => readTokenFile(join(folder, 'missing'))).toThrow(/cannot be read/);
+  });
+});
+
+describe('readTokenFile', () => {
+  const read = (content: Buffer) => {
+    writeFileSync(join(folder, 'tokens'), content);
+    return readTokenFile(join(folder, 'tokens')).map((secret) => secret.reveal());
+  };
+
+  it.each(Object.entries(encodings))('reads the same secrets from %s', (_name, encode) => {
+    expect(read(encode('new\nold\n'))).toEqual(['new', 'old']);
+  });
+
+  it('rejects a file above the size limit', () => {
+    expect(() => read(Buffer.alloc(2 ** 20 + 1, 'a'))).toThrow('the limit is 1048576');
   });
 });

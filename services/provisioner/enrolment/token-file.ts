@@ -1,8 +1,7 @@
 // Reads the provisioning secrets from `token_file` and polls it, so that they can be rotated without a restart.
 
-import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { maxFileBytes, readTextFile, readTextFileAsync } from '../../../shared/files/text-file.js';
 import { Secret } from '../../../shared/trust/secret.js';
 
 /** The file is unreadable or invalid. The message never contains file content. */
@@ -17,7 +16,7 @@ export class TokenFileError extends Error {
  */
 export function readTokenFile(path: string): readonly Secret[] {
   try {
-    return parse(path, readFileSync(path, 'utf8'));
+    return parse(path, readTextFile(path, maxFileBytes.credential, { secret: true }));
   } catch (error) {
     throw toTokenFileError(path, error);
   }
@@ -70,7 +69,8 @@ export class TokenFile {
   async #poll(): Promise<void> {
     const { log } = this.#options;
     try {
-      const tokens = parse(this.#path, await readFile(this.#path, 'utf8'));
+      const text = await readTextFileAsync(this.#path, maxFileBytes.credential, { secret: true });
+      const tokens = parse(this.#path, text);
       // A partly written secret looks valid, so wait until two polls in a row read the same content.
       if (isSame(tokens, this.#lastRead)) this.#use(tokens);
       this.#lastRead = tokens;
