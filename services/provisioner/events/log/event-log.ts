@@ -83,7 +83,7 @@ export class EventLog implements EventSink, EventLogReader {
     this.#options = options;
     this.#store = store;
     this.#pending = new PendingEvents(maxPendingBytes);
-    this.#retention = new Retention(store, retention);
+    this.#retention = new Retention(store, retention, options.clock);
     this.#pacer = new WritePacer(options.clock, lingerMs);
     this.#lastAssigned = store.last;
     this.#last = store.last;
@@ -245,7 +245,7 @@ export class EventLog implements EventSink, EventLogReader {
   /** Returns the expired records, or none if the store is closed after a failure. The next write reopens it. */
   #expired(max: number): readonly StoredRecord[] {
     try {
-      return this.#retention.expired(this.#options.clock.now(), max);
+      return this.#retention.expired(max);
     } catch (error) {
       if (error instanceof StoreError) return [];
       throw error;

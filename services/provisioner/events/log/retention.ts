@@ -1,7 +1,9 @@
 // Finds the records that exceed the event log's count or age limit.
 
+import type { Clock } from '../../../../shared/async/clock.js';
 import type { LogStore } from '../../store/log-store.js';
 import { lastOf, type StoredRecord } from '../../store/record.js';
+import { RetentionClock } from './retention-clock.js';
 
 export interface RetentionLimits {
   readonly maxCount: number;
@@ -14,33 +16,35 @@ const initialReadSize = 16;
 export class Retention {
   readonly #limits: RetentionLimits;
   readonly #store: LogStore;
+  readonly #clock: RetentionClock;
   /** The oldest retained record, cached to avoid a read on every write. */
   #oldest: StoredRecord | undefined;
 
-  constructor(store: LogStore, limits: RetentionLimits) {
+  constructor(store: LogStore, limits: RetentionLimits, clock: Clock) {
     this.#store = store;
     this.#limits = limits;
+    this.#clock = new RetentionClock(clock, limits.maxAgeMs, store.read(store.last, 1)[0]?.at);
   }
 
   /**
    * Returns the expired records, oldest first.
    *
-   * @param now Unix milliseconds
    * @param max the most records to return, so that a large removal does not delay other writes
    */
-  expired(now: number, max: number): readonly StoredRecord[] {
+  expired(max: number): readonly StoredRecord[] {
+    const cutoff = this.#clock.cutoff();
     const { removed, last } = this.#store;
     if (last === removed) return [];
     if (this.#oldest === undefined || lastOf(this.#oldest.item) <= removed) {
       this.#oldest = this.#store.read(removed + 1, 1)[0];
     }
-    if (this.#oldest === undefined || !this.#isExpired(this.#oldest, now)) return [];
+    if (this.#oldest === undefined || !this.#isExpired(this.#oldest, cutoff)) return [];
     const expired: StoredRecord[] = [];
     let from = removed + 1;
     for (let size = initialReadSize; expired.length < max; size *= 2) {
       const records = this.#store.read(from, Math.min(size, max - expired.length));
       for (const record of records) {
-        if (!this.#isExpired(record, now)) return expired;
+        if (!this.#isExpired(record, cutoff)) return expired;
         expired.push(record);
         from = lastOf(record.item) + 1;
       }
@@ -49,8 +53,7 @@ export class Retention {
     return expired;
   }
 
-  #isExpired({ item, at }: StoredRecord, now: number): boolean {
-    const { maxCount, maxAgeMs } = this.#limits;
-    return lastOf(item) <= this.#store.last - maxCount || at < now - maxAgeMs;
+  #isExpired({ item, at }: StoredRecord, cutoff: number): boolean {
+    return lastOf(item) <= this.#store.last - this.#limits.maxCount || at < cutoff;
   }
 }

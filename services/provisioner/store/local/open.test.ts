@@ -16,7 +16,7 @@ import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
 import { usedBytes } from '../../../../test/support/log-file.js';
 import type { LogStore } from '../log-store.js';
 import { eventRecord } from '../record.js';
-import { openStore } from './open.js';
+import { type OpenOptions, openStore } from './open.js';
 
 let dataDir: string;
 let warnings: { readonly why: string; readonly aside: string }[];
@@ -32,10 +32,10 @@ afterEach(async () => {
   rmSync(dataDir, { recursive: true });
 });
 
-async function open(site = 'lab'): Promise<LogStore> {
+async function open(site = 'lab', options: Partial<OpenOptions> = {}): Promise<LogStore> {
   const warn = (fields: object) => void warnings.push(fields as (typeof warnings)[number]);
   const log = { warn, info: () => {} } as unknown as Parameters<typeof openStore>[0]['log'];
-  const store = await openStore({ dataDir, site, clock: new FakeClock(), log });
+  const store = await openStore({ dataDir, site, clock: new FakeClock(), log, ...options });
   stores.push(store);
   return store;
 }
@@ -65,6 +65,22 @@ async function expectNewLog(why: RegExp, site = 'lab'): Promise<void> {
   expect(readdirSync(dataDir)).toContain('events.damaged-2030-01-01T00-00-00-000Z');
 }
 
+async function expectUntouched(start: () => Promise<unknown>, why: RegExp | string): Promise<void> {
+  const before = readFileSync(file());
+  await expect(start()).rejects.toThrow(why);
+  expect(readdirSync(dataDir)).toEqual(['events']);
+  expect(readFileSync(file()).equals(before)).toBe(true);
+}
+
+/** Flips a bit of the last page number in both meta pages, and returns the file's content. */
+function flipLastPageBit(bit: number): Buffer {
+  const bytes = readFileSync(file());
+  for (const at of [144, 4096 + 144])
+    bytes.writeBigUInt64LE(bytes.readBigUInt64LE(at) ^ (1n << BigInt(bit)), at);
+  writeFileSync(file(), bytes, { flag: 'r+' });
+  return bytes;
+}
+
 describe('the file of the event log', () => {
   it('is reused if it is intact', async () => {
     const logId = await written();
@@ -81,9 +97,9 @@ describe('the file of the event log', () => {
     expect(readFileSync(join(dataDir, aside, 'data.mdb'), 'utf8')).toBe('abc'.repeat(10_000));
   });
 
-  it('is quarantined if it belongs to another site', async () => {
+  it('is left untouched if it belongs to another site', async () => {
     await written();
-    await expectNewLog(/belongs to site lab, not another/, 'another');
+    await expectUntouched(() => open('another'), /belongs to site lab, not another; correct the site/);
   });
 
   it('is quarantined if it belongs to another program', async () => {
@@ -93,12 +109,48 @@ describe('the file of the event log', () => {
     await expectNewLog(/not an event log/);
   });
 
-  it('is quarantined if it has a newer format', async () => {
+  it('is left untouched if it has a newer format', async () => {
     const root = openLmdb({ path: join(dataDir, 'events'), encoding: 'binary', overlappingSync: false });
     await root.put('origin', Buffer.from('{"format":2,"logId":"x","site":"lab"}'));
     await root.close();
-    await expectNewLog(/in format 2/);
+    await expectUntouched(open, /in format 2/);
   });
+
+  it.each([
+    new Error('the process that checks it ended with SIGTERM'),
+    new RangeError('Array buffer allocation failed'),
+    Object.assign(new Error('no module'), { code: 'ERR_DLOPEN_FAILED' }),
+  ])('is left untouched if the check fails with: $message', async (error) => {
+    await written();
+    const inspect = () => Promise.reject(error);
+    await expectUntouched(() => open('lab', { inspect }), error.message);
+  });
+
+  it.each([16, 24, 40, 63])(
+    'is quarantined at its size if bit %d of its last page number flips',
+    async (bit) => {
+      await written();
+      const bytes = flipLastPageBit(bit);
+      await expectNewLog(/declares \d+ pages/);
+      expect(readFileSync(join(warnings[0]?.aside ?? '', 'data.mdb')).equals(bytes)).toBe(true);
+    },
+  );
+
+  it('keeps its events if only unused pages are missing from its end', async () => {
+    const logId = await written();
+    flipLastPageBit(9);
+    expect(await open()).toMatchObject({ logId, last: 500 });
+  });
+
+  it.each([9, 24])(
+    'is left untouched if it is in use and bit %d of its last page number flips',
+    async (bit) => {
+      await written();
+      await open();
+      flipLastPageBit(bit);
+      await expectUntouched(open, /open in another process/);
+    },
+  );
 
   it.each([0.9, 0.5, 0.1])('is quarantined if it was truncated to %d of its length', async (part) => {
     await written();

@@ -1,5 +1,5 @@
-// Opens the event log in data_dir for exclusive use, creating it if needed. An unusable log is renamed and kept, and
-// a new log replaces it.
+// Opens the event log in data_dir for exclusive use, creating it if needed. A corrupt log is renamed and kept, and
+// a new log replaces it. Any other failure leaves the files untouched.
 
 import { randomUUID } from 'node:crypto';
 import { rename } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { StartError } from '../../../../shared/process/start-error.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { LogStore } from '../log-store.js';
 import { describeWriteError, isFull, makeLockFile, tryToWrite } from './disk.js';
-import { checkFile } from './file-check.js';
+import { appendMissingPages, checkFile } from './file-check.js';
 import { readHighWaterMark } from './high-water-mark.js';
 import { inspect as inspectInChildProcess } from './inspection/inspect.js';
 import type { InspectionResult } from './inspection/result.js';
@@ -55,14 +55,19 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
 async function openIn(folder: string, options: OpenOptions): Promise<LogStore> {
   const { site, log, inspect = inspectInChildProcess } = options;
   const check = await checkFile(folder);
-  if (check.kind === 'DAMAGED') throw new UnusableError(check.why);
   await makeLockFile(folder);
+  if (check.kind === 'DAMAGED') {
+    // Never move a log that another process is writing, even if its header looks damaged.
+    const result = await inspect(folder, site).catch(() => undefined);
+    throw result?.kind === 'TAKEN' ? inUseError(folder) : new UnusableError(check.why);
+  }
   // Probe the disk first, because a partly created file would later look damaged.
   if (check.kind === 'NEW') await tryToWrite(folder, newLogBytes);
   if (check.kind === 'USABLE') assertUsable(await inspect(folder, site), folder);
   const file = new LmdbFile(folder);
   try {
     if (file.isOpenElsewhere()) throw inUseError(folder);
+    if (check.kind === 'USABLE') await appendMissingPages(folder, check.usedBytes);
     if (!file.isEmpty) return await resumeLog(file, options);
     const logId = randomUUID();
     await file.writeOrigin({ format, logId, site });
@@ -102,6 +107,10 @@ function assertUsable(result: InspectionResult, folder: string): void {
       return;
     case 'TAKEN':
       throw inUseError(folder);
+    case 'FOREIGN':
+      throw new StartError(
+        `the event log in ${folder} cannot be opened: ${result.why}, or set another data_dir`,
+      );
     case 'UNUSABLE':
       throw new UnusableError(result.why);
   }

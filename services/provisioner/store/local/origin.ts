@@ -1,6 +1,6 @@
 // Validates an event log's origin (format, ID and site), and distinguishes a damaged log from an access error.
 
-import { errnoOf } from './errno.js';
+import { RecordError } from '../record.js';
 
 export interface LogOrigin {
   readonly format: number;
@@ -11,36 +11,46 @@ export interface LogOrigin {
 /** The version of the storage format. */
 export const format = 1;
 
-/** The existing log is damaged, or belongs to another site or format. */
+/** The existing log is corrupt. */
 export class UnusableError extends Error {
   override readonly name = 'UnusableError';
+}
+
+/** The existing log is intact, but belongs to another site or version. The message includes the remedy. */
+export class ForeignLogError extends Error {
+  override readonly name = 'ForeignLogError';
 }
 
 /**
  * Checks the format and the site, and returns the log's ID.
  *
- * @throws UnusableError
+ * @throws UnusableError, ForeignLogError
  */
 export function validateOrigin(origin: LogOrigin | undefined, site: string): string {
   if (typeof origin?.logId !== 'string') throw new UnusableError('it is not an event log');
   if (origin.format !== format) {
-    throw new UnusableError(
-      `it is in format ${origin.format}, but this version supports only format ${format}`,
+    throw new ForeignLogError(
+      `it is in format ${origin.format}, but this version supports only format ${format}; upgrade Slipway`,
     );
   }
-  if (origin.site !== site) throw new UnusableError(`it belongs to site ${origin.site}, not ${site}`);
+  if (origin.site !== site) {
+    throw new ForeignLogError(`it belongs to site ${origin.site}, not ${site}; correct the site setting`);
+  }
   return origin.logId;
 }
 
-/** LMDB errors that report a resource limit, not damage. */
-const lmdbLimitCodes: readonly unknown[] = [-30792, -30791, -30790, -30789];
-/** ENOTDIR as Node.js and LMDB report it. */
-const notAFolder: readonly unknown[] = ['ENOTDIR', 20];
+const damageCodes: readonly unknown[] = [
+  -30797, // MDB_PAGE_NOTFOUND
+  -30796, // MDB_CORRUPTED
+  -30793, // MDB_INVALID
+  -30784, // MDB_INCOMPATIBLE
+  // A file is in place of the folder, as Node.js and LMDB report it.
+  'ENOTDIR',
+  20,
+];
 
-/** Returns true if the error means that the log is unusable, and false if it only could not be accessed. */
+/** Returns true only if the error proves that the log is corrupt. */
 export function isDamage(error: unknown): boolean {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  if (notAFolder.includes(code)) return true;
-  const isSystemError = errnoOf(error) !== undefined || /^E[A-Z0-9]+$/.test(String(code));
-  return !isSystemError && !lmdbLimitCodes.includes(code);
+  if (error instanceof UnusableError || error instanceof RecordError) return true;
+  return error instanceof Error && 'code' in error && damageCodes.includes(error.code);
 }

@@ -1,7 +1,14 @@
 // Entry point of the child process that inspect.ts starts: `main FOLDER SITE`. Checks a whole event log and prints
-// the result to stdout as JSON.
+// the result to stdout as JSON, or the error to stderr.
 
+import { errnoOf } from '../../../store/local/errno.js';
 import { checkLog } from '../../../store/local/inspection/check-log.js';
+import { readFailedExitCode } from '../../../store/local/inspection/result.js';
 
 const [folder = '', site = ''] = process.argv.slice(2);
-process.stdout.write(JSON.stringify(await checkLog(folder, site)));
+try {
+  process.stdout.write(JSON.stringify(await checkLog(folder, site)));
+} catch (error) {
+  process.stderr.write(error instanceof Error ? error.message : String(error));
+  process.exitCode = errnoOf(error) === undefined ? readFailedExitCode : 1;
+}

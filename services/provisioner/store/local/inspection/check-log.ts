@@ -3,10 +3,10 @@
 
 import { LmdbFile } from '../lmdb-file.js';
 import { LmdbStore } from '../lmdb-store.js';
-import { isDamage, validateOrigin } from '../origin.js';
+import { ForeignLogError, isDamage, validateOrigin } from '../origin.js';
 import type { InspectionResult } from './result.js';
 
-/** @throws the system error if the file cannot be accessed */
+/** @throws any error that does not prove corruption */
 export async function checkLog(folder: string, site: string): Promise<InspectionResult> {
   try {
     const file = new LmdbFile(folder);
@@ -18,6 +18,7 @@ export async function checkLog(folder: string, site: string): Promise<Inspection
       await file.close();
     }
   } catch (error) {
+    if (error instanceof ForeignLogError) return { kind: 'FOREIGN', why: error.message };
     if (!isDamage(error)) throw error;
     return { kind: 'UNUSABLE', why: error instanceof Error ? error.message : String(error) };
   }

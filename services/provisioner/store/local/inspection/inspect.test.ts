@@ -1,4 +1,15 @@
-import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, truncateSync, writeSync } from 'node:fs';
+import type { ChildProcess } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import {
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -63,9 +74,34 @@ describe('the inspection of a log', () => {
 
   it('rejects the log of another site and names both sites', async () => {
     expect(await inspect(folder, 'another')).toEqual({
-      kind: 'UNUSABLE',
-      why: 'it belongs to site lab, not another',
+      kind: 'FOREIGN',
+      why: 'it belongs to site lab, not another; correct the site setting',
     });
+  });
+
+  const crash = { kind: 'CRASHED', why: 'reading it crashed with SIGABRT' } as const;
+
+  it('ignores a crash that does not repeat', async () => {
+    let reads = 0;
+    const read = async () => (++reads === 1 ? crash : ({ kind: 'SOUND' } as const));
+    expect(await inspect(folder, 'lab', read)).toEqual({ kind: 'SOUND' });
+  });
+
+  it('throws if the reader crashes on every log', async () => {
+    await expect(inspect(folder, 'lab', async () => crash)).rejects.toThrow(/empty log.*SIGABRT/);
+    expect(readdirSync(dataDir)).toEqual(['events']);
+  });
+
+  it.each(['SIGTERM', 'SIGINT', 'SIGKILL'] as const)('throws if the reader receives %s', async (signal) => {
+    const started = ({ process: child }: { process: ChildProcess }) =>
+      child.once('spawn', () => child.kill(signal));
+    const listener = started as (message: unknown) => void;
+    subscribe('child_process', listener);
+    try {
+      await expect(inspect(folder, 'lab')).rejects.toThrow(signal);
+    } finally {
+      unsubscribe('child_process', listener);
+    }
   });
 
   it('throws if the file cannot be accessed', async () => {
@@ -82,9 +118,12 @@ describe('isDamage', () => {
     expect(isDamage(withCode(code))).toBe(true);
   });
 
-  it.each(['EACCES', 'ENOSPC', 'EMFILE', 13, 5, -30792])('is false for %s', (code) => {
-    expect(isDamage(withCode(code))).toBe(false);
-  });
+  it.each(['EACCES', 'ENOSPC', 'EMFILE', 'ERR_MEMORY_ALLOCATION_FAILED', 13, 5, -30792])(
+    'is false for %s',
+    (code) => {
+      expect(isDamage(withCode(code))).toBe(false);
+    },
+  );
 
   it('is false for an exhausted quota, which Node.js has no error name for', () => {
     const error = Object.assign(withCode('Unknown system error -122'), { errno: -122 });

@@ -4,4 +4,9 @@ export type InspectionResult =
   | { readonly kind: 'SOUND' }
   /** Another process has it open. */
   | { readonly kind: 'TAKEN' }
+  /** It is intact, but belongs to another site or version. */
+  | { readonly kind: 'FOREIGN'; readonly why: string }
   | { readonly kind: 'UNUSABLE'; readonly why: string };
+
+/** The child's exit code if reading failed with an error that is neither a system error nor proof of corruption. */
+export const readFailedExitCode = 65;
