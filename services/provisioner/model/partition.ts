@@ -1,13 +1,16 @@
-// Assigns each identity to a partition, the unit of ownership in a cluster.
+// Maps keys, such as node identities, to the partitions that the instances of a cluster own.
 
 import { createHash } from 'node:crypto';
 
 export const partitionCount = 256;
 
-/** Every partition number, in ascending order. */
+/** Every partition number, in order. */
 export const allPartitions: readonly number[] = Array.from({ length: partitionCount }, (_, index) => index);
 
-/** Returns the first byte of the identity's SHA-256. Stored data depends on this function, so it must not change. */
-export function partitionOf(identity: string): number {
-  return createHash('sha256').update(identity).digest().readUInt8(0);
+/**
+ * Returns the key's partition: the first byte of the SHA-256 of its UTF-8 encoding. Stored data and the instances of
+ * other versions depend on this mapping, so it must never change.
+ */
+export function partitionOf(key: string): number {
+  return createHash('sha256').update(key).digest().readUInt8(0);
 }
