@@ -63,6 +63,7 @@ export default defineConfig({
       project('e2e-serial', serialE2eTests, serial),
       project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], serial),
       project('fleets', ['test/fleets/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
+      project('cluster', ['test/cluster/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
       project('package', ['test/package/**/*.test.ts'], {
         ...serial,
         testTimeout: 600_000,

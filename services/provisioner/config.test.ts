@@ -57,6 +57,7 @@ describe("the provisioner's settings", () => {
       helper_breaker: 20,
       features: { jwt: false, ed25519: false, pki: false, upgrades: false, files: false },
       leader_election: false,
+      cluster: { synchronous_failover: false },
       data_dir: '/var/lib/slipway',
       shutdown_grace: 20_000,
       tokens: [],
@@ -83,9 +84,7 @@ describe("the provisioner's settings", () => {
   });
 
   it('reject features that this version lacks', () => {
-    expect(loadError(`${minimal}leader_election: true\n`)).toMatch(
-      /leader_election: .*not available in this version/,
-    );
+    expect(loadError(`${minimal}leader_election: true\n`)).toMatch(/leader_election: needs cluster.url/);
   });
 
   it('accept only exec and persistent as helper_mode', () => {

@@ -15,7 +15,6 @@ import {
   path,
   secret,
   text,
-  unsupportedSetting,
   verificationKey,
   wholeNumber,
 } from '../../shared/config/fields.js';
@@ -23,6 +22,13 @@ import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/
 import { rule } from '../../shared/config/rule.js';
 import { ConfigError } from '../../shared/config-error.js';
 import type { Secret } from '../../shared/trust/secret.js';
+import {
+  type ClusterSettings,
+  clusterFields,
+  clusterWarnings,
+  type MemberConfig,
+  memberConfigOf,
+} from './cluster-config.js';
 import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
 import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
 import { CommandError, parseHelperCommand } from './helper/command.js';
@@ -107,7 +113,9 @@ const fields = {
   upgrades_repository: text('a URL, on one line', /^[^\r\n]+$/).optional(),
   /** Configure a node even if its upgrade fails or is refused. */
   upgrades_optional: flag().default(false),
-  leader_election: unsupportedSetting(false, 'leader election'),
+  /** Accepted for Choria's sake if a cluster is configured. It has no effect, because all members are active. */
+  leader_election: flag().default(false),
+  cluster: clusterFields,
   /** The folder for the event log and the pause state. */
   data_dir: path().default('/var/lib/slipway'),
   events: z
@@ -121,6 +129,7 @@ const fields = {
 };
 
 type Features = Readonly<{ features: { jwt: boolean; ed25519: boolean; pki: boolean } }>;
+type Cluster = Readonly<{ cluster: ClusterSettings }>;
 
 export const provisionerSchema = z.object(fields).check(
   rule<Readonly<{ run_timeout: number; upgrade_timeout: number }>>(
@@ -135,6 +144,18 @@ export const provisionerSchema = z.object(fields).check(
     config.token !== undefined && config.token_file !== undefined
       ? 'expected one of token and token_file, got both'
       : undefined,
+  ),
+  rule<Cluster>(['cluster.url', 'cluster.url_file'], ({ cluster }) =>
+    cluster.url !== undefined && cluster.url_file !== undefined
+      ? 'expected one of cluster.url and cluster.url_file, got both'
+      : undefined,
+  ),
+  rule<Cluster & { readonly leader_election: boolean }>(
+    ['leader_election', 'cluster.url', 'cluster.url_file'],
+    ({ leader_election: wanted, cluster }) =>
+      wanted && cluster.url === undefined && cluster.url_file === undefined
+        ? 'needs cluster.url: several provisioners coordinate through PostgreSQL; set cluster.url, or leave this out'
+        : undefined,
   ),
   rule<Features>(['features.pki', 'features.ed25519'], ({ features }) =>
     features.pki && features.ed25519
@@ -190,6 +211,8 @@ type Settings = Loaded<ReturnType<typeof loadSettings>['config']>['config'];
 export type ProvisionerConfig = Settings & {
   /** Provisioning secrets, newest first; empty if the site has none. */
   readonly tokens: readonly Secret[];
+  /** Set if this provisioner is a member of a cluster. */
+  readonly member?: MemberConfig;
 };
 
 function loadSettings(source: ConfigSource) {
@@ -204,7 +227,8 @@ function loadSettings(source: ConfigSource) {
 export function loadProvisionerConfig(source: ConfigSource): Loaded<ProvisionerConfig> {
   const { config: settings, warnings } = loadSettings(source);
   const features = { ...settings.features, jwt: needsTokens(settings.features) };
-  const config = { ...settings, features, tokens: tokensOf(settings) };
+  const member = memberConfigOf(settings.cluster);
+  const config = { ...settings, features, tokens: tokensOf(settings), ...(member && { member }) };
   return { config, warnings: [...warnings, ...warningsAbout(config)] };
 }
 
@@ -220,7 +244,7 @@ function tokensOf({ token, token_file: file }: Settings): readonly Secret[] {
 }
 
 function warningsAbout(config: ProvisionerConfig): string[] {
-  const warnings = insecureWarnings(config);
+  const warnings = [...insecureWarnings(config), ...clusterWarnings(config.cluster)];
   const { jwt, ed25519, pki, upgrades } = config.features;
   if (!jwt && !ed25519 && !pki) {
     warnings.push(

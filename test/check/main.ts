@@ -1,7 +1,7 @@
 // Runs the checks and test suites in order, continues after failures, and ends with "N passed, N failed".
 //
 //   --quick          Run only the quick tier (`npm test`).
-//   --faults, --fleets, --package, --containers, --machine
+//   --faults, --fleets, --cluster, --package, --containers, --machine
 //                    Also run these suites, which are slow or need a container engine.
 //   --results FILE   Save the results in FILE. Parts that it already lists are counted but not run again.
 
@@ -53,7 +53,7 @@ const quickParts = [
   suite('smoke'),
 ];
 const fullParts = ['integration', 'e2e', 'e2e-serial'].map((name) => suite(name));
-const optionalSuites = ['faults', 'fleets', 'package', 'containers', 'machine'];
+const optionalSuites = ['faults', 'fleets', 'cluster', 'package', 'containers', 'machine'];
 
 const { values } = parseArgs({
   options: {

@@ -1,0 +1,162 @@
+// A pool of PostgreSQL connections for one site, with timeouts and errors that are safe to log.
+
+import { createHash } from 'node:crypto';
+import type { Pool, PoolClient, PoolConfig, QueryConfig, QueryResultRow } from 'pg';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import { StoreError } from '../log-store.js';
+import { describeUrl } from './url.js';
+
+/** A statement failed, or its result is unknown. The message never contains the password. */
+export class DatabaseError extends StoreError {
+  /** The SQLSTATE if the server rejected the statement, or a system error code such as ECONNREFUSED. */
+  readonly code: string | undefined;
+
+  constructor(message: string, code: string | undefined) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export interface Queryable {
+  /** The site's schema. Qualify every table with it: `${db.schema}.events`. */
+  readonly schema: string;
+  /**
+   * Runs a statement and returns its rows. Pass all data in `values`. `bigint` columns are returned as numbers.
+   *
+   * @throws DatabaseError; after a timeout or a lost connection, the statement may still have been committed
+   */
+  query<Row extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<Row[]>;
+}
+
+export interface PoolLimits {
+  readonly connections: number;
+  /** The time limit for getting a connection, and separately for each statement. */
+  readonly timeoutMs: number;
+}
+
+const defaultLimits: PoolLimits = { connections: 6, timeoutMs: 5_000 };
+const int8 = 20;
+
+/** Returns the name of a site's schema. It needs no quoting, and differs for sites that differ only in case. */
+export function schemaOf(site: string): string {
+  if (/^[a-z0-9]{1,40}$/.test(site)) return `slipway_${site}`;
+  const readable = site.toLowerCase().replace(/[^a-z0-9]/g, '_');
+  return `slipway_${readable.slice(0, 36)}_${createHash('sha256').update(site).digest('hex').slice(0, 16)}`;
+}
+
+export class Database implements Queryable {
+  readonly schema: string;
+  /** `host:port/database`, for messages. */
+  readonly address: string;
+  readonly #url: Secret;
+  readonly #site: string;
+  readonly #pool: Pool;
+  #closing: Promise<void> | undefined;
+
+  private constructor(url: Secret, site: string, pool: Pool) {
+    this.schema = schemaOf(site);
+    this.address = describeUrl(url.reveal());
+    this.#url = url;
+    this.#site = site;
+    this.#pool = pool;
+  }
+
+  /** Loads the driver and creates a pool. Connections are opened on demand. */
+  static async create(url: Secret, site: string, limits = defaultLimits): Promise<Database> {
+    const { default: pg } = await import('pg');
+    const types = new pg.TypeOverrides();
+    types.setTypeParser(int8, Number);
+    const config: PoolConfig = {
+      connectionString: url.reveal(),
+      fallback_application_name: 'slipway',
+      max: limits.connections,
+      connectionTimeoutMillis: limits.timeoutMs,
+      statement_timeout: limits.timeoutMs,
+      // A frozen client must not keep its locks.
+      idle_in_transaction_session_timeout: limits.timeoutMs,
+      // The server's timeout does not help if the server is unreachable.
+      query_timeout: limits.timeoutMs + 500,
+      idleTimeoutMillis: 60_000,
+      keepAlive: true,
+      types,
+    };
+    const pool = new pg.Pool(config);
+    // An unhandled 'error' event would end the process. The pool discards the connection, and queries report the error.
+    pool.on('error', () => {});
+    pool.on('connect', (client) => client.on('error', () => {}));
+    return new Database(url, site, pool);
+  }
+
+  /** Creates another pool for the same site, for statements that must not queue behind others. The caller closes it. */
+  separatePool(limits: PoolLimits): Promise<Database> {
+    return Database.create(this.#url, this.#site, limits);
+  }
+
+  query<Row extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<Row[]> {
+    return this.#withClient((client) => this.#run<Row>(client, { text, values: values as unknown[] }));
+  }
+
+  /** Like {@link query}, but each connection plans the statement once. Use it for frequent statements with fixed text. */
+  prepared<Row extends QueryResultRow>(
+    name: string,
+    text: string,
+    values?: readonly unknown[],
+  ): Promise<Row[]> {
+    return this.#withClient((client) => this.#run<Row>(client, { name, text, values: values as unknown[] }));
+  }
+
+  /**
+   * Runs `work` in a transaction. Prefer a single statement: a client that freezes in a transaction blocks other
+   * members until the timeout.
+   */
+  transaction<T>(work: (transaction: Queryable) => Promise<T>): Promise<T> {
+    return this.#withClient(async (client) => {
+      await this.#run(client, { text: 'begin isolation level read committed' });
+      const result = await work({
+        schema: this.schema,
+        query: (text, values) => this.#run(client, { text, values: values as unknown[] }),
+      });
+      await this.#run(client, { text: 'commit' });
+      return result;
+    });
+  }
+
+  /** Waits for running statements, and closes the connections. */
+  close(): Promise<void> {
+    this.#closing ??= this.#pool.end();
+    return this.#closing;
+  }
+
+  async #withClient<T>(use: (client: PoolClient) => Promise<T>): Promise<T> {
+    let client: PoolClient;
+    try {
+      client = await this.#pool.connect();
+    } catch (error) {
+      throw this.#translate(error);
+    }
+    try {
+      const result = await use(client);
+      client.release();
+      return result;
+    } catch (error) {
+      // Discarding the connection rolls back its transaction, and reaches the new primary after a failover.
+      client.release(true);
+      throw error;
+    }
+  }
+
+  async #run<Row extends QueryResultRow>(client: PoolClient, query: QueryConfig): Promise<Row[]> {
+    try {
+      return (await client.query<Row>(query)).rows;
+    } catch (error) {
+      throw this.#translate(error);
+    }
+  }
+
+  /** Omits the cause, because the driver's errors can refer to the connection and its password. */
+  #translate(error: unknown): DatabaseError {
+    const first = error instanceof AggregateError ? error.errors[0] : error;
+    const { message, code } = first as NodeJS.ErrnoException;
+    return new DatabaseError(`PostgreSQL at ${this.address}: ${message}`, code);
+  }
+}

@@ -1,0 +1,16 @@
+// The PostgreSQL schema, as a list of migrations. A site's schema version is the number of migrations applied to it.
+
+/**
+ * Each migration is a list of statements that run in one transaction, with the site's schema as the search path.
+ * After a release, add a migration instead of changing one.
+ */
+export const migrations: readonly (readonly string[])[] = [
+  [
+    `create table pause (
+       singleton boolean primary key default true check (singleton),
+       since double precision not null,
+       paused_by bytea not null,
+       message bytea not null
+     )`,
+  ],
+];

@@ -1,0 +1,85 @@
+// Connects to PostgreSQL at start, checks the server, and creates or migrates the site's schema.
+
+import { StartError } from '../../../../shared/process/start-error.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import { Database, DatabaseError, type Queryable } from './database.js';
+import { migrations } from './migrations.js';
+
+const minServerVersion = 150_000;
+/** Long enough to wait for another member's migration. */
+const migrationLimits = { connections: 1, timeoutMs: 30_000 };
+
+/**
+ * Opens the site's database with an up-to-date schema. Several processes may call this at once.
+ *
+ * @throws StartError if the server is unreachable or unsuitable, or the schema is too new
+ */
+export async function openDatabase(url: Secret, site: string, steps = migrations): Promise<Database> {
+  const database = await Database.create(url, site);
+  const migrator = await database.separatePool(migrationLimits);
+  try {
+    await checkServer(database);
+    await migrator.transaction((transaction) => migrate(transaction, steps));
+    return database;
+  } catch (error) {
+    await database.close();
+    if (!(error instanceof DatabaseError)) throw error;
+    throw new StartError(`cannot open the cluster's database: ${error.message}; ${adviceFor(error)}`);
+  } finally {
+    await migrator.close();
+  }
+}
+
+function adviceFor({ code }: DatabaseError): string {
+  if (code === '42501') return 'grant the role CREATE on the database, or ownership of the schema';
+  if (code === '3D000') return 'create the database, or correct cluster.url';
+  if (code?.startsWith('28')) return 'check the user and password in cluster.url, and pg_hba.conf';
+  return 'check cluster.url, and that the server is running';
+}
+
+async function checkServer(database: Database): Promise<void> {
+  const [server] = await database.query<{ version: number; encoding: string; standby: boolean }>(
+    `select current_setting('server_version_num')::int as version, current_setting('server_encoding') as encoding,
+            pg_is_in_recovery() as standby`,
+  );
+  const refuse = (why: string) => new StartError(`cannot use PostgreSQL at ${database.address}: ${why}`);
+  if (server === undefined || server.version < minServerVersion)
+    throw refuse('version 15 or later is required');
+  if (server.standby) throw refuse('it is a standby; set cluster.url to an address that follows the primary');
+  if (!['UTF8', 'SQL_ASCII'].includes(server.encoding)) {
+    throw refuse(`the database's encoding is ${server.encoding}; create it with ENCODING 'UTF8'`);
+  }
+}
+
+async function migrate(transaction: Queryable, steps: typeof migrations): Promise<void> {
+  const { schema } = transaction;
+  await transaction.query('select pg_advisory_xact_lock(hashtextextended($1, 0))', [schema]);
+  const version = await versionOf(transaction);
+  if (version > steps.length) {
+    throw new StartError(
+      `the database schema ${schema} has version ${version}, but this release supports only up to ${steps.length}; upgrade Slipway`,
+    );
+  }
+  if (version === steps.length) return;
+  await transaction.query(`set local search_path = ${schema}`);
+  for (const statement of steps.slice(version).flat()) await transaction.query(statement);
+  await transaction.query('update schema_version set version = $1', [steps.length]);
+}
+
+/** Creates only what is missing, because IF NOT EXISTS needs the CREATE privilege even if the object exists. */
+async function versionOf(transaction: Queryable): Promise<number> {
+  const { schema } = transaction;
+  const [found] = await transaction.query<{ schema: boolean; versioned: boolean }>(
+    `select exists (select from pg_namespace where nspname = $1) as schema,
+            exists (select from pg_tables where schemaname = $1 and tablename = 'schema_version') as versioned`,
+    [schema],
+  );
+  if (!found?.schema) await transaction.query(`create schema ${schema}`);
+  if (!found?.versioned)
+    await transaction.query(`create table ${schema}.schema_version as select 0 as version`);
+  const [row] = await transaction.query<{ version: number }>(`select version from ${schema}.schema_version`);
+  if (row !== undefined) return row.version;
+  throw new StartError(
+    `the table ${schema}.schema_version is empty; if a restore is in progress, wait for it`,
+  );
+}

@@ -1,0 +1,85 @@
+// Tests the connection pool and schema migration against a real PostgreSQL server.
+
+import { inspect } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { DatabaseError } from '../../services/provisioner/store/postgres/database.js';
+import { migrations } from '../../services/provisioner/store/postgres/migrations.js';
+import { openDatabase } from '../../services/provisioner/store/postgres/open-database.js';
+import { Secret } from '../../shared/trust/secret.js';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+
+const postgres = sharedPostgres();
+
+test('creates the schema once when several members start together', async () => {
+  const { url } = await postgres().createDatabase();
+  const members = await Promise.all(Array.from({ length: 5 }, () => openTestDatabase(url)));
+  for (const db of members) {
+    expect(await db.query(`select version from ${db.schema}.schema_version`)).toEqual([
+      { version: migrations.length },
+    ]);
+  }
+});
+
+test('applies only new migrations, and then refuses an older release for that site alone', async () => {
+  const { url } = await postgres().createDatabase();
+  await openTestDatabase(url);
+  const newer = await openDatabase(new Secret(url), 'default', [
+    ...migrations,
+    ['create table added (n int)'],
+  ]);
+  onTestFinished(() => newer.close());
+  expect(await newer.query(`select from ${newer.schema}.added`)).toEqual([]);
+  await expect(openTestDatabase(url)).rejects.toMatchObject({
+    reason: 'CANNOT_START',
+    message: expect.stringContaining('upgrade Slipway'),
+  });
+  await openTestDatabase(url, 'other');
+});
+
+test('gives each site its own schema, whatever its name contains', async () => {
+  const { url } = await postgres().createDatabase();
+  const sites = [
+    'east',
+    'East',
+    'a-b',
+    'a_b',
+    `"; select 1; --'`,
+    `${'x'.repeat(63)}1`,
+    `${'x'.repeat(63)}2`,
+  ];
+  for (const site of sites) await openTestDatabase(url, site);
+  const db = await openTestDatabase(url, 'east');
+  expect(await db.query(`select from pg_tables where tablename = 'schema_version'`)).toHaveLength(
+    sites.length,
+  );
+});
+
+test('reports a wrong password without printing it', async () => {
+  const { url } = await postgres().createDatabase();
+  const error = await openTestDatabase(url.replace(postgres().password, 'hunter2')).catch((thrown) => thrown);
+  expect(error.message).toContain('password authentication failed');
+  expect(inspect(error, { depth: null, showHidden: true })).not.toContain('hunter2');
+});
+
+test('times out a statement, and rolls back a failed transaction', async () => {
+  const db = await openTestDatabase((await postgres().createDatabase()).url);
+  const impatient = await db.separatePool({ connections: 1, timeoutMs: 500 });
+  onTestFinished(() => impatient.close());
+  await expect(impatient.query('select pg_sleep(60)')).rejects.toThrow(DatabaseError);
+  const failing = db.transaction(async (transaction) => {
+    await transaction.query(`update ${db.schema}.schema_version set version = 99`);
+    await transaction.query('select 1 / 0');
+  });
+  await expect(failing).rejects.toMatchObject({ code: '22012' });
+  expect(await db.query(`select from ${db.schema}.schema_version where version = 99`)).toEqual([]);
+});
+
+test('fails while the server is down, and reconnects when it is back', async () => {
+  const { url } = await postgres().createDatabase();
+  const db = await openTestDatabase(url);
+  await postgres().kill();
+  await expect(db.query('select')).rejects.toThrow(DatabaseError);
+  await expect(openTestDatabase(url)).rejects.toMatchObject({ reason: 'CANNOT_START' });
+  await postgres().start();
+  expect(await db.query('select 1::bigint as one')).toEqual([{ one: 1 }]);
+});

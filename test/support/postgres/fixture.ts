@@ -1,0 +1,24 @@
+// Ties temporary PostgreSQL servers and connection pools to the lifetime of a test or a test file.
+
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import type { Database } from '../../../services/provisioner/store/postgres/database.js';
+import { openDatabase } from '../../../services/provisioner/store/postgres/open-database.js';
+import { Secret } from '../../../shared/trust/secret.js';
+import { PostgresServer } from './server.js';
+
+/** Starts one server for the enclosing file or suite. Call the result inside a test. */
+export function sharedPostgres(): () => PostgresServer {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    server = await PostgresServer.create();
+  });
+  afterAll(() => server?.[Symbol.asyncDispose]());
+  return () => server;
+}
+
+/** Opens a site's database with its schema, until the test ends. */
+export async function openTestDatabase(url: string, site = 'default'): Promise<Database> {
+  const database = await openDatabase(new Secret(url), site);
+  onTestFinished(() => database.close());
+  return database;
+}
