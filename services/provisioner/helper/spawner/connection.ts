@@ -58,7 +58,12 @@ export class SpawnerConnection {
     this.#channel = this.#child.stdio[3] as Duplex;
     const reader = new FrameReader();
     this.#channel.on('data', (chunk: Buffer) => {
-      for (const frame of reader.push(chunk)) this.#handle(decodeFromSpawner(frame));
+      for (const frame of reader.push(chunk)) {
+        const message = decodeFromSpawner(frame);
+        // The stream cannot be resynchronised after a malformed frame. The next request starts a new spawner.
+        if (message === undefined) return void this.#channel.destroy(new Error('malformed frame'));
+        this.#handle(message);
+      }
     });
     // A spawner is useless without its channel. After end(), it exits on its own.
     this.#channel.on('end', () => {

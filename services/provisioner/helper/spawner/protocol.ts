@@ -127,23 +127,33 @@ export function decodeToSpawner({ kind, id, payload }: Frame): ToSpawner {
   }
 }
 
-/** @throws Error if the frame is not a spawner-to-service message */
-export function decodeFromSpawner({ kind, id, payload }: Frame): FromSpawner {
+/** Returns undefined if the frame is not a well-formed spawner-to-service message. */
+export function decodeFromSpawner({ kind, id, payload }: Frame): FromSpawner | undefined {
   switch (kind) {
     case kinds.STARTED:
-      return { type: 'STARTED', pid: id };
-    case kinds.GONE:
-      return {
-        type: 'GONE',
-        pid: id,
-        loss: payload.length === 0 ? undefined : JSON.parse(payload.toString()),
-      };
+      // The service may kill this process group, and the groups 0 and 1 have special meanings.
+      return id > 1 ? { type: 'STARTED', pid: id } : undefined;
+    case kinds.GONE: {
+      if (payload.length === 0) return { type: 'GONE', pid: id, loss: undefined };
+      const loss = parseObject<ProcessLoss>(payload);
+      return loss?.cause?.kind === undefined ? undefined : { type: 'GONE', pid: id, loss };
+    }
     case kinds.OUTPUT:
       return { type: 'OUTPUT', id, chunk: payload };
-    case kinds.ENDED:
-      return { type: 'ENDED', id, report: JSON.parse(payload.toString()) };
+    case kinds.ENDED: {
+      const report = parseObject<ProgramReport>(payload);
+      return report?.end?.kind === undefined ? undefined : { type: 'ENDED', id, report };
+    }
     default:
-      throw new Error(`unknown frame ${kind}`);
+      return undefined;
+  }
+}
+
+function parseObject<T>(payload: Buffer): T | undefined {
+  try {
+    return JSON.parse(payload.toString()) ?? undefined;
+  } catch {
+    return undefined;
   }
 }
 

@@ -17,6 +17,7 @@ const metaOffsets = {
   magic: 24,
   version: 28,
   pageSize: 48,
+  freeListFlags: 52,
   freeListRoot: 88,
   lastPage: 144,
   transaction: 152,
@@ -24,6 +25,7 @@ const metaOffsets = {
 } as const;
 const magic = 0xbeefc0de;
 const version = 2;
+const duplicateKeysFlag = 0x04;
 const noPage = 2n ** 64n - 1n;
 /** LMDB does not write pages that a transaction adds and frees again, so a few may be missing from the file's end. */
 const maxMissingPages = 1_024n;
@@ -67,6 +69,9 @@ export async function checkFile(folder: string): Promise<FileCheck> {
     const freeListRoot = meta.readBigUInt64LE(metaOffsets.freeListRoot);
     if (freeListRoot !== noPage && (freeListRoot >= pages || freeListRoot >= present)) {
       return damaged('the free list of data.mdb is outside the file');
+    }
+    if (meta.readUInt16LE(metaOffsets.freeListFlags) & duplicateKeysFlag) {
+      return damaged('the free list of data.mdb has invalid flags');
     }
     return { kind: 'USABLE', usedBytes: Number(pages) * pageSize };
   } finally {

@@ -72,10 +72,12 @@ async function expectUntouched(start: () => Promise<unknown>, why: RegExp | stri
   expect(readFileSync(file()).equals(before)).toBe(true);
 }
 
-/** Flips a bit of the last page number in both meta pages, and returns the file's content. */
-function flipLastPageBit(bit: number): Buffer {
+const flipLastPageBit = (bit: number) => flipHeaderBit(144, bit);
+
+/** Flips a bit of a field in both meta pages, and returns the file's content. */
+function flipHeaderBit(offset: number, bit: number): Buffer {
   const bytes = readFileSync(file());
-  for (const at of [144, 4096 + 144])
+  for (const at of [offset, 4096 + offset])
     bytes.writeBigUInt64LE(bytes.readBigUInt64LE(at) ^ (1n << BigInt(bit)), at);
   writeFileSync(file(), bytes, { flag: 'r+' });
   return bytes;
@@ -135,6 +137,12 @@ describe('the file of the event log', () => {
       expect(readFileSync(join(warnings[0]?.aside ?? '', 'data.mdb')).equals(bytes)).toBe(true);
     },
   );
+
+  it('is quarantined if a flag of its free list would crash the first write', async () => {
+    await written();
+    flipHeaderBit(52, 2);
+    await expectNewLog(/free list/);
+  });
 
   it('keeps its events if only unused pages are missing from its end', async () => {
     const logId = await written();
