@@ -28,7 +28,8 @@ export function breakerLine(breaker: BreakerStatus | undefined, view: View): Sty
 
 export function discoveryLines(discovery: DiscoveryStatus, view: View): StyledText[] {
   const { address, connected, epoch, interval, revision, skipped, lastError } = discovery;
-  const name = printable(address);
+  const { instanceAddress } = discovery;
+  const name = printable(instanceAddress === undefined ? address : `${address} (${instanceAddress})`);
   const skippedNote = skipped === 0n ? '' : `; ${count(skipped, 'event')} invalid and skipped`;
   if (!connected) {
     const text = `${name}: disconnected ${formatSince(discovery.since, view)}${colon(lastError)}${skippedNote}`;

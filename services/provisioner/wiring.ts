@@ -70,6 +70,8 @@ export interface Overrides {
   readonly helperRunner?: ProgramRunner;
   readonly pauseStore?: PauseStore;
   readonly connectDiscovery?: ConnectDiscovery;
+  /** Resolves the names of discovery services. By default, a replaced `connectDiscovery` gets them unresolved. */
+  readonly lookupDiscovery?: typeof systemLookup;
 }
 
 export interface Provisioner {
@@ -197,6 +199,7 @@ export function createProvisioner(
     discoveries: config.discovery,
     components: config.lifecycle_component,
     connect: overrides.connectDiscovery ?? discoveryConnector(trust, clock),
+    lookup: overrides.lookupDiscovery ?? (overrides.connectDiscovery ? undefined : systemLookup),
     listener: {
       event: (event) => {
         meters.sighted(event.type);
@@ -210,14 +213,19 @@ export function createProvisioner(
         meters.sighted('INVALID');
         discoveryLog.skipped(discovery, why);
       },
-      synced: (discovery, intervalMs) => {
-        staleness.synced(discovery, intervalMs);
-        discoveryLog.synced(discovery, intervalMs);
+      synced: (discovery, intervalMs, address) => {
+        staleness.synced(address ?? discovery, intervalMs);
+        discoveryLog.synced(discovery, intervalMs, address);
         onReadinessChange();
       },
-      lost: (discovery, why, wasSynced) => {
-        staleness.lost(discovery);
-        discoveryLog.lost(discovery, why, wasSynced);
+      lost: (discovery, why, wasSynced, address) => {
+        staleness.lost(address ?? discovery);
+        discoveryLog.lost(discovery, why, wasSynced, address);
+        onReadinessChange();
+      },
+      removed: (discovery, address) => {
+        staleness.removed(address);
+        discoveryLog.removed(discovery, address);
         onReadinessChange();
       },
     },
@@ -329,5 +337,5 @@ export function createProvisioner(
 function discoveryConnector({ tls }: Trust, clock: Clock): ConnectDiscovery {
   const credentials =
     tls === undefined ? insecureNodeCredentials(clock) : serviceCredentials(tls.files, 'discovery', clock);
-  return (address) => new DiscoveryClient(address, credentials);
+  return (address, discovery) => new DiscoveryClient(address, credentials, discovery);
 }

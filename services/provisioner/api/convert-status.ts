@@ -79,6 +79,7 @@ function toBreakerStatus({ breaker, bounds }: ProvisionerStatus): BreakerStatus 
 function toDiscoveryStatus(watch: WatchStatus): DiscoveryStatus {
   return {
     address: watch.discovery,
+    instanceAddress: watch.address === watch.discovery ? undefined : watch.address,
     connected: watch.connected,
     since: toTimestamp(watch.since),
     epoch: watch.epoch,

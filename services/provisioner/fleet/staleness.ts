@@ -34,6 +34,12 @@ export class StalenessPolicy {
     this.#watching.delete(discovery);
   }
 
+  /** Records that a discovery instance no longer exists. */
+  removed(discovery: string): void {
+    this.#watching.delete(discovery);
+    this.#intervals.delete(discovery);
+  }
+
   /**
    * Returns true if the sighting is more than {@link staleAfterIntervals} intervals old. Always returns false while
    * no watch is connected, and for one interval after a watch syncs, because sightings may have been missed.

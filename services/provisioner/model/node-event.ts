@@ -17,6 +17,8 @@ export interface SightedNode {
   readonly source: NodeSource;
   /** The configured address of the discovery service that sent the event, or `operator`. */
   readonly discovery: string;
+  /** The IP address and port of the instance of that service. Undefined for `operator`. */
+  readonly discoveryAddress?: string;
   /** Identifies the discovery process, which loses its leases when it restarts. Empty for `operator`. */
   readonly epoch: string;
 }

@@ -18,10 +18,11 @@ export class InvalidEventError extends Error {
 
 /**
  * @param discovery the configured address of the service that sent the event
+ * @param discoveryAddress the IP address and port of the instance that sent it
  * @throws InvalidEventError
  */
-export function toNodeEvent(event: WireEvent, discovery: string): NodeEvent {
-  const node = toNode(event, discovery);
+export function toNodeEvent(event: WireEvent, discovery: string, discoveryAddress?: string): NodeEvent {
+  const node = toNode(event, discovery, discoveryAddress);
   switch (event.type) {
     case NodeEventType.STARTUP:
       return { type: 'STARTUP', node, ...activationFailureOf(event) };
@@ -60,7 +61,7 @@ function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFai
   return { activationFailure: { runId, message: clip(failure.message, maxActivationMessageBytes) } };
 }
 
-function toNode({ node, epoch }: WireEvent, discovery: string): SightedNode {
+function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?: string): SightedNode {
   if (node === undefined) throw new InvalidEventError('the event has no node');
   const identity = parseIdentity(node.identity);
   if (identity === undefined) throw new InvalidEventError(`${quote(node.identity)} is not a valid identity`);
@@ -80,6 +81,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string): SightedNode {
     certificateSha256: hex(hash),
     source: node.source === WireSource.PROBED ? 'PROBED' : 'REPORTED',
     discovery,
+    ...(discoveryAddress !== undefined && { discoveryAddress }),
     epoch,
   };
 }

@@ -13,8 +13,8 @@ import {
   WatchNodesResponse,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { callUnary } from '../../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { fromServiceError, type RpcError } from '../../../shared/grpc/errors.js';
+import { instanceChannelOptions } from './instance-channel.js';
 
 /** A message from the watch stream. `message` is undefined if it could not be decoded. */
 export type WatchMessage = WatchNodesResponse | { readonly message: undefined };
@@ -22,8 +22,9 @@ export type WatchMessage = WatchNodesResponse | { readonly message: undefined };
 export class DiscoveryClient {
   readonly #client: NodeDiscoveryServiceClient;
 
-  constructor(address: string, credentials: ChannelCredentials) {
-    this.#client = new NodeDiscoveryServiceClient(address, credentials, serviceChannelOptions);
+  /** @param discovery the configured host:port that resolved to `address` */
+  constructor(address: string, credentials: ChannelCredentials, discovery: string = address) {
+    this.#client = new NodeDiscoveryServiceClient(address, credentials, instanceChannelOptions(discovery));
   }
 
   /**

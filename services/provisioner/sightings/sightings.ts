@@ -1,50 +1,52 @@
-// Manages one watch for each configured discovery service.
+// Watches every instance of the configured discovery services, once each.
 
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { Watch, type WatchOptions, type WatchStatus } from './watch.js';
+import { ServiceWatches, type ServiceWatchesOptions } from './service-watches.js';
+import type { Watch, WatchStatus } from './watch.js';
 
-export interface SightingsOptions extends Omit<WatchOptions, 'discovery'> {
-  /** host:port of each service. */
+export interface SightingsOptions extends Omit<ServiceWatchesOptions, 'discovery' | 'isWatched'> {
+  /** host:port of each service. A name may resolve to several instances. */
   readonly discoveries: readonly string[];
-  readonly log: Logger;
 }
 
 const discoverTimeoutMs = 10_000;
 
 export class Sightings {
-  readonly #watches: readonly Watch[];
+  readonly #services: readonly ServiceWatches[];
   readonly #log: Logger;
-  #ended: Promise<unknown> = Promise.resolve();
 
   constructor(options: SightingsOptions) {
     this.#log = options.log;
-    this.#watches = options.discoveries.map((discovery) => new Watch({ ...options, discovery }));
+    const isWatched = (epoch: string) => this.#watches.some((watch) => watch.followedEpoch === epoch);
+    this.#services = [...new Set(options.discoveries)].map(
+      (discovery) => new ServiceWatches({ ...options, discovery, isWatched }),
+    );
   }
 
   /** Number of connected watches. */
   get connected(): number {
-    return this.#watches.filter((watch) => watch.disconnectedReason === undefined).length;
+    return this.#watches.filter((watch) => watch.isConnected).length;
   }
 
-  /** The status of each watch, in configuration order. */
+  /** The status of each instance's watch, in configuration order. */
   get statuses(): readonly WatchStatus[] {
-    return this.#watches.map((watch) => watch.status);
+    return this.#services.flatMap((service) => service.statuses);
   }
 
   /** A human-readable reason why no watch is connected; undefined if any is. */
   get disconnectedReason(): string | undefined {
     if (this.connected > 0) return undefined;
-    const reasons = this.#watches.map(
-      ({ discovery, disconnectedReason }) => `${discovery}: ${disconnectedReason}`,
+    const reasons = this.statuses.map(
+      ({ discovery, lastError }) => `${discovery}: ${lastError === '' ? 'not connected yet' : lastError}`,
     );
-    return `no discovery service is watched (${reasons.join('; ')})`;
+    return `no discovery service is watched (${[...new Set(reasons)].join('; ')})`;
   }
 
   start(): void {
-    this.#ended = Promise.all(this.#watches.map((watch) => watch.run()));
+    for (const service of this.#services) service.start();
   }
 
-  /** Requests a discovery cycle from every connected service. Failures are logged. */
+  /** Requests a discovery cycle from every connected instance. Failures are logged. */
   async discover(): Promise<void> {
     await Promise.all(
       this.#watches.map(async (watch) => {
@@ -62,7 +64,10 @@ export class Sightings {
 
   /** Stops the watches and waits for them to end. */
   async stop(): Promise<void> {
-    for (const watch of this.#watches) watch.stop();
-    await this.#ended;
+    await Promise.all(this.#services.map((service) => service.stop()));
+  }
+
+  get #watches(): readonly Watch[] {
+    return this.#services.flatMap((service) => service.watches);
   }
 }

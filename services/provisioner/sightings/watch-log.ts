@@ -6,29 +6,30 @@ import type { WatchListener } from './watch.js';
 
 const logIntervalMs = 60_000;
 
-type WatchLog = Pick<WatchListener, 'skipped' | 'synced' | 'lost'>;
+type WatchLog = Pick<WatchListener, 'skipped' | 'synced' | 'lost'> & Pick<Required<WatchListener>, 'removed'>;
 
-/** Returns the logging callbacks. A repeated warning is logged at most once a minute per service. */
+/** Returns the logging callbacks. A repeated warning is logged at most once a minute per instance. */
 export function watchLog(log: Logger, clock: Clock): WatchLog {
   const failures = new LogRateLimiter(clock);
   const skips = new LogRateLimiter(clock);
   return {
-    lost: (discovery, why, wasSynced) => {
-      const attempts = failures.add(discovery);
+    lost: (discovery, why, wasSynced, address) => {
+      const attempts = failures.add(address ?? discovery);
       if (attempts === undefined) return;
       const text = wasSynced
         ? 'lost a discovery service; trying again'
         : 'cannot watch a discovery service; trying again';
       const event = wasSynced ? 'discovery_lost' : 'discovery_unreachable';
-      log.warn({ event, discovery, why, attempts }, text);
+      log.warn({ event, discovery, address, why, attempts }, text);
     },
-    synced: (discovery, intervalMs) => {
-      failures.forget(discovery);
+    synced: (discovery, intervalMs, address) => {
+      failures.forget(address ?? discovery);
       log.info(
-        { event: 'discovery_connected', discovery, interval_ms: intervalMs },
+        { event: 'discovery_connected', discovery, address, interval_ms: intervalMs },
         'watching a discovery service',
       );
     },
+    removed: (_discovery, address) => failures.forget(address),
     skipped: (discovery, why) => {
       const skipped = skips.add(discovery);
       if (skipped === undefined) return;

@@ -1,6 +1,7 @@
-// Watches one discovery service: receives its snapshot, then follows its events. After a disconnection, it
+// Watches one discovery instance: receives its snapshot, then follows its events. After a disconnection, it
 // reconnects with backoff and resumes from the last position.
 
+import { validate as isUuid } from 'uuid';
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
@@ -16,26 +17,35 @@ import type { NodeEvent } from '../model/node-event.js';
 import { InvalidEventError, toNodeEvent } from './convert.js';
 import type { DiscoveryClient, WatchMessage } from './discovery-client.js';
 
-/** Callbacks from a watch. `discovery` is the service's configured address. */
+/**
+ * Callbacks from a watch. `discovery` is the service's configured address, and `address` is the instance's own
+ * address. It is undefined if the name could not be resolved.
+ */
 export interface WatchListener {
   event(event: NodeEvent): void;
   /** An invalid event was skipped. */
   skipped(discovery: string, why: string): void;
   /** The snapshot or the missed events have been delivered. Live events follow. */
-  synced(discovery: string, intervalMs: number): void;
+  synced(discovery: string, intervalMs: number, address?: string): void;
   /** Called once per failed connection. `wasSynced` is true if the watch was connected until now. */
-  lost(discovery: string, why: string, wasSynced: boolean): void;
+  lost(discovery: string, why: string, wasSynced: boolean, address?: string): void;
+  /** The name no longer resolves to the instance, and its watch has been stopped. */
+  removed?(discovery: string, address: string): void;
 }
 
 /** One connection to a discovery service. */
 export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | 'close'>;
 
-/** Opens a connection to the discovery service at host:port. */
-export type ConnectDiscovery = (address: string) => DiscoveryConnection;
+/** Opens a connection to the instance at `address`, which belongs to the service configured as `discovery`. */
+export type ConnectDiscovery = (address: string, discovery: string) => DiscoveryConnection;
 
 export interface WatchOptions {
   /** host:port as configured. */
   readonly discovery: string;
+  /** The instance's IP address and port. Defaults to `discovery`. */
+  readonly address?: string;
+  /** Returns true if a watch is following the discovery process with this epoch. */
+  readonly isWatched?: (epoch: string) => boolean;
   /** Components to watch; empty for all. */
   readonly components: readonly string[];
   readonly connect: ConnectDiscovery;
@@ -46,6 +56,8 @@ export interface WatchOptions {
 
 export interface WatchStatus {
   readonly discovery: string;
+  /** The instance's IP address and port; undefined if the name has not been resolved. */
+  readonly address?: string;
   /** True if the watch is connected and has caught up. */
   readonly connected: boolean;
   /** When `connected` last changed, in Unix milliseconds. */
@@ -67,11 +79,17 @@ const reconnect = { initialMs: 500, maxMs: 5_000 };
 /** A healthy service immediately sends a snapshot event or the synced marker. */
 const firstMessageTimeoutMs = 10_000;
 
+/** How often a duplicate checks whether the other watch of its instance has ended. */
+const duplicateCheckMs = 1_000;
+
 export class Watch {
   readonly #options: WatchOptions;
   /** One controller per watch: Node would report many listeners on a shared signal as a leak. */
   readonly #stop = new AbortController();
+  readonly #address: string;
   #client: DiscoveryConnection | undefined;
+  #followedEpoch: string | undefined;
+  #isDuplicate = false;
   #position: Position | undefined;
   #synced = false;
   /** Unix milliseconds. */
@@ -83,6 +101,7 @@ export class Watch {
 
   constructor(options: WatchOptions) {
     this.#options = options;
+    this.#address = options.address ?? options.discovery;
     this.#since = options.clock.now();
   }
 
@@ -90,15 +109,24 @@ export class Watch {
     return this.#options.discovery;
   }
 
-  /** Why the watch is not connected; undefined if it is. */
-  get disconnectedReason(): string | undefined {
-    if (this.#synced) return undefined;
-    return this.#lastError === '' ? 'not connected yet' : this.#lastError;
+  get isConnected(): boolean {
+    return this.#synced;
+  }
+
+  /** The epoch of the process that the open stream follows; undefined if there is none. */
+  get followedEpoch(): string | undefined {
+    return this.#followedEpoch;
+  }
+
+  /** True while this watch is idle, because another one follows the same process at another address. */
+  get isDuplicate(): boolean {
+    return this.#isDuplicate;
   }
 
   get status(): WatchStatus {
     return {
       discovery: this.discovery,
+      address: this.#address,
       connected: this.#synced,
       since: this.#since,
       ...this.#lastSeen,
@@ -115,6 +143,10 @@ export class Watch {
     for (let failures = 1; !signal.aborted; failures++) {
       const why = await this.#watchOnce();
       if (signal.aborted) return;
+      if (this.#isDuplicate) {
+        await this.#waitForOtherWatch();
+        continue;
+      }
       const wasSynced = this.#synced;
       this.#synced = false;
       this.#lastError = why;
@@ -122,7 +154,7 @@ export class Watch {
         this.#since = clock.now();
         failures = 1;
       }
-      listener.lost(discovery, why, wasSynced);
+      listener.lost(discovery, why, wasSynced, this.#address);
       await sleep(clock, backoffMs(failures, reconnect, random), signal).catch(() => {});
     }
   }
@@ -140,15 +172,24 @@ export class Watch {
     if (this.#synced) await this.#client?.discover(timeoutMs);
   }
 
+  async #waitForOtherWatch(): Promise<void> {
+    const { clock, isWatched } = this.#options;
+    const { signal } = this.#stop;
+    do await sleep(clock, duplicateCheckMs, signal).catch(() => {});
+    while (!signal.aborted && isWatched?.(this.#lastSeen.epoch));
+    this.#isDuplicate = false;
+  }
+
   /** @returns why the connection ended */
   async #watchOnce(): Promise<string> {
-    // Each attempt has a new client, which resolves the name again and has no leftover gRPC backoff.
-    const client = this.#options.connect(this.#options.discovery);
+    // Each attempt has a new client, which has no leftover gRPC backoff.
+    const client = this.#options.connect(this.#address, this.#options.discovery);
     this.#client = client;
     try {
       return await this.#follow(client);
     } finally {
       this.#client = undefined;
+      this.#followedEpoch = undefined;
       client.close();
     }
   }
@@ -163,7 +204,8 @@ export class Watch {
         request,
         (message) => {
           firstMessageTimer.cancel();
-          this.#handleMessage(message);
+          if (this.#accepts(message)) this.#handleMessage(message);
+          else cancel();
         },
         (error) => {
           firstMessageTimer.cancel();
@@ -180,6 +222,19 @@ export class Watch {
       });
       signal.addEventListener('abort', cancel, { once: true });
     });
+  }
+
+  /** Returns false if the watch is stopped, or if the stream's first epoch shows that it is a duplicate. */
+  #accepts({ message }: WatchMessage): boolean {
+    if (this.#isDuplicate || this.#stop.signal.aborted) return false;
+    if (this.#followedEpoch !== undefined) return true;
+    const epoch = message?.$case === 'synced' ? message.value.position?.epoch : message?.value.epoch;
+    // Only a UUID is certain to differ between processes.
+    if (epoch === undefined || !isUuid(epoch)) return true;
+    this.#isDuplicate = !this.#synced && (this.#options.isWatched?.(epoch) ?? false);
+    if (this.#isDuplicate) this.#lastSeen = { epoch, revision: 0n };
+    else this.#followedEpoch = epoch;
+    return !this.#isDuplicate;
   }
 
   #handleMessage({ message }: WatchMessage): void {
@@ -202,7 +257,7 @@ export class Watch {
     if (this.#synced) this.#position = this.#lastSeen;
     let converted: NodeEvent;
     try {
-      converted = toNodeEvent(event, this.#options.discovery);
+      converted = toNodeEvent(event, this.#options.discovery, this.#address);
     } catch (error) {
       if (!(error instanceof InvalidEventError)) throw error;
       this.#skip(error.message);
@@ -217,7 +272,7 @@ export class Watch {
     this.#intervalMs = fromDuration(interval);
     if (!this.#synced) this.#since = this.#options.clock.now();
     this.#synced = true;
-    this.#options.listener.synced(this.#options.discovery, this.#intervalMs);
+    this.#options.listener.synced(this.#options.discovery, this.#intervalMs, this.#address);
   }
 
   #skip(why: string): void {

@@ -4,7 +4,7 @@
 // behaviour.
 
 import type { Socket } from 'node:net';
-import { CallCredentials, ChannelCredentials } from '@grpc/grpc-js';
+import { CallCredentials, ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
 import type { Clock } from '../../async/clock.js';
 import { AddressError, parseHostPort } from '../../net/addresses.js';
 
@@ -51,7 +51,7 @@ export class SocketGuard {
 /** An established TCP connection that is not yet secured. */
 export interface PendingConnection {
   readonly socket: Socket;
-  /** The host of the channel's target, with IPv6 unbracketed. Empty if the target has no host. */
+  /** The host of the channel's target or its override, with IPv6 unbracketed. Empty if there is none. */
   readonly host: string;
   /** Register any additional sockets with this guard. */
   readonly guard: SocketGuard;
@@ -84,11 +84,11 @@ export class GuardedCredentials extends ChannelCredentials {
 
   override _createSecureConnector(
     target: Target,
-    _options: unknown,
+    options: ChannelOptions,
     callCredentials: CallCredentials = CallCredentials.createEmpty(),
   ): Connector {
     const guard = new SocketGuard(this.#clock);
-    const host = hostOf(target);
+    const host = options['grpc.ssl_target_name_override'] ?? hostOf(target);
     return {
       connect: async (socket) => {
         guard.track(socket);

@@ -157,7 +157,7 @@ export interface GetStatusResponse {
   breaker:
     | BreakerStatus
     | undefined;
-  /** The watched discovery services, in configuration order. */
+  /** The watched discovery instances, in configuration order. A name with several instances has several entries. */
   discoveries: DiscoveryStatus[];
   /** The state of the event log. */
   log:
@@ -297,6 +297,8 @@ export interface DiscoveryStatus {
   skipped: bigint;
   /** The human-readable reason why the last connection ended. Empty if none has ended. */
   lastError: string;
+  /** The instance's IP address and port. Set if `address` is a name that has been resolved. */
+  instanceAddress?: string | undefined;
 }
 
 /** The state of the event log. */
@@ -1799,6 +1801,7 @@ function createBaseDiscoveryStatus(): DiscoveryStatus {
     interval: undefined,
     skipped: 0n,
     lastError: "",
+    instanceAddress: undefined,
   };
 }
 
@@ -1833,6 +1836,9 @@ export const DiscoveryStatus: MessageFns<DiscoveryStatus> = {
     }
     if (message.lastError !== "") {
       writer.uint32(66).string(message.lastError);
+    }
+    if (message.instanceAddress !== undefined) {
+      writer.uint32(74).string(message.instanceAddress);
     }
     return writer;
   },
@@ -1914,6 +1920,14 @@ export const DiscoveryStatus: MessageFns<DiscoveryStatus> = {
             message.lastError = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.instanceAddress = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1941,6 +1955,7 @@ export const DiscoveryStatus: MessageFns<DiscoveryStatus> = {
       : undefined;
     message.skipped = (object.skipped !== undefined && object.skipped !== null) ? BigInt(object.skipped) : 0n;
     message.lastError = object.lastError ?? "";
+    message.instanceAddress = object.instanceAddress ?? undefined;
     return message;
   },
 };
