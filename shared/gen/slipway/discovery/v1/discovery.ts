@@ -163,7 +163,11 @@ export interface Node {
   /** How discovery found the node. */
   source: NodeSource;
   /** Set if the node reports that it rolled back its last configuration. */
-  activationFailure?: ActivationFailure | undefined;
+  activationFailure?:
+    | ActivationFailure
+    | undefined;
+  /** True if the node calls home. Its address then has port 0. Not set for a node that is dialled directly. */
+  callHome?: boolean | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -685,6 +689,7 @@ function createBaseNode(): Node {
     lastSeen: undefined,
     source: 0,
     activationFailure: undefined,
+    callHome: undefined,
   };
 }
 
@@ -722,6 +727,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.activationFailure !== undefined) {
       ActivationFailure.encode(message.activationFailure, writer.uint32(90).fork()).join();
+    }
+    if (message.callHome !== undefined) {
+      writer.uint32(240).bool(message.callHome);
     }
     return writer;
   },
@@ -830,6 +838,14 @@ export const Node: MessageFns<Node> = {
             message.activationFailure = ActivationFailure.decode(reader, reader.uint32());
             continue;
           }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.callHome = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -868,6 +884,7 @@ export const Node: MessageFns<Node> = {
     message.activationFailure = (object.activationFailure !== undefined && object.activationFailure !== null)
       ? ActivationFailure.fromPartial(object.activationFailure)
       : undefined;
+    message.callHome = object.callHome ?? undefined;
     return message;
   },
 };

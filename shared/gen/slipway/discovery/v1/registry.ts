@@ -119,7 +119,7 @@ export interface NodeReport {
   bootId: string;
   /** Starts at 1 in each boot and increases with each new report. Gaps are allowed. */
   sequence: bigint;
-  /** The port on which the node serves NodeAgentService, from 1 to 65535. */
+  /** The port on which the node serves NodeAgentService, from 1 to 65535. 0 in a CallHome stream. */
   port: number;
   /**
    * The host to dial instead of the report's source address. Ignored unless discovery has

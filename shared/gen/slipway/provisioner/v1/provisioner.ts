@@ -411,7 +411,11 @@ export interface Host {
   /** The message of the last run. May be empty. */
   lastMessage: string;
   /** How the confirmation of its last run ended. Not set if it is pending, or if the run needs none. */
-  lastConfirmation?: Confirmation | undefined;
+  lastConfirmation?:
+    | Confirmation
+    | undefined;
+  /** True if the node calls home. Its address then has port 0. Not set for a node that is dialled directly. */
+  callHome?: boolean | undefined;
 }
 
 /** The request for GetHost. */
@@ -2397,6 +2401,7 @@ function createBaseHost(): Host {
     lastReason: "",
     lastMessage: "",
     lastConfirmation: undefined,
+    callHome: undefined,
   };
 }
 
@@ -2458,6 +2463,9 @@ export const Host: MessageFns<Host> = {
     }
     if (message.lastConfirmation !== undefined) {
       writer.uint32(152).int32(message.lastConfirmation);
+    }
+    if (message.callHome !== undefined) {
+      writer.uint32(240).bool(message.callHome);
     }
     return writer;
   },
@@ -2627,6 +2635,14 @@ export const Host: MessageFns<Host> = {
             message.lastConfirmation = reader.int32() as any;
             continue;
           }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.callHome = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2663,6 +2679,7 @@ export const Host: MessageFns<Host> = {
     message.lastReason = object.lastReason ?? "";
     message.lastMessage = object.lastMessage ?? "";
     message.lastConfirmation = object.lastConfirmation ?? undefined;
+    message.callHome = object.callHome ?? undefined;
     return message;
   },
 };

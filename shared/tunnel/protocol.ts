@@ -1,0 +1,41 @@
+// Constants and helpers of the tunnel protocol in proto/slipway/discovery/v1/call_home.proto.
+
+import { hash } from 'node:crypto';
+import type { Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.js';
+
+/** Half of the largest message that discovery accepts from a node. */
+export const maxFrameBytes = 32 << 10;
+
+/** The most bytes that one end may send without an acknowledgement. */
+export const windowBytes = 256 << 10;
+
+export const maxTunnelsPerStream = 8;
+
+/** A stream is dead after this many heartbeat intervals without a message. */
+export const missedHeartbeats = 3;
+
+/** The stable reasons for which discovery refuses a tunnel. */
+export const tunnelRefusals = [
+  'NO_STREAM',
+  'NODE_WAITING',
+  'NODE_CLOSED',
+  'NODE_REBOOTED',
+  'TUNNELS_LIMIT',
+] as const;
+
+export type TunnelRefusal = (typeof tunnelRefusals)[number];
+
+const noData = Buffer.alloc(0);
+
+/** Creates a frame with defaults for the omitted fields. */
+export function frameOf(type: FrameType, fields: Partial<Frame> = {}): Frame {
+  return { tunnel: 0, type, data: noData, consumed: 0, ...fields };
+}
+
+/**
+ * Returns the HTTP/2 authority of calls in a tunnel. It is derived from a hash, because not every identity is a
+ * valid host name.
+ */
+export function tunnelAuthority(identity: string): string {
+  return `n${hash('sha256', identity).slice(0, 32)}.invalid:443`;
+}
