@@ -26,10 +26,15 @@ export function eventLine(event: Event, view: View): string {
   const before = `${time}  ${type}  ${identity}  `;
   const details = describeEvent(event, view);
   const width = view.columns === undefined ? details.length : Math.max(view.columns - before.length, 20);
-  return `${time}  ${colourise({ text: type, style: styleOf(event) }, view)}  ${identity}  ${truncate(details, width)}`.trimEnd();
+  return `${time}  ${colourise({ text: type, style: eventStyle(event) }, view)}  ${identity}  ${truncate(details, width)}`.trimEnd();
 }
 
-export function gapLine({ first, last, reason, logId }: Gap, view: View): string {
+export function gapLine(gap: Gap, view: View): string {
+  return colourise({ text: `-- ${describeGap(gap)} --`, style: 'bad' }, view);
+}
+
+/** Says which events are missing, and why. */
+export function describeGap({ first, last, reason, logId }: Gap): string {
   const which =
     last === 0n
       ? `the events of log ${printable(logId)} from ${first} on are missing`
@@ -37,7 +42,7 @@ export function gapLine({ first, last, reason, logId }: Gap, view: View): string
         ? `event ${first} is missing`
         : `events ${first} to ${last} are missing`;
   const why = gapReasons[reason] ?? enumName(GapReason, reason);
-  return colourise({ text: `-- ${which}: ${why} --`, style: 'bad' }, view);
+  return `${which}: ${why}`;
 }
 
 const gapReasons: Readonly<Record<GapReason, string>> = {
@@ -48,7 +53,8 @@ const gapReasons: Readonly<Record<GapReason, string>> = {
   [GapReason.UNRECOGNIZED]: 'the reason is unknown to this version',
 };
 
-function styleOf({ type, details }: Event): Style | undefined {
+/** Returns the style of the event's type. */
+export function eventStyle({ type, details }: Event): Style | undefined {
   switch (type) {
     case EventType.NODE_CONFIRMED:
     case EventType.BREAKER_CLOSED:

@@ -106,7 +106,7 @@ async function newestOf(connection: Events, filter: EventFilter): Promise<LogPos
 }
 
 /** Merges events and gaps by sequence. Gaps in a previous log come first. */
-function inOrder({ events, gaps, logId }: ListEventsResponse): (Event | Gap)[] {
+export function inOrder({ events, gaps, logId }: ListEventsResponse): (Event | Gap)[] {
   const position = (item: Event | Gap): bigint => {
     if ('id' in item) return item.sequence;
     return item.logId === logId ? item.first : -1n;

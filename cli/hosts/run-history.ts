@@ -86,7 +86,8 @@ function isSameText(older: string, newer: string): boolean {
   return older !== '' && (older === newer || isPrefix);
 }
 
-function describeResult(run: Run): string {
+/** Returns an empty string while the run is in progress. */
+export function describeResult(run: Run): string {
   if (run.outcome !== Outcome.UNSPECIFIED) return describeRunResult(run);
   return run.earlier ? 'the provisioner exited during the run' : '';
 }
@@ -110,7 +111,8 @@ function isRunning({ outcome, earlier }: Run): boolean {
   return outcome === Outcome.UNSPECIFIED && !earlier;
 }
 
-function describeConfirmation(run: Run, view: View): string {
+/** Returns an empty string if the run needs no confirmation. */
+export function describeConfirmation(run: Run, view: View): string {
   const { confirmation, confirmationAt, unsettled, earlier, outcome } = run;
   const when = confirmationAt === undefined ? '' : ` ${formatTime(confirmationAt, view)}`;
   switch (confirmation) {

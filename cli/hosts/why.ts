@@ -55,8 +55,13 @@ function paragraph(heading: string, body: readonly string[], style: Style, view:
   ];
 }
 
-/** Returns the state, failure count and last sighting, except those that the headline or a wait already shows. */
 function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
+  const text = describeState(host, waits, view);
+  return text === '' ? [] : indented(text, 0, view.columns);
+}
+
+/** Returns the state, failure count and last sighting, except those that the headline or a wait already shows. */
+export function describeState(host: Host, waits: readonly Wait[], view: View): string {
   const isInWaits = (text: string) => waits.some(({ message }) => message.includes(text));
   const failures = `${count(host.failuresInARow, 'run')} in a row`;
   const sentences = [
@@ -65,8 +70,8 @@ function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
     host.lastSightedAt === undefined || isInWaits('last sighted')
       ? ''
       : `Last sighted ${formatTime(host.lastSightedAt, view)}.`,
-  ].filter((text) => text !== '');
-  return sentences.length === 0 ? [] : indented(sentences.join(' '), 0, view.columns);
+  ];
+  return sentences.filter((text) => text !== '').join(' ');
 }
 
 function describeIdleState({ state, stateSince }: Host, view: View): string {
@@ -77,19 +82,33 @@ function describeIdleState({ state, stateSince }: Host, view: View): string {
 }
 
 function waitLines(waits: readonly Wait[], headlineRun: Run | undefined, view: View): string[] {
-  const lines = waits.flatMap(({ cause, until, message }, index) => {
-    const lead = index === 0 ? 'Waiting for' : 'Also waiting for';
-    const deadline = until === undefined ? '' : `, ${formatDeadline(until, view)}`;
+  const lines = describeWaits(waits, headlineRun, view).flatMap(({ heading, details }, index) => {
     const style = index === 0 ? 'busy' : undefined;
-    const heading = indented(`${lead} ${describeWaitCause(cause)}${deadline}.`, 0, view.columns);
-    const explanation = summariseLines(withoutRunMessage(message, headlineRun));
-    const parts = explanation === '' ? [] : explanation.split(/ (?=What to do: )/);
     return [
-      ...heading.map((text) => colourise({ text, style }, view)),
-      ...parts.flatMap((part) => indented(sentence(part), 2, view.columns)),
+      ...indented(heading, 0, view.columns).map((text) => colourise({ text, style }, view)),
+      ...details.flatMap((detail) => indented(detail, 2, view.columns)),
     ];
   });
   return lines.length === 0 ? [] : ['', ...lines];
+}
+
+/**
+ * Returns a heading for each wait, with its explanation and advice as separate details.
+ *
+ * @param headlineRun the run whose message the headline already shows
+ */
+export function describeWaits(
+  waits: readonly Wait[],
+  headlineRun: Run | undefined,
+  view: View,
+): { readonly heading: string; readonly details: readonly string[] }[] {
+  return waits.map(({ cause, until, message }, index) => {
+    const lead = index === 0 ? 'Waiting for' : 'Also waiting for';
+    const deadline = until === undefined ? '' : `, ${formatDeadline(until, view)}`;
+    const explanation = summariseLines(withoutRunMessage(message, headlineRun));
+    const parts = explanation === '' ? [] : explanation.split(/ (?=What to do: )/);
+    return { heading: `${lead} ${describeWaitCause(cause)}${deadline}.`, details: parts.map(sentence) };
+  });
 }
 
 /** Removes the run's message, which the headline already shows, from the provisioner's explanation of a wait. */
@@ -105,6 +124,6 @@ function formatDeadline(until: Date, view: View): string {
 }
 
 /** Adds a full stop unless the text already ends with punctuation. */
-function sentence(text: string): string {
+export function sentence(text: string): string {
   return /[.!?:]$/.test(text) ? text : `${text}.`;
 }

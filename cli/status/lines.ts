@@ -12,7 +12,7 @@ import {
 import { printable } from '../../shared/telemetry/printable.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { count } from '../text/count.js';
-import { formatFields } from '../text/fields.js';
+import { type Field, formatFields } from '../text/fields.js';
 import { colourise, type StyledText } from '../text/style.js';
 import { formatDistance, formatSince, formatWireDuration } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -25,24 +25,26 @@ export function statusLines(status: GetStatusResponse, view: View): string[] {
   const title = `site ${printable(site)}: provisioner ${printable(provisioner)}, version ${printable(version)}${up}`;
   return [
     colourise({ text: title, style: 'title' }, view),
-    ...formatFields(
-      [
-        ['ready', readyLine(status)],
-        ['paused', pauseLine(status.pause, view)],
-        ['queue', queueLine(status.queue)],
-        ['workers', workersLine(status.workers)],
-        ['hosts', hostsLine(status.hosts)],
-        ['per second', ratesLine(status.rates)],
-        ['runs', runsLine(status.outcomes)],
-        ['failed', failedLine(status.outcomes)],
-        ['confirmed', confirmationsLine(status)],
-        ['helper', breakerLine(status.breaker, view)],
-        ['discovery', status.discoveries.flatMap((each) => discoveryLines(each, view))],
-        ['events', logLines(status.log)],
-        ['keys', status.credentials.map((each) => credentialLine(each, view))],
-      ],
-      view,
-    ),
+    ...formatFields(statusFields(status, view), view),
+  ];
+}
+
+/** Returns the named lines below the title. */
+export function statusFields(status: GetStatusResponse, view: View): Field[] {
+  return [
+    ['ready', readyLine(status)],
+    ['paused', pauseLine(status.pause, view)],
+    ['queue', queueLine(status.queue)],
+    ['workers', workersLine(status.workers)],
+    ['hosts', hostsLine(status.hosts)],
+    ['per second', ratesLine(status.rates)],
+    ['runs', runsLine(status.outcomes)],
+    ['failed', failedLine(status.outcomes)],
+    ['confirmed', confirmationsLine(status)],
+    ['helper', breakerLine(status.breaker, view)],
+    ['discovery', status.discoveries.flatMap((each) => discoveryLines(each, view))],
+    ['events', logLines(status.log)],
+    ['keys', status.credentials.map((each) => credentialLine(each, view))],
   ];
 }
 

@@ -83,6 +83,7 @@ export async function createApp(
           overview: provisioner.overview,
           control: provisioner.control,
           loadHistory: createHistoryLoader({ events: eventLog, instance, log }),
+          authenticator: trust.tls?.authenticator,
           log,
         }),
         events,

@@ -1,8 +1,11 @@
 // Maps errors from operator commands to gRPC statuses, and identifies the caller.
 
 import { status } from '@grpc/grpc-js';
+import type { Caller } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
+import { roles } from '../../../shared/tls/roles.js';
 import { ControlError, type ControlErrorKind } from '../operator/control-error.js';
 import { InputError } from '../operator/dry-run/input.js';
 import { invalid } from './arguments.js';
@@ -32,4 +35,9 @@ export async function withRpcErrors<T>(work: () => T | Promise<T>): Promise<T> {
 /** Returns the name in the caller's certificate or, if there is none, the caller's address. */
 export function callerOf({ peerName, peerHost }: Pick<CallContext, 'peerName' | 'peerHost'>): string {
   return peerName || peerHost;
+}
+
+/** Returns the caller's name and roles. Without an authenticator, all RPCs are open, so the caller has every role. */
+export function describeCaller(context: CallContext, authenticator: Authenticator | undefined): Caller {
+  return { name: callerOf(context), roles: [...(authenticator?.rolesOf(context.auth) ?? roles)] };
 }

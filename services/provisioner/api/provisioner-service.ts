@@ -17,6 +17,7 @@ import {
   type TestHelperRequest,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
+import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -25,7 +26,7 @@ import type { OperatorControl } from '../operator/operator-control.js';
 import type { Overview } from '../status/overview.js';
 import { provisionerAccess } from './access.js';
 import { parseRequest } from './arguments.js';
-import { callerOf } from './control-status.js';
+import { callerOf, describeCaller } from './control-status.js';
 import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
 import { getHost } from './get-host.js';
@@ -51,6 +52,8 @@ export interface ProvisionerServiceOptions {
   readonly overview: Overview;
   readonly control: OperatorControl;
   readonly loadHistory: HistoryLoader;
+  /** Undefined without TLS. */
+  readonly authenticator?: Authenticator | undefined;
   readonly log: Logger;
   /** Used to time-slice ListHosts calls. */
   readonly clock?: Clock;
@@ -67,7 +70,10 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
       return { pause: toPauseStatus(pause.record) } satisfies PauseResponse & ResumeResponse;
     });
   const implementation: ProvisionerServiceServer = {
-    getStatus: unary(log, () => toStatus(overview.status())),
+    getStatus: unary(log, (_, context) => ({
+      ...toStatus(overview.status()),
+      caller: describeCaller(context, options.authenticator),
+    })),
     listHosts: unary(log, (request: ListHostsRequest, { signal }) =>
       timeSlicer.run(() => {
         signal.throwIfAborted();

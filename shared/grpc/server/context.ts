@@ -16,6 +16,8 @@ export interface CallContext {
   readonly peerHost: string;
   /** The common name in the peer's verified certificate, for display only. Empty if there is none. */
   readonly peerName: string;
+  /** The peer's authentication details, from which an Authenticator derives its roles. */
+  readonly auth: AuthContext;
   /** The host and port that the caller claims to have dialled. */
   readonly authority: string;
   /** Aborted when the caller cancelled, the deadline passed or, for streams, the server stops. */
@@ -65,6 +67,10 @@ export class ServerCallContext implements CallContext {
 
   get peerName(): string {
     return certificateName(this.#call.getAuthContext());
+  }
+
+  get auth(): AuthContext {
+    return this.#call.getAuthContext();
   }
 
   get authority(): string {

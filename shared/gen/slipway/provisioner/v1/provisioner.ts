@@ -165,6 +165,16 @@ export interface GetStatusResponse {
     | undefined;
   /** The state of the provisioner's keys and certificates. */
   credentials: CredentialStatus[];
+  /** The caller of this RPC. Not set by older provisioners. */
+  caller?: Caller | undefined;
+}
+
+/** A caller, as the provisioner sees it. */
+export interface Caller {
+  /** The common name in the caller's certificate or, if there is none, the caller's address. */
+  name: string;
+  /** The caller's roles: "viewer", "operator" or "provisioner". Without TLS, every caller has all of them. */
+  roles: string[];
 }
 
 /** The pause state. The provisioner is paused if an operator paused it or if it is not the leader. */
@@ -771,6 +781,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     discoveries: [],
     log: undefined,
     credentials: [],
+    caller: undefined,
   };
 }
 
@@ -826,6 +837,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     for (const v of message.credentials) {
       CredentialStatus.encode(v!, writer.uint32(138).fork()).join();
+    }
+    if (message.caller !== undefined) {
+      Caller.encode(message.caller, writer.uint32(242).fork()).join();
     }
     return writer;
   },
@@ -979,6 +993,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.credentials.push(CredentialStatus.decode(reader, reader.uint32()));
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.caller = Caller.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1025,6 +1047,76 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.discoveries = object.discoveries?.map((e) => DiscoveryStatus.fromPartial(e)) || [];
     message.log = (object.log !== undefined && object.log !== null) ? LogStatus.fromPartial(object.log) : undefined;
     message.credentials = object.credentials?.map((e) => CredentialStatus.fromPartial(e)) || [];
+    message.caller = (object.caller !== undefined && object.caller !== null)
+      ? Caller.fromPartial(object.caller)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseCaller(): Caller {
+  return { name: "", roles: [] };
+}
+
+export const Caller: MessageFns<Caller> = {
+  encode(message: Caller, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    for (const v of message.roles) {
+      writer.uint32(18).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Caller {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCaller();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.roles.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Caller>): Caller {
+    return Caller.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<Caller>): Caller {
+    const message = createBaseCaller();
+    message.name = object.name ?? "";
+    message.roles = object.roles?.map((e) => e) || [];
     return message;
   },
 };
