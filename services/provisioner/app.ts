@@ -1,22 +1,19 @@
 // Starts the provisioner's storage and listeners, and shuts them down in order.
 
 import { randomUUID } from 'node:crypto';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
+import { systemClock } from '../../shared/async/clock.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import type { App } from '../../shared/process/run-process.js';
 import { ShutdownPhases } from '../../shared/process/shutdown.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
-import { eventEncoder } from './api/convert-event.js';
 import { provisioningEventService } from './api/events-service.js';
 import { createHistoryLoader } from './api/load-history.js';
 import { provisionerService } from './api/provisioner-service.js';
 import type { ProvisionerConfig } from './config.js';
-import { EventLog } from './events/log/event-log.js';
+import { openStores } from './open-stores.js';
 import { prepareDataDir } from './store/local/data-dir.js';
-import { HighWaterMarkWriter } from './store/local/high-water-mark.js';
-import { openStore } from './store/local/open.js';
 import { openTrust } from './trust.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
@@ -43,8 +40,8 @@ export async function createApp(
   await prepareDataDir(config.data_dir);
   const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
-  const eventLog = await openEventLog(config, log, { clock, instance });
-  const highWaterMark = new HighWaterMarkWriter(config.data_dir, eventLog, clock);
+  const stores = await openStores(config, { clock, log, instance });
+  const eventLog = stores.events;
   const events = provisioningEventService({ events: eventLog, clock, log });
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });
   let server: RunningServer | undefined;
@@ -53,7 +50,17 @@ export async function createApp(
   const onReadinessChange = () => server?.setServing(provisioner.readiness().ready);
   const provisioner: Provisioner = createProvisioner(
     config,
-    { instance, env, log, metrics, trust, eventLog, subscribers, onReadinessChange },
+    {
+      instance,
+      env,
+      log,
+      metrics,
+      trust,
+      eventLog,
+      pauseStore: stores.pause,
+      subscribers,
+      onReadinessChange,
+    },
     overrides,
   );
 
@@ -64,10 +71,7 @@ export async function createApp(
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
     .add('credentials', () => trust.close())
-    .add('event log', async () => {
-      await eventLog.close();
-      await highWaterMark.close();
-    });
+    .add('event log', () => stores.close());
   const stop = async () => {
     await phases.run(config.shutdown_grace, log);
   };
@@ -114,15 +118,4 @@ export async function createApp(
     ...(monitor !== undefined && { monitor: monitor.address }),
   };
   return { addresses, metrics, stop, [Symbol.asyncDispose]: stop };
-}
-
-/** @throws StartError if another process has the log open, or it cannot be created */
-async function openEventLog(
-  { data_dir: dataDir, site, events: { max_count: maxCount, max_age: maxAgeMs } }: ProvisionerConfig,
-  log: Logger,
-  { clock, instance }: { readonly clock: Clock; readonly instance: string },
-): Promise<EventLog> {
-  const store = await openStore({ dataDir, site, clock, log });
-  const encode = eventEncoder({ site, provisioner: instance });
-  return new EventLog({ store, clock, log, encode, retention: { maxCount, maxAgeMs } });
 }

@@ -14,7 +14,7 @@ import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import type { ProvisionerConfig } from './config.js';
 import { FanOut } from './events/fan-out.js';
-import type { EventLog } from './events/log/event-log.js';
+import type { EventStore } from './events/log/event-store.js';
 import { PastRuns } from './events/log/past-runs.js';
 import { logLines } from './events/log-lines.js';
 import { Breaker } from './fleet/breaker.js';
@@ -32,6 +32,7 @@ import { LastInputs } from './operator/dry-run/last-inputs.js';
 import { OperatorControl } from './operator/operator-control.js';
 import { Confirmations, confirmTimeoutMs } from './run/confirmations.js';
 import { Fences } from './run/fences.js';
+import { orderedDelivery } from './run/ordered-delivery.js';
 import { createConfirmationPoller, createIncumbentCheck } from './run/probe.js';
 import { createRunner } from './run/runner.js';
 import { DiscoveryClient } from './sightings/discovery-client.js';
@@ -41,7 +42,6 @@ import { watchLog } from './sightings/watch-log.js';
 import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
 import { readinessOf } from './status/readiness.js';
-import { PauseFile } from './store/local/pause-file.js';
 import type { PauseStore } from './store/pause-store.js';
 import { secondsToExpiry, type Trust } from './trust.js';
 
@@ -54,7 +54,8 @@ export interface Dependencies {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly trust: Trust;
-  readonly eventLog: Pick<EventLog, 'publish' | 'status' | 'newest'>;
+  readonly eventLog: Pick<EventStore, 'publish' | 'status' | 'newest'>;
+  readonly pauseStore: PauseStore;
   /** Returns the number of open WatchEvents streams. */
   readonly subscribers: () => number;
   /** Called when readiness may have changed. */
@@ -68,7 +69,6 @@ export interface Overrides {
   /** Connects to a sighted node. */
   readonly dial?: Dial;
   readonly helperRunner?: ProgramRunner;
-  readonly pauseStore?: PauseStore;
   readonly connectDiscovery?: ConnectDiscovery;
   /** Resolves the names of discovery services. By default, a replaced `connectDiscovery` gets them unresolved. */
   readonly lookupDiscovery?: typeof systemLookup;
@@ -193,6 +193,20 @@ export function createProvisioner(
     random,
   });
 
+  const handleNodeEvent = orderedDelivery(
+    (event) =>
+      'activationFailure' in event && event.activationFailure !== undefined
+        ? confirmations.lookUpRollback(event.node.identity, event.activationFailure.runId)
+        : undefined,
+    (event) => {
+      fleet.handle(event);
+      // The fleet withholds `onProvisioned` while another machine may own the identity. A matching run ID and
+      // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
+      if (event.type === 'PROVISIONED') confirm(event, false);
+    },
+    (err) => log.error({ event: 'node_event_failed', err }, 'cannot handle an event from discovery'),
+  );
+
   // Discovery watches.
   const discoveryLog = watchLog(log, clock);
   const sightings = new Sightings({
@@ -204,10 +218,7 @@ export function createProvisioner(
       event: (event) => {
         meters.sighted(event.type);
         overview.recordNodeEvent(event.type);
-        fleet.handle(event);
-        // The fleet withholds `onProvisioned` while another machine may own the identity. A matching run ID and
-        // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
-        if (event.type === 'PROVISIONED') confirm(event, false);
+        handleNodeEvent(event);
       },
       skipped: (discovery, why) => {
         meters.sighted('INVALID');
@@ -236,7 +247,7 @@ export function createProvisioner(
 
   // Operator commands.
   const pause = new OperatorPause({
-    store: overrides.pauseStore ?? new PauseFile(config.data_dir),
+    store: dependencies.pauseStore,
     paused: () => fleet.pause(),
     resumed: () => {
       fleet.resume();

@@ -50,7 +50,7 @@ test('no committed event is lost or duplicated when the writer is killed', {
     logId ??= events.logId;
     expect(events.logId).toBe(logId);
     expect(events.last).toBeGreaterThanOrEqual(committed);
-    const items = events.read(0, 1_000_000);
+    const items = await events.read(0, 1_000_000);
     expect(items).toHaveLength(events.last);
     items.forEach((item, index) => {
       if (item.kind === 'GAP') throw new Error(`a gap from ${item.first} to ${item.last}`);

@@ -66,7 +66,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
 const unreadable = 'the event log is temporarily unreadable; try again';
 
 /**
- * Maps a StoreError to UNAVAILABLE. The log is briefly unreadable while it is reopened after a failed write.
+ * Maps a StoreError to UNAVAILABLE. The log is unreadable in a database outage, and while it is reopened after a failed write.
  */
 async function withRpcErrors<T>(work: () => Promise<T>): Promise<T> {
   try {

@@ -18,13 +18,14 @@ import type { HistoryLoader } from './load-history.js';
 const requestSchema = z.object({ identity: identityArgument });
 
 /** @throws RpcError INVALID_ARGUMENT, NOT_FOUND */
-export function getHost(
+export async function getHost(
   overview: Pick<Overview, 'hosts' | 'about' | 'status'>,
   loadHistory: HistoryLoader,
   request: GetHostRequest,
-): GetHostResponse {
+): Promise<GetHostResponse> {
   const { identity } = parseRequest(requestSchema, request);
-  const account = overview.hosts.of(identity, loadHistory);
+  const logged = await loadHistory(identity);
+  const account = overview.hosts.of(identity, () => logged);
   if (account === undefined) throw notFoundError(identity, overview.status());
   const { host, waits, runs } = account;
   return {

@@ -8,6 +8,7 @@ import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { type Cursor, firstCursor, list } from '../events/watch/listing.js';
 import type { EventLogReader, Order } from '../model/log-reader.js';
+import { StoreError } from '../store/log-store.js';
 import { invalid, parseRequest } from './arguments.js';
 import { encodePage } from './encode-events.js';
 import { filterSchema } from './event-arguments.js';
@@ -30,10 +31,13 @@ export async function listEvents(
   signal: AbortSignal,
 ): Promise<Buffer> {
   const { pageSize: size, pageToken, filter, newestFirst: order } = parseRequest(requestSchema, request);
-  const cursor = pageToken === '' ? firstCursor(log, order) : cursorOf(pageToken, log.logId, order);
+  await log.refresh();
+  const { logId } = log;
+  const cursor = pageToken === '' ? firstCursor(log, order) : cursorOf(pageToken, logId, order);
   const { events, gaps, next } = await list({ log, timeSlicer, filter, cursor, size, signal });
-  const nextPageToken = next === undefined ? '' : tokenOf(log.logId, next);
-  return encodePage({ logId: log.logId, events, gaps, nextPageToken });
+  if (logId !== log.logId) throw new StoreError('the event log was replaced during the read');
+  const nextPageToken = next === undefined ? '' : tokenOf(logId, next);
+  return encodePage({ logId, events, gaps, nextPageToken });
 }
 
 const tokenPattern = /^events (?<logId>\S+) (?<order>\w+) (?<at>\d{1,15}) (?<oldest>\d{1,15})$/;

@@ -13,17 +13,18 @@ const node = identity('a.example.net');
 const [first, second] = [newRunId(), newRunId()];
 
 /** Loads a history from events that are one second apart, starting at 1 s. */
-function historyOf(events: readonly ProvisioningEvent[], instance = 'this'): HostHistory | undefined {
+function historyOf(
+  events: readonly ProvisioningEvent[],
+  instance = 'this',
+): Promise<HostHistory | undefined> {
   const encode = eventEncoder({ site: 'lab', provisioner: 'that' });
   const items = events.map((each, index): LogItem => {
     const sequence = index + 1;
     const bytes = Buffer.from(encode(each, { sequence, id: '', at: sequence * 1_000 }));
     return { kind: 'EVENT', sequence, bytes, header: headerOf(each) };
   });
-  const readOf = (_: string, { max }: ReadRange) => items.toReversed().slice(0, max);
-  return createHistoryLoader({ events: { last: items.length, readOf }, instance, log: { warn: () => {} } })(
-    node,
-  );
+  const readOf = async (_: string, { max }: ReadRange) => items.toReversed().slice(0, max);
+  return createHistoryLoader({ events: { readOf }, instance, log: { warn: () => {} } })(node);
 }
 
 const started = (runId = first) => event('RUN_STARTED', { runId, bootId: boot(2), fence: 7n });
@@ -37,8 +38,8 @@ const finished = (runId = first) =>
   });
 
 describe('a history loaded from the event log', () => {
-  it('lists runs newest first, with their outcomes', () => {
-    const past = historyOf([
+  it('lists runs newest first, with their outcomes', async () => {
+    const past = await historyOf([
       started(),
       event('STEP_FAILED', { runId: first, step: 'IDENTIFY' }),
       finished(),
@@ -56,35 +57,37 @@ describe('a history loaded from the event log', () => {
     expect(past?.runs[1]?.confirmation).toBeUndefined();
   });
 
-  it('records a missed confirmation', () => {
-    const past = historyOf([started(), finished(), event('CONFIRMATION_MISSED', { runId: first })]);
+  it('records a missed confirmation', async () => {
+    const past = await historyOf([started(), finished(), event('CONFIRMATION_MISSED', { runId: first })]);
     expect(past?.runs[0]).toMatchObject({ confirmation: 'MISSED', confirmationAt: 3_000 });
   });
 
-  it('records the last step of an unfinished run', () => {
-    const past = historyOf([started(), event('STEP_COMPLETED', { runId: first, step: 'GET_JWT' })]);
+  it('records the last step of an unfinished run', async () => {
+    const past = await historyOf([started(), event('STEP_COMPLETED', { runId: first, step: 'GET_JWT' })]);
     expect(past?.runs).toMatchObject([{ earlier: true, outcome: undefined, lastStep: 'GET_JWT' }]);
     expect(past?.runs[0]?.durationMs).toBeUndefined();
   });
 
-  it('marks runs of other provisioner instances as earlier', () => {
-    expect(historyOf([started(), finished()], 'that')?.runs[0]?.earlier).toBeUndefined();
-    expect(historyOf([started(), finished()], 'this')?.runs[0]?.earlier).toBe(true);
+  it('marks runs of other provisioner instances as earlier', async () => {
+    expect((await historyOf([started(), finished()], 'that'))?.runs[0]?.earlier).toBeUndefined();
+    expect((await historyOf([started(), finished()], 'this'))?.runs[0]?.earlier).toBe(true);
   });
 
-  it('omits a run whose start event has expired', () => {
-    expect(historyOf([finished(), started(second)])?.runs.map(({ runId }) => runId)).toEqual([second]);
+  it('omits a run whose start event has expired', async () => {
+    expect((await historyOf([finished(), started(second)]))?.runs.map(({ runId }) => runId)).toEqual([
+      second,
+    ]);
   });
 
-  it('keeps only the eight newest runs', () => {
+  it('keeps only the eight newest runs', async () => {
     const ids = Array.from({ length: 20 }, () => newRunId());
-    const past = historyOf(ids.flatMap((runId) => [started(runId), finished(runId)]));
+    const past = await historyOf(ids.flatMap((runId) => [started(runId), finished(runId)]));
     expect(past?.runs.map(({ runId }) => runId)).toEqual(ids.reverse().slice(0, 8));
   });
 
-  it('records the time and cause of the release, and the last address', () => {
+  it('records the time and cause of the release, and the last address', async () => {
     const location = { address: '192.0.2.7:1', bootId: boot(3) };
-    const past = historyOf([
+    const past = await historyOf([
       event('HOST_QUEUED', { ...location, cause: 'ADMITTED' }),
       started(),
       event('HOST_QUEUED', { ...location, cause: 'CANCELLED' }),
@@ -94,28 +97,28 @@ describe('a history loaded from the event log', () => {
     expect(past?.released?.lastSightedAt).toBe(1_000);
   });
 
-  it('has no release if the host was queued again afterwards', () => {
-    const past = historyOf([
+  it('has no release if the host was queued again afterwards', async () => {
+    const past = await historyOf([
       event('HOST_RELEASED', { cause: 'GONE' }),
       event('HOST_QUEUED', { cause: 'ADMITTED' }),
     ]);
     expect(past?.released).toMatchObject({ address: '192.0.2.1:7430', cause: undefined, at: undefined });
   });
 
-  it('is undefined for a node without runs or host events', () => {
-    expect(historyOf([])).toBeUndefined();
-    expect(historyOf([event('NODE_CONFLICT')])).toBeUndefined();
+  it('is undefined for a node without runs or host events', async () => {
+    expect(await historyOf([])).toBeUndefined();
+    expect(await historyOf([event('NODE_CONFLICT')])).toBeUndefined();
   });
 
-  it('is undefined, with a warning, if the log cannot be read', () => {
+  it('is undefined, with a warning, if the log cannot be read', async () => {
     const warnings: unknown[] = [];
     const error = new Error('damaged');
-    const readOf = () => {
+    const readOf = async () => {
       throw error;
     };
     const warn = (fields: unknown) => warnings.push(fields);
-    const loadHistory = createHistoryLoader({ events: { last: 1, readOf }, instance: 'this', log: { warn } });
-    expect(loadHistory(node)).toBeUndefined();
+    const loadHistory = createHistoryLoader({ events: { readOf }, instance: 'this', log: { warn } });
+    expect(await loadHistory(node)).toBeUndefined();
     expect(warnings).toEqual([{ event: 'history_load_failed', err: error, identity: node }]);
   });
 });

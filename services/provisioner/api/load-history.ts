@@ -9,10 +9,10 @@ import type { HostHistory } from '../status/host-history.js';
 import { historyFromEvents } from './history-from-events.js';
 
 /** Returns undefined if the log has no history for the node or cannot be read. */
-export type HistoryLoader = (identity: Identity) => HostHistory | undefined;
+export type HistoryLoader = (identity: Identity) => Promise<HostHistory | undefined>;
 
 export interface HistoryLoaderOptions {
-  readonly events: Pick<EventLogReader, 'last' | 'readOf'>;
+  readonly events: Pick<EventLogReader, 'readOf'>;
   /** This provisioner's instance id. */
   readonly instance: string;
   readonly log: Pick<Logger, 'warn'>;
@@ -22,9 +22,13 @@ export interface HistoryLoaderOptions {
 const maxEvents = 100;
 
 export function createHistoryLoader({ events, instance, log }: HistoryLoaderOptions): HistoryLoader {
-  return (identity) => {
+  return async (identity) => {
     try {
-      const items = events.readOf(identity, { order: 'NEWEST_FIRST', at: events.last, max: maxEvents });
+      const items = await events.readOf(identity, {
+        order: 'NEWEST_FIRST',
+        at: Number.MAX_SAFE_INTEGER,
+        max: maxEvents,
+      });
       const found = items.flatMap((item) => (item.kind === 'EVENT' ? [Event.decode(item.bytes)] : []));
       return historyFromEvents(identity, found.reverse(), instance);
     } catch (err) {

@@ -71,6 +71,9 @@ export class EventWatches {
     const { start } = request;
     const given = { after: start?.$case === 'after' ? start.value : undefined, filter: request.filter };
     const { after, filter } = parseRequest(requestSchema, given);
+    // The position may come from another member, which can be ahead of this one.
+    await this.#log.refresh();
+    signal.throwIfAborted();
     const beginning = this.#beginningOf(startOf(start?.$case, after));
     if (this.#open >= maxWatches) throw watchLimitError();
     this.#open += 1;

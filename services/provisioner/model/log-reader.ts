@@ -41,15 +41,19 @@ export interface ReadRange {
   readonly max: number;
 }
 
+/** `logId`, `first` and `last` are cached. Reads reject with StoreError if the storage is unavailable. */
 export interface EventLogReader {
+  /** It changes while the log is open if the database is restored. Commit listeners are then called. */
   readonly logId: string;
   readonly first: number;
   readonly last: number;
-  read(after: number, max: number): LogItem[];
+  /** Updates the cached properties, so that they include everything that other members had committed before the call. */
+  refresh(): Promise<void>;
+  read(after: number, max: number): Promise<LogItem[]>;
   /**
    * Returns one node's events and all gaps. Events removed by retention after `at` appear as a gap only in
    * OLDEST_FIRST order.
    */
-  readOf(identity: string, range: ReadRange): LogItem[];
+  readOf(identity: string, range: ReadRange): Promise<LogItem[]>;
   onCommitted(listener: () => void): () => void;
 }

@@ -218,7 +218,7 @@ describe('confirmations', () => {
 });
 
 describe('a node configured by a previous provisioner process', () => {
-  function reportRepeatedly(past: PastRun | undefined) {
+  async function reportRepeatedly(past: PastRun | undefined) {
     const clock = new FakeClock();
     const sink = new RecordingSink();
     const confirmations = new Confirmations({
@@ -226,32 +226,37 @@ describe('a node configured by a previous provisioner process', () => {
       events: sink,
       timeoutMs: () => timeoutMs,
       pollConfirmation: () => new Promise(() => {}),
-      pastRuns: { isUnsettled: () => false, find: () => past },
+      pastRuns: { isUnsettled: async () => false, find: async () => past },
     });
     const runId = newRunId();
     const report = { identity, runId, configurationDigest: digest };
     confirmations.handleReport(report, false);
     for (let time = 0; time < 3; time += 1) confirmations.handleReport(report);
+    await clock.advance(0);
     return { sink, runId, now: clock.now() };
   }
 
-  it('is verified and confirmed once if the event log has the run', () => {
+  it('is verified and confirmed once if the event log has the run', async () => {
     const endedAt = new FakeClock().now() - 5_000;
-    const { sink, runId } = reportRepeatedly({ confirmed: false, endedAt, configurationDigest: digest });
+    const { sink, runId } = await reportRepeatedly({
+      confirmed: false,
+      endedAt,
+      configurationDigest: digest,
+    });
     expect(sink.events).toEqual([{ ...confirmed, runId, afterMs: 5_000 }]);
   });
 
-  it.each(['cd'.repeat(32), ''])('is not confirmed if that run sent a different digest: %j', (sent) => {
-    const { sink } = reportRepeatedly({ confirmed: false, endedAt: 0, configurationDigest: sent });
+  it.each(['cd'.repeat(32), ''])('is not confirmed if that run sent a different digest: %j', async (sent) => {
+    const { sink } = await reportRepeatedly({ confirmed: false, endedAt: 0, configurationDigest: sent });
     expect(sink.events).toEqual([]);
   });
 
-  it('is not confirmed twice', () => {
-    expect(reportRepeatedly({ confirmed: true }).sink.events).toEqual([]);
+  it('is not confirmed twice', async () => {
+    expect((await reportRepeatedly({ confirmed: true })).sink.events).toEqual([]);
   });
 
-  it('is confirmed as self-reported if the event log lacks the run', () => {
-    const { sink, runId } = reportRepeatedly(undefined);
+  it('is confirmed as self-reported if the event log lacks the run', async () => {
+    const { sink, runId } = await reportRepeatedly(undefined);
     expect(sink.events).toEqual([{ ...confirmed, runId, onItsOwnWord: true, afterMs: undefined }]);
   });
 });
@@ -284,17 +289,20 @@ describe('a rollback', () => {
 
   it.each([true, false])(
     'reads the event log once for a repeated report (unsettled there: %s)',
-    (unsettled) => {
-      const isUnsettled = vi.fn(() => unsettled);
+    async (unsettled) => {
+      const isUnsettled = vi.fn(async () => unsettled);
       const confirmations = new Confirmations({
         clock: new FakeClock(),
         events: new RecordingSink(),
         timeoutMs: () => timeoutMs,
         pollConfirmation: async () => false,
-        pastRuns: { find: () => undefined, isUnsettled },
+        pastRuns: { find: async () => undefined, isUnsettled },
       });
       const runId = newRunId();
-      expect([1, 2].map(() => confirmations.rolledBack(identity, runId))).toEqual([unsettled, false]);
+      for (const expected of [unsettled, false]) {
+        await confirmations.lookUpRollback(identity, runId);
+        expect(confirmations.rolledBack(identity, runId)).toBe(expected);
+      }
       expect(isUnsettled).toHaveBeenCalledOnce();
     },
   );

@@ -49,8 +49,8 @@ export interface ConfirmationsOptions {
   readonly timeoutMs: () => number;
   /** Looks up runs that this process did not start. */
   readonly pastRuns?: {
-    find(identity: Identity, runId: RunId): PastRun | undefined;
-    isUnsettled(identity: Identity, runId: RunId): boolean;
+    find(identity: Identity, runId: RunId): Promise<PastRun | undefined>;
+    isUnsettled(identity: Identity, runId: RunId): Promise<boolean>;
   };
 }
 
@@ -80,7 +80,8 @@ export class Confirmations {
   /** Runs whose timeout expired, kept so that a late confirmation can still be verified. */
   readonly #missed: TtlCache<RunId, Pending>;
   /** The rolled-back run that was last looked up for each node, so that repeated reports skip the event log. */
-  readonly #lookedUp: TtlCache<Identity, RunId>;
+  readonly #lookedUp: TtlCache<Identity, { readonly runId: RunId; readonly unsettled: boolean }>;
+  #closed = false;
 
   constructor(options: ConfirmationsOptions) {
     this.#options = options;
@@ -141,7 +142,7 @@ export class Confirmations {
     if (this.#settled.get(runId) !== undefined) return;
     const expected = this.#pending.get(runId) ?? this.#missed.get(runId);
     if (expected === undefined) {
-      if (acceptUnknownRun) this.#handleUnknownRun({ identity, runId, configurationDigest });
+      if (acceptUnknownRun) void this.#handleUnknownRun({ identity, runId, configurationDigest });
       return;
     }
     const matches =
@@ -150,8 +151,18 @@ export class Confirmations {
     if (matches) this.#confirm(expected);
   }
 
+  /** Looks up a rolled-back run in the event log. Returns undefined if {@link rolledBack} needs no lookup. */
+  lookUpRollback(identity: Identity, runId: RunId): Promise<void> | undefined {
+    const known = this.#settled.get(runId) ?? this.#pending.get(runId) ?? this.#missed.get(runId);
+    if (known !== undefined || this.#lookedUp.get(identity)?.runId === runId) return undefined;
+    return this.#options.pastRuns?.isUnsettled(identity, runId).then((unsettled) => {
+      if (!this.#closed) this.#lookedUp.set(identity, { runId, unsettled });
+    });
+  }
+
   /**
-   * Records that a node rolled back a run, and stops waiting for that run's confirmation.
+   * Records that a node rolled back a run, and stops waiting for that run's confirmation. Await
+   * {@link lookUpRollback} first.
    *
    * @returns true only for the first report about an unconfirmed run that this provisioner made for this
    *   node, according to its memory or its event log
@@ -170,21 +181,25 @@ export class Confirmations {
 
   /** Cancels all timers and polls. */
   close(): void {
+    this.#closed = true;
     for (const pending of this.#pending.values()) cancelWait(pending);
     this.#pending.clear();
     for (const cache of [this.#settled, this.#missed, this.#lookedUp]) cache.stopPurging();
   }
 
   #isUnsettledInLog(identity: Identity, runId: RunId): boolean {
-    if (this.#lookedUp.get(identity) === runId) return false;
-    this.#lookedUp.set(identity, runId);
-    return this.#options.pastRuns?.isUnsettled(identity, runId) ?? false;
+    const found = this.#lookedUp.get(identity);
+    if (found?.runId !== runId) return false;
+    this.#lookedUp.set(identity, { runId, unsettled: false });
+    return found.unsettled;
   }
 
   /** Handles a report about a run of a previous process or another provisioner. */
-  #handleUnknownRun(node: ConfirmationReport): void {
+  async #handleUnknownRun(node: ConfirmationReport): Promise<void> {
     const { clock, pastRuns } = this.#options;
-    const past = pastRuns?.find(node.identity, node.runId);
+    const past = pastRuns && (await pastRuns.find(node.identity, node.runId));
+    // A repeated report may have settled the run during the lookup.
+    if (this.#closed || this.#settled.get(node.runId) !== undefined) return;
     if (past === undefined) this.#publishConfirmed(node, true);
     else if (past.confirmed) this.#settled.set(node.runId, true);
     else if (past.configurationDigest === node.configurationDigest.toLowerCase())

@@ -1,7 +1,7 @@
 // Derives the provisioner's readiness from the state of its components.
 
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
-import type { EventLog } from '../events/log/event-log.js';
+import type { EventStore } from '../events/log/event-store.js';
 import type { Breaker } from '../fleet/breaker.js';
 import type { Sightings } from '../sightings/sightings.js';
 import type { CredentialSources } from './credentials.js';
@@ -9,7 +9,7 @@ import type { CredentialSources } from './credentials.js';
 export interface ReadinessSources extends Pick<CredentialSources, 'certificate' | 'signer'> {
   readonly stopping: boolean;
   readonly sightings: Pick<Sightings, 'disconnectedReason'>;
-  readonly eventLog: Pick<EventLog, 'status'>;
+  readonly eventLog: Pick<EventStore, 'status'>;
   readonly breaker: Pick<Breaker, 'status'>;
 }
 

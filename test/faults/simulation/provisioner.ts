@@ -85,8 +85,9 @@ export class SimulatedProvisioner {
             if (!proc.hasExited) options.events.publish(event);
           },
           status: { logId: '', first: 0, last: 0, uncommittedBytes: 0, failing: false, error: '', lost: 0 },
-          newest: () => [],
+          newest: async () => [],
         },
+        pauseStore,
         subscribers: () => 0,
         onReadinessChange: () => {},
       },
@@ -102,7 +103,6 @@ export class SimulatedProvisioner {
           timeoutMs: config.helper_timeout,
           decide,
         }),
-        pauseStore,
         connectDiscovery: connectDiscovery(proc, options.discovery),
       },
     );

@@ -51,20 +51,28 @@ export class FakeEventLog implements EventLogReader {
     for (const listener of this.#listeners) listener();
   }
 
+  /** Replaces the log with an empty one, as a restored database does. */
+  replace(logId: string): void {
+    [this.logId, this.#items, this.#last, this.#removed] = [logId, [], 0, 0];
+    for (const listener of this.#listeners) listener();
+  }
+
   /** Removes all items up to and including `sequence`. */
   removeUpTo(sequence: number): void {
     this.#removed = Math.max(this.#removed, Math.min(sequence, this.#last));
     this.#items = this.#items.filter((item) => endOf(item) > this.#removed);
   }
 
-  read(after: number, max: number): LogItem[] {
+  async refresh(): Promise<void> {}
+
+  async read(after: number, max: number): Promise<LogItem[]> {
     this.reads += 1;
     const items = this.#items.filter((item) => endOf(item) > after).slice(0, max);
     if (after >= this.#removed) return items;
     return [gap(after + 1, this.#removed, 'RETENTION'), ...items].slice(0, max);
   }
 
-  readOf(identity: string, { order, at, max }: ReadRange): LogItem[] {
+  async readOf(identity: string, { order, at, max }: ReadRange): Promise<LogItem[]> {
     const items = this.#items.filter((item) => item.kind === 'GAP' || item.header.identity === identity);
     if (order === 'NEWEST_FIRST') {
       return items

@@ -21,7 +21,7 @@ describe('an event log that cannot be written', () => {
     const done = committed(4);
     await clock.advance(1_000);
     await done;
-    expect(numbers(events.read(0, 10))).toEqual(['1', '2', '3', '4']);
+    expect(numbers(await events.read(0, 10))).toEqual(['1', '2', '3', '4']);
     expect(events.status).toMatchObject({ failing: false, error: '', lost: 0, uncommittedBytes: 0 });
   });
 
@@ -36,7 +36,7 @@ describe('an event log that cannot be written', () => {
     }
     const { lost } = events.status;
     expect(events.status).toMatchObject({ last: 2, failing: true });
-    expect(events.read(2, 10)).toEqual([]);
+    expect(await events.read(2, 10)).toEqual([]);
     // Only the events from the last four seconds are still buffered.
     expect(lost).toBe(3 * 16);
     disk.isFull = false;
@@ -44,7 +44,7 @@ describe('an event log that cannot be written', () => {
     await clock.advance(1_000);
     await done;
     const waited = Array.from({ length: 60 - lost }, (_, n) => `${lost + 3 + n}`);
-    expect(numbers(events.read(0, 100))).toEqual(['1', '2', `WRITE_FAILED 3-${lost + 2}`, ...waited]);
+    expect(numbers(await events.read(0, 100))).toEqual(['1', '2', `WRITE_FAILED 3-${lost + 2}`, ...waited]);
     expect(events.status).toMatchObject({ failing: false, lost, uncommittedBytes: 0 });
   });
 
@@ -57,7 +57,7 @@ describe('an event log that cannot be written', () => {
     await clock.advance(60_000);
     write();
     await committed(6);
-    expect(numbers(events.read(0, 10))).toEqual(['1', '2', '3', '4', '5', '6']);
+    expect(numbers(await events.read(0, 10))).toEqual(['1', '2', '3', '4', '5', '6']);
     expect(events.status.lost).toBe(0);
   });
 
@@ -92,7 +92,7 @@ describe('an event log that cannot be written', () => {
     const removed = untilCommitted(events, () => events.first === 5);
     await clock.advance(1_000);
     await removed;
-    expect(numbers(events.read(0, 10))).toEqual(['RETENTION 1-4', '5']);
+    expect(numbers(await events.read(0, 10))).toEqual(['RETENTION 1-4', '5']);
     expect(events.status).toMatchObject({ failing: false });
   });
 
@@ -127,8 +127,8 @@ describe('an event log that cannot be written', () => {
     publish(1);
     await committed(11);
     const kept = Array.from({ length: 11 - lost }, (_, n) => `${lost + 1 + n}`);
-    expect(numbers(events.read(0, 20))).toEqual([`WRITE_FAILED 1-${lost}`, ...kept]);
-    expect(numbers(events.read(1, 1))).toEqual([`WRITE_FAILED 1-${lost}`]);
+    expect(numbers(await events.read(0, 20))).toEqual([`WRITE_FAILED 1-${lost}`, ...kept]);
+    expect(numbers(await events.read(1, 1))).toEqual([`WRITE_FAILED 1-${lost}`]);
   });
 
   it('uses smaller batches if the disk is nearly full', async () => {
@@ -159,7 +159,7 @@ describe('an event log that cannot be written', () => {
     const done = committed(2);
     await clock.advance(1_000);
     await done;
-    expect(numbers(events.read(0, 10))).toEqual(['WRITE_FAILED 1-2']);
+    expect(numbers(await events.read(0, 10))).toEqual(['WRITE_FAILED 1-2']);
   });
 
   it('closes and logs the number of unwritten events', async () => {
@@ -197,16 +197,16 @@ describe('an event log', () => {
         let instance = await startEventLog(settings, dataDir);
         let lastSeen = 0;
         let release = () => {};
-        const checkInvariants = () => {
+        const checkInvariants = async () => {
           const { events } = instance;
           expect(events.last).toBeGreaterThanOrEqual(lastSeen);
           lastSeen = events.last;
           let at = 0;
-          for (const item of events.read(0, 10_000)) {
+          for (const item of await events.read(0, 10_000)) {
             expect(item.kind === 'GAP' ? item.first : item.sequence).toBe(at + 1);
             at = item.kind === 'GAP' ? item.last : item.sequence;
           }
-          expect(at).toBe(events.last);
+          expect(at).toBe(lastSeen);
         };
         for (const one of steps) {
           if (one.kind === 'publish') instance.publish(one.count);
@@ -219,7 +219,7 @@ describe('an event log', () => {
             await instance.events.close();
             instance = await startEventLog(settings, dataDir);
           }
-          checkInvariants();
+          await checkInvariants();
           if (one.kind === 'wait') release();
         }
         release();

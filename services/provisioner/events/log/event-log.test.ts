@@ -11,12 +11,12 @@ describe('the event log', () => {
     const { events, publish, committed } = await startEventLog();
     publish(3);
     expect(events.last).toBe(0);
-    expect(events.read(0, 10)).toEqual([]);
+    expect(await events.read(0, 10)).toEqual([]);
     await committed(3);
-    expect(numbers(events.read(0, 10))).toEqual(['1', '2', '3']);
-    expect(numbers(events.read(1, 1))).toEqual(['2']);
-    expect(events.read(3, 10)).toEqual([]);
-    const [first] = events.read(0, 1);
+    expect(numbers(await events.read(0, 10))).toEqual(['1', '2', '3']);
+    expect(numbers(await events.read(1, 1))).toEqual(['2']);
+    expect(await events.read(3, 10)).toEqual([]);
+    const [first] = await events.read(0, 1);
     expect(first).toMatchObject({
       bytes: Buffer.from('event 1'),
       header: { type: 'HOST_QUEUED', identity: 'a.example.net', runId: '', outcome: '' },
@@ -32,7 +32,7 @@ describe('the event log', () => {
     expect(other.events.logId).toBe(one.events.logId);
     other.publish(1);
     await other.committed(6);
-    expect(numbers(other.events.read(4, 10))).toEqual(['5', '6']);
+    expect(numbers(await other.events.read(4, 10))).toEqual(['5', '6']);
   });
 
   it('flushes buffered events when it is closed', async () => {
@@ -88,7 +88,7 @@ describe('the event log', () => {
     const { events, publish, committed } = await startEventLog({ encode });
     publish(2);
     await committed(2);
-    expect(numbers(events.read(0, 20))).toEqual(['WRITE_FAILED 1-2']);
+    expect(numbers(await events.read(0, 20))).toEqual(['WRITE_FAILED 1-2']);
     expect(events.status.lost).toBe(2);
   });
 
@@ -99,8 +99,8 @@ describe('the event log', () => {
     publish(3_000);
     await committed(3_000);
     await untilCommitted(events, () => events.first === 2_991);
-    expect(numbers(events.read(0, 3))).toEqual(['RETENTION 1-2990', '2991', '2992']);
-    expect([...events.newest('a.example.net', 100)]).toHaveLength(10);
+    expect(numbers(await events.read(0, 3))).toEqual(['RETENTION 1-2990', '2991', '2992']);
+    expect(await events.newest('a.example.net', 100)).toHaveLength(10);
   });
 
   it('reports a gap in a timeline as soon as the store has removed the events', async () => {
@@ -117,7 +117,7 @@ describe('the event log', () => {
     await committed(14);
     while (disk.record(1) !== undefined) await nextTurn();
     expect(events.first).toBe(1);
-    const items = events.readOf('a.example.net', { order: 'OLDEST_FIRST', at: 0, max: 3 });
+    const items = await events.readOf('a.example.net', { order: 'OLDEST_FIRST', at: 0, max: 3 });
     expect(numbers(items)).toEqual(['RETENTION 1-4', '5', '6']);
     resume();
   });
@@ -130,7 +130,7 @@ describe('the event log', () => {
     await one.clock.advance(240_000);
     await removed;
     expect(one.events.status).toMatchObject({ first: 0, last: 3 });
-    expect(numbers(one.events.read(0, 10))).toEqual(['RETENTION 1-3']);
+    expect(numbers(await one.events.read(0, 10))).toEqual(['RETENTION 1-3']);
     await one.events.close();
     const other = await startEventLog({}, one.dataDir);
     expect(other.events).toMatchObject({ first: 4, last: 3 });
@@ -142,8 +142,8 @@ describe('the event log', () => {
     publish(2, 'web10');
     publish(1, 'web1');
     await committed(5);
-    expect([...events.newest('web1', 10)]).toHaveLength(3);
-    expect([...events.newest('web', 10)]).toEqual([]);
+    expect(await events.newest('web1', 10)).toHaveLength(3);
+    expect(await events.newest('web', 10)).toEqual([]);
   });
 });
 

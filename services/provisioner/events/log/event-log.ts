@@ -4,10 +4,12 @@
 import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { EventHeader, EventLogReader, LogItem, ReadRange } from '../../model/log-reader.js';
+import type { ProvisioningEvent } from '../../model/event.js';
+import type { LogItem, ReadRange } from '../../model/log-reader.js';
 import { type LogStore, StoreError } from '../../store/log-store.js';
 import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.js';
+import type { EventStore, TimedHeader } from './event-store.js';
+import { FlushWaiters } from './flush-waiters.js';
 import { headerOf } from './header.js';
 import { type Moment, PendingEvents } from './pending.js';
 import { readItems } from './reading.js';
@@ -51,13 +53,14 @@ const writeRetryTimeoutMs = 5_000;
 /** How often retention is applied while no events are published. */
 const idleRetentionCheckMs = 60_000;
 
-export class EventLog implements EventSink, EventLogReader {
+export class EventLog implements EventStore {
   readonly #options: EventLogOptions;
   readonly #store: LogStore;
   readonly #pending: PendingEvents;
   readonly #retention: Retention;
   readonly #pacer: WritePacer;
   readonly #listeners = new Set<() => void>();
+  readonly #waiters = new FlushWaiters();
   #lastAssigned: number;
   #first: number;
   #last: number;
@@ -130,11 +133,20 @@ export class EventLog implements EventSink, EventLogReader {
     if (this.#error === undefined) this.#wake();
   }
 
-  read(after: number, max: number): LogItem[] {
+  async flush(): Promise<void> {
+    if (this.#last === this.#lastAssigned) return;
+    if (this.#closed) throw new StoreError('the event log is closed');
+    await this.#waiters.wait(this.#lastAssigned);
+  }
+
+  /** The cached properties are always current, because no other process writes this log. */
+  async refresh(): Promise<void> {}
+
+  async read(after: number, max: number): Promise<LogItem[]> {
     return readItems(this.#store, { after, max, first: this.#first, last: this.#last });
   }
 
-  readOf(identity: string, range: ReadRange): LogItem[] {
+  async readOf(identity: string, range: ReadRange): Promise<LogItem[]> {
     return readTimeline(this.#store, identity, range, { first: this.#oldest, last: this.#last });
   }
 
@@ -144,13 +156,12 @@ export class EventLog implements EventSink, EventLogReader {
     return Math.max(this.#first, oldest === undefined ? 0 : firstOf(oldest.item));
   }
 
-  /** Yields the headers of a node's latest events, newest first. */
-  *newest(identity: string, max: number): Iterable<{ readonly at: number; readonly header: EventHeader }> {
+  async newest(identity: string, max: number): Promise<TimedHeader[]> {
     const span = { order: 'NEWEST_FIRST', from: Number.MAX_SAFE_INTEGER, max } as const;
-    for (const number of this.#store.numbers(identity, span)) {
+    return [...this.#store.numbers(identity, span)].flatMap((number) => {
       const record = this.#store.record(number);
-      if (record?.item.kind === 'EVENT') yield { at: record.at, header: record.item.header };
-    }
+      return record?.item.kind === 'EVENT' ? { at: record.at, header: record.item.header } : [];
+    });
   }
 
   onCommitted(listener: () => void): () => void {
@@ -158,7 +169,6 @@ export class EventLog implements EventSink, EventLogReader {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Flushes the buffer and closes the store. Events that cannot be written now are lost. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -237,6 +247,7 @@ export class EventLog implements EventSink, EventLogReader {
       const newest = added.at(-1);
       if (newest !== undefined) this.#last = lastOf(newest);
       this.#succeeded();
+      this.#waiters.committed(this.#last);
       for (const listener of this.#listeners) listener();
       if (added.length < max && removed.length < max) return true;
     }
@@ -263,6 +274,7 @@ export class EventLog implements EventSink, EventLogReader {
     }
     if (this.#error === undefined) this.#failingSince = now.monotonic;
     this.#error = why;
+    this.#waiters.failed(why);
     const cutoff = now.monotonic - writeRetryTimeoutMs;
     if (this.#failingSince <= cutoff) this.#countLost(this.#pending.dropOlderThan(cutoff, now));
     this.#scheduleWake(retryMs);

@@ -12,35 +12,35 @@ const { identity } = event('RUN_STARTED');
 function found(...types: ('RUN_STARTED' | 'RUN_FINISHED' | 'NODE_CONFIRMED' | 'HOST_QUEUED')[]) {
   const events: ProvisioningEvent[] = types.map((type) => sampleEvents(identity, runId)[type]);
   const headers = events.map((one, index) => ({ at: index, header: headerOf(one) })).reverse();
-  return new PastRuns({ newest: () => headers }).find(identity, runId);
+  return new PastRuns({ newest: async () => headers }).find(identity, runId);
 }
 
 describe('a run of a previous process', () => {
-  it('is found by its RUN_FINISHED event', () => {
-    expect(found('RUN_STARTED', 'RUN_FINISHED', 'HOST_QUEUED')).toEqual({
+  it('is found by its RUN_FINISHED event', async () => {
+    expect(await found('RUN_STARTED', 'RUN_FINISHED', 'HOST_QUEUED')).toEqual({
       confirmed: false,
       endedAt: 1,
       configurationDigest: 'ab'.repeat(32),
     });
   });
 
-  it('is confirmed whether the confirmation precedes or follows RUN_FINISHED', () => {
-    expect(found('RUN_STARTED', 'RUN_FINISHED', 'NODE_CONFIRMED')).toEqual({ confirmed: true });
-    expect(found('RUN_STARTED', 'NODE_CONFIRMED', 'RUN_FINISHED')).toEqual({ confirmed: true });
+  it('is confirmed whether the confirmation precedes or follows RUN_FINISHED', async () => {
+    expect(await found('RUN_STARTED', 'RUN_FINISHED', 'NODE_CONFIRMED')).toEqual({ confirmed: true });
+    expect(await found('RUN_STARTED', 'NODE_CONFIRMED', 'RUN_FINISHED')).toEqual({ confirmed: true });
   });
 
-  it('is not found if it has no result', () => {
-    expect(found()).toBeUndefined();
-    expect(found('RUN_STARTED')).toBeUndefined();
+  it('is not found if it has no result', async () => {
+    expect(await found()).toBeUndefined();
+    expect(await found('RUN_STARTED')).toBeUndefined();
   });
 
-  it('is not found if the log cannot be read', () => {
+  it('is not found if the log cannot be read', async () => {
     const failing = {
-      newest: () => {
+      newest: async () => {
         throw new StoreError('it is not open');
       },
     };
-    expect(new PastRuns(failing).find(identity, runId)).toBeUndefined();
+    expect(await new PastRuns(failing).find(identity, runId)).toBeUndefined();
   });
 });
 
@@ -56,8 +56,8 @@ describe('isUnsettled', () => {
     ['a confirmed run', [started, finished, others.NODE_CONFIRMED], false],
     ['a rollback after the run', [started, finished, others.ACTIVATION_FAILED], false],
     ['a rollback during the run', [started, others.ACTIVATION_FAILED, finished], false],
-  ])('classifies %s', (_title, events, expected) => {
+  ])('classifies %s', async (_title, events, expected) => {
     const headers = events.map((one, at) => ({ at, header: headerOf(one) })).reverse();
-    expect(new PastRuns({ newest: () => headers }).isUnsettled(identity, runId)).toBe(expected);
+    expect(await new PastRuns({ newest: async () => headers }).isUnsettled(identity, runId)).toBe(expected);
   });
 });

@@ -16,6 +16,7 @@ export class CommitNotifier {
   readonly #clock: Clock;
   readonly #listeners = new Set<() => void>();
   readonly #unsubscribe: () => void;
+  #logId: string;
   #flushed: number;
   #flushedAt = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
@@ -23,6 +24,7 @@ export class CommitNotifier {
   constructor(log: EventLogReader, clock: Clock) {
     this.#log = log;
     this.#clock = clock;
+    this.#logId = log.logId;
     this.#flushed = log.last;
     this.#unsubscribe = log.onCommitted(() => this.#onCommitted());
   }
@@ -44,7 +46,11 @@ export class CommitNotifier {
   }
 
   #onCommitted(): void {
-    const { last } = this.#log;
+    const { logId, last } = this.#log;
+    if (logId !== this.#logId) {
+      this.#logId = logId;
+      this.#flush(last);
+    }
     const pending = last - this.#flushed;
     if (pending <= 0) return;
     if (this.#listeners.size === 0 || this.#remainingLingerMs <= 0) this.#flush(last);

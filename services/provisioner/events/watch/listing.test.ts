@@ -180,8 +180,7 @@ it('returns each event exactly once in both directions, for any log', async () =
       const forward = await new Lister(filled, 'OLDEST_FIRST', options).all();
       const backward = await new Lister(filled, 'NEWEST_FIRST', options).all();
       expect(backward.events).toEqual(forward.events.toReversed());
-      const expected = filled
-        .read(filled.first - 1, Number.POSITIVE_INFINITY)
+      const expected = (await filled.read(filled.first - 1, Number.POSITIVE_INFINITY))
         .flatMap((item) => (item.kind === 'EVENT' ? [item] : []))
         .filter(({ header }) => !filtered || header.identity === 'a');
       expect(forward.events).toEqual(expected.map(({ sequence }) => sequence));

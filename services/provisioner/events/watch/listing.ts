@@ -92,18 +92,18 @@ async function backward(
 }
 
 /** Returns the items after `at`, oldest first. With an identity filter, only that node's events and the gaps. */
-function itemsAfter(log: EventLogReader, { identity }: EventFilter, at: number): LogItem[] {
+function itemsAfter(log: EventLogReader, { identity }: EventFilter, at: number): Promise<LogItem[]> {
   if (identity === '') return readItems(log, at, maxBatchEvents);
   return log.readOf(identity, { order: 'OLDEST_FIRST', at, max: maxBatchEvents });
 }
 
 /** Returns the items up to `at`, newest first. With an identity filter, only that node's events and the gaps. */
-function itemsBefore(log: EventLogReader, { identity }: EventFilter, at: number): LogItem[] {
+async function itemsBefore(log: EventLogReader, { identity }: EventFilter, at: number): Promise<LogItem[]> {
   if (identity !== '') return log.readOf(identity, { order: 'NEWEST_FIRST', at, max: maxBatchEvents });
   const items: LogItem[] = [];
   let after = Math.max(at - maxBatchEvents, log.first - 1, 0);
   while (after < at) {
-    const more = readItems(log, after, maxBatchEvents).filter((item) => firstOf(item) <= at);
+    const more = (await readItems(log, after, maxBatchEvents)).filter((item) => firstOf(item) <= at);
     const end = more.at(-1);
     if (end === undefined) break;
     items.push(...more.map((item) => (item.kind === 'GAP' && item.last > at ? { ...item, last: at } : item)));

@@ -44,12 +44,16 @@ export const maxBatchBytes = 1 << 20;
  *
  * @returns undefined if there is nothing to read
  */
-export function readSlice(log: EventLogReader, after: number, last: number): LogSlice | undefined {
+export async function readSlice(
+  log: EventLogReader,
+  after: number,
+  last: number,
+): Promise<LogSlice | undefined> {
   if (after >= last) return undefined;
   const rest = last - after;
   const isWhole = rest <= maxBatchEvents || rest % maxBatchEvents === 0;
   const max = isWhole ? maxBatchEvents : maxBatchEvents - (after % maxBatchEvents);
-  const items = readItems(log, after, Math.min(rest, max));
+  const items = await readItems(log, after, Math.min(rest, max));
   const end = items.at(-1);
   if (end === undefined) return undefined;
   return { last: lastOf(end), items, parts: partsOf(items, () => true) };
@@ -62,10 +66,10 @@ export function filterSlice(slice: LogSlice, filter: EventFilter): readonly Part
 }
 
 /** Reads contiguous items, starting directly after `after`. Events removed by retention become a gap. */
-export function readItems(log: EventLogReader, after: number, max: number): LogItem[] {
+export async function readItems(log: EventLogReader, after: number, max: number): Promise<LogItem[]> {
   const items: LogItem[] = [];
   let at = after;
-  for (const item of log.read(after, max)) {
+  for (const item of await log.read(after, max)) {
     const first = item.kind === 'GAP' ? item.first : item.sequence;
     const last = lastOf(item);
     if (last <= at) continue;

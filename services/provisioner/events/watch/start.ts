@@ -54,19 +54,17 @@ export function resolveStart(log: EventLogReader, start: Start): ResolvedStart {
       const { logId, sequence } = start.position;
       if (logId !== log.logId) {
         if (sequence >= Number.MAX_SAFE_INTEGER) throw new NotReachedError(sequence, logId);
-        const replaced = {
-          kind: 'GAP',
-          reason: 'LOG_REPLACED',
-          logId,
-          first: sequence + 1,
-          last: 0,
-        } as const;
-        return { position: start.position, replaced, after: 0 };
+        return { position: start.position, replaced: logReplaced(start.position), after: 0 };
       }
       if (sequence > log.last) throw new NotReachedError(sequence, logId, log.last);
       return at(log, sequence);
     }
   }
+}
+
+/** Returns the gap for a subscriber at `position` in a replaced log. */
+export function logReplaced({ logId, sequence }: Position): LogReplaced {
+  return { kind: 'GAP', reason: 'LOG_REPLACED', logId, first: sequence + 1, last: 0 };
 }
 
 function at({ logId }: EventLogReader, sequence: number): ResolvedStart {

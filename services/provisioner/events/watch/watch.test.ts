@@ -2,6 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { EventReader, WatchHarness } from '../../../../test/support/event-reader.js';
 import { settle } from '../../../../test/support/fakes/fake-clock.js';
 import { FakeEventLog, plain } from '../../../../test/support/fakes/fake-event-log.js';
+import { lingerMs } from './commit-notifier.js';
 import { everyEvent } from './filter.js';
 import { maxBatchBytes } from './log-slice.js';
 import { NotReachedError, resolveStart, type Start } from './start.js';
@@ -35,6 +36,18 @@ function setUp(events = 0) {
 async function settled(): Promise<void> {
   for (let turn = 0; turn < 10; turn++) await settle();
 }
+
+it('reports a log that is replaced during the watch, even if the new log has grown past the position', async () => {
+  const { read, log, clock } = setUp(2);
+  const reader = read(earliest);
+  await settled();
+  reader.takeReceived();
+  log.replace('another');
+  log.append(plain(3));
+  await clock.advance(lingerMs);
+  await settled();
+  expect(reader.takeReceived()).toEqual(['LOG_REPLACED 3-0', '=0', '1 2 3']);
+});
 
 describe('the start of a watch', () => {
   it('can be the oldest retained event', async () => {

@@ -8,7 +8,7 @@ import type { CommitNotifier } from './commit-notifier.js';
 import type { EventFilter } from './filter.js';
 import { type Batch, filterSlice, type Gap } from './log-slice.js';
 import type { SliceCache } from './slice-cache.js';
-import type { LogReplaced, Position, ResolvedStart } from './start.js';
+import { type LogReplaced, logReplaced, type Position, type ResolvedStart } from './start.js';
 
 export type WatchItem =
   | Batch
@@ -43,6 +43,7 @@ export async function watch(options: WatchOptions): Promise<never> {
   let resume: (() => void) | undefined;
   const wake = () => resume?.();
   let { after } = start;
+  let { logId } = log;
   let due = false;
   let timer: Timer | undefined;
   const bookmark = async (position: Position) => {
@@ -67,16 +68,26 @@ export async function watch(options: WatchOptions): Promise<never> {
       due = true;
     }
     for (;;) {
-      if (due) await bookmark({ logId: log.logId, sequence: after });
+      if (logId !== log.logId) {
+        const gap = logReplaced({ logId, sequence: after });
+        [logId, after, due] = [log.logId, 0, true];
+        await send(gap);
+      }
+      if (due) await bookmark({ logId, sequence: after });
       const slice =
         after < notifier.flushed ? (slices.peek(after) ?? (await timeSlicer.run(read))) : undefined;
       if (slice === undefined) {
         signal.throwIfAborted();
         // The next bookmark may have become due while the previous one was being sent.
-        if (!due) await new Promise<void>((resolve) => (resume = resolve));
+        if (!due && logId === log.logId) await new Promise<void>((resolve) => (resume = resolve));
       } else {
-        for (const part of filterSlice(slice, filter)) await send(part);
-        after = slice.last;
+        for (const part of filterSlice(slice, filter)) {
+          // Each message carries the current log's ID, so the rest of a replaced log must not be sent.
+          if (logId !== log.logId) break;
+          await send(part);
+          after = part.last;
+        }
+        if (logId === log.logId) after = slice.last;
       }
     }
   } finally {

@@ -78,7 +78,7 @@ test('a restored backup gets a new log ID, so subscribers that were ahead start 
     replaced: { reason: 'LOG_REPLACED', logId, first: 16 },
     after: 0,
   });
-  expect(numbers(three.events.read(0, 100))).toHaveLength(30);
+  expect(numbers(await three.events.read(0, 100))).toHaveLength(30);
   await three.stop();
 
   const four = await start(dataDir);
