@@ -14,6 +14,7 @@ import { provisionerService } from './api/provisioner-service.js';
 import type { ProvisionerConfig } from './config.js';
 import { openStores } from './open-stores.js';
 import { prepareDataDir } from './store/local/data-dir.js';
+import { openTracer } from './tracing/open-tracer.js';
 import { openTrust } from './trust.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
@@ -40,6 +41,7 @@ export async function createApp(
   await prepareDataDir(config.data_dir);
   const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
+  const tracer = await openTracer(env, { site: config.site, instance, clock, log });
   const stores = await openStores(config, { clock, log, instance });
   const eventLog = stores.events;
   const events = provisioningEventService({ events: eventLog, clock, log });
@@ -56,6 +58,7 @@ export async function createApp(
       log,
       metrics,
       trust,
+      tracer,
       eventLog,
       pauseStore: stores.pause,
       subscribers,
@@ -71,7 +74,8 @@ export async function createApp(
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
     .add('credentials', () => trust.close())
-    .add('event log', () => stores.close());
+    .add('event log', () => stores.close())
+    .add('traces', () => tracer?.close());
   const stop = async () => {
     await phases.run(config.shutdown_grace, log);
   };

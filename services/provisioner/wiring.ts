@@ -26,6 +26,7 @@ import type { ProgramRunner } from './helper/spawner/client.js';
 import { createMeters, registerGauges } from './metrics.js';
 import type { Dial } from './model/node-agent.js';
 import type { ProvisionedEvent } from './model/node-event.js';
+import type { Tracer } from './model/trace.js';
 import { createDialer, createFirstContact, type DialerOptions } from './node-client/dialer.js';
 import { ByteBudget } from './operator/dry-run/byte-budget.js';
 import { LastInputs } from './operator/dry-run/last-inputs.js';
@@ -54,6 +55,7 @@ export interface Dependencies {
   readonly log: Logger;
   readonly metrics: Metrics;
   readonly trust: Trust;
+  readonly tracer?: Tracer | undefined;
   readonly eventLog: Pick<EventStore, 'publish' | 'status' | 'newest'>;
   readonly pauseStore: PauseStore;
   /** Returns the number of open WatchEvents streams. */
@@ -169,6 +171,7 @@ export function createProvisioner(
     confirmations,
     enrolment,
     tokens,
+    tracer: dependencies.tracer,
     newNonce: () => randomBytes(32),
     intervalMs: () => staleness.intervalMs,
     events,

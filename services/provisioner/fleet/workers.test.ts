@@ -27,6 +27,7 @@ async function workerThatTakes(change: (host: Host) => void) {
   await clock.advance(2 * intervalMs + 1);
   const results: RunResult[] = [];
   new Workers({
+    clock,
     workers: 1,
     hosts,
     counters: new Counters(clock),

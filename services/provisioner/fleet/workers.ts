@@ -1,5 +1,6 @@
 // The worker pool: dequeues hosts, checks that each still needs a run, and limits the number of concurrent runs.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import { newRunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
@@ -18,6 +19,7 @@ export interface WorkersOptions {
   readonly breaker: Pick<Breaker, 'mayStart' | 'started' | 'ended'>;
   readonly startRun: StartRun;
   readonly sink: EventSink;
+  readonly clock: Clock;
   /** Checked before each run. */
   readonly mayStart: () => boolean;
   /** Called when a run ends. `incompleteRun` is an earlier run that configured the node without restarting it. */
@@ -86,6 +88,7 @@ export class Workers {
     const run = startRun({
       node: host.node,
       fetched: host.fetched,
+      queuedMs: this.#options.clock.monotonic() - host.queuedAt,
       upgradedFrom: counters.upgradedFrom(host.identity),
       ...(incompleteRun && { incompleteRun: incompleteRun.runId }),
       ...(host.request?.kind === 'PROVISION' && host.request.force && { force: true }),

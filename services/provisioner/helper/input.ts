@@ -8,7 +8,7 @@ import type { NodeCsr, NodeKey } from '../model/node-agent.js';
  * Returns the helper's input. `inventory` is a string that contains JSON, as Choria Provisioner helpers expect. JSON
  * from the node is embedded verbatim to preserve large integers and key order.
  */
-export function encodeInput(input: HelperInput): string {
+export function encodeInput(input: HelperInput, traceparent?: string): string {
   const members = [
     member('identity', JSON.stringify(input.identity)),
     member('csr', input.csr === undefined ? 'null' : encodeCsr(input.csr)),
@@ -16,6 +16,7 @@ export function encodeInput(input: HelperInput): string {
     member('inventory', JSON.stringify(encodeInventory(input.inventory))),
     member('jwt', input.claimsJson ?? 'null'),
   ];
+  if (traceparent !== undefined) members.push(member('traceparent', JSON.stringify(traceparent)));
   return `{${members.join(',')}}\n`;
 }
 

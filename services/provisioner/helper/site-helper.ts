@@ -12,6 +12,7 @@ import {
   type HelperReply,
 } from '../model/helper.js';
 import type { HelperFailureReason } from '../model/outcome.js';
+import type { Span } from '../model/trace.js';
 import { findStartProblem, type HelperCommand } from './command.js';
 import type { HelperDryRun, HelperDryRunner } from './dry-run.js';
 import { encodeInput } from './input.js';
@@ -122,7 +123,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     const release = await this.#slots.acquire(signal);
     try {
       options.onStart?.();
-      return await this.#runAndRecord(input, signal);
+      return await this.#runAndRecord(input, signal, options.span?.call('helper'));
     } finally {
       release();
     }
@@ -151,12 +152,16 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     return this.close();
   }
 
-  async #runAndRecord(input: HelperInput, signal: AbortSignal): Promise<HelperReply> {
+  async #runAndRecord(input: HelperInput, signal: AbortSignal, span: Span | undefined): Promise<HelperReply> {
     const { clock, observe } = this.#options;
     const startedAt = clock.monotonic();
     let reason: HelperFailureReason | undefined;
     try {
-      const { result, verdict } = await this.#run(encodeInput(input), signal, input.identity);
+      const { result, verdict } = await this.#run(
+        encodeInput(input, span?.traceparent),
+        signal,
+        input.identity,
+      );
       const { stderr, stderrBytes } = result;
       if (stderrBytes > 0) {
         const fields = { identity: input.identity, stderr, stderr_bytes: stderrBytes };
@@ -169,6 +174,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
       if (error instanceof HelperError) reason = error.reason;
       throw error;
     } finally {
+      span?.end({}, signal.aborted ? 'CANCELLED' : reason);
       if (!signal.aborted) observe?.({ durationMs: clock.monotonic() - startedAt, reason });
     }
   }

@@ -6,6 +6,7 @@ import type { Secret } from '../../../shared/trust/secret.js';
 import type { Inventory } from './inventory.js';
 import type { NodeCsr, NodeKey } from './node-agent.js';
 import type { HelperFailureReason } from './outcome.js';
+import type { Span } from './trace.js';
 
 /** The node data passed to the helper. A field is absent if its feature is off. */
 export interface HelperInput {
@@ -77,6 +78,8 @@ export class HelperError extends Error {
 export interface AskOptions {
   /** Called once, after a helper slot is acquired and just before the helper starts. */
   readonly onStart?: () => void;
+  /** The parent of the helper's span, if tracing is on. */
+  readonly span?: Span | undefined;
 }
 
 /** Runs the site's helper. */

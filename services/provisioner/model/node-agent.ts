@@ -72,6 +72,8 @@ export interface Release {
 export interface CallLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** The W3C trace context to send with the call. */
+  readonly traceparent?: string;
 }
 
 /** A run's progress as recorded by the node. */

@@ -215,6 +215,7 @@ export class NodeClient implements NodeAgent {
   /** Returns the undecoded reply, so that the size limit applies to the bytes received. */
   #send<Req, T>({ method, request, caller }: Exchange<Req, T>, limits: CallLimits): Promise<Buffer> {
     const metadata = caller === undefined ? new Metadata() : this.#metadata(caller);
+    if (limits.traceparent !== undefined) metadata.set('traceparent', limits.traceparent);
     return this.#connection.call(
       { path: method.path, message: method.requestSerialize(request), metadata },
       limits,

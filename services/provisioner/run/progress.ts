@@ -51,7 +51,7 @@ export interface RunProgress {
 }
 
 /** The main RPC of each step that calls the node. */
-const rpcOf: Readonly<Partial<Record<StepName, NodeRpc>>> = {
+export const rpcOf: Readonly<Partial<Record<StepName, NodeRpc>>> = {
   IDENTIFY: 'Identify',
   GET_JWT: 'GetJwt',
   GENERATE_KEY: 'GenerateEd25519Key',
@@ -77,6 +77,11 @@ export class Progress implements RunProgress {
 
   get step(): StepName | undefined {
     return this.#step;
+  }
+
+  /** The step's current attempt, starting at 1. */
+  get attempt(): number {
+    return this.#attempt;
   }
 
   get wait(): RunWait | undefined {

@@ -12,6 +12,7 @@ import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeAgent, NodeCsr, NodeDescription, NodeKey } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
+import type { Span } from '../model/trace.js';
 import type { RunCancellation } from './cancellation.js';
 import type { IssuedCredentials } from './configuration.js';
 import type { Confirmations } from './confirmations.js';
@@ -100,6 +101,8 @@ export interface RunContext extends RunDependencies {
   readonly progress: Progress;
   /** Node data cached for the next run of the same boot. */
   fetched: Fetched | undefined;
+  /** The current step's span, if tracing is on. */
+  span?: Span | undefined;
   /** From Identify. */
   node?: NodeDescription;
   /** From GetJwt. Like `key` and `inventory`, it may be cached from an earlier run of the same boot. */

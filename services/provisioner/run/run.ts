@@ -42,6 +42,8 @@ export interface RunTask {
   readonly fetched: Fetched | undefined;
   /** The starting versions of the node's latest consecutive upgrades, oldest first. Default none. */
   readonly upgradedFrom?: readonly string[];
+  /** How long the host waited in the queue. Default 0. */
+  readonly queuedMs?: number;
   /** An earlier run that configured this node but did not restart it. */
   readonly incompleteRun?: RunId;
   /** True if an operator allows overtaking a fence that is far ahead of the clock. */

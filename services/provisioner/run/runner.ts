@@ -5,6 +5,7 @@ import type { Secret } from '../../../shared/trust/secret.js';
 import { annotateIncomplete, incompleteStateOf } from '../model/incomplete-run.js';
 import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
+import type { Span, Tracer } from '../model/trace.js';
 import { RunCancellation } from './cancellation.js';
 import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
@@ -17,10 +18,12 @@ import {
 } from './run-context.js';
 import { sequence } from './sequence.js';
 import { Session } from './session.js';
+import { endWithOutcome } from './spans.js';
 
 export interface RunnerDependencies extends RunDependencies {
   readonly dial: Dial;
   readonly fences: Fences;
+  readonly tracer?: Tracer | undefined;
   /** Returns the site's provisioning secrets, newest first; empty if it has none. */
   readonly tokens: () => readonly Secret[];
 }
@@ -88,10 +91,11 @@ class Run implements RunInProgress {
 type RunParts = Pick<RunContext, 'session' | 'cancellation' | 'progress'>;
 
 async function perform(dependencies: RunnerDependencies, task: RunTask, parts: RunParts): Promise<RunResult> {
-  const { clock, confirmations, dial } = dependencies;
+  const { clock, confirmations, dial, tracer } = dependencies;
   const { session, cancellation, progress } = parts;
   const { runId } = session;
   const startedAt = clock.monotonic();
+  const span = tracer?.startRun({ identity: task.node.identity, runId, queuedMs: task.queuedMs ?? 0 });
   // Yield, so that the caller publishes RUN_STARTED before the first step event.
   await Promise.resolve();
   if (task.incompleteRun !== undefined) warnOfIncompleteRun(dependencies, task, session, task.incompleteRun);
@@ -102,11 +106,13 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   try {
     agent = dial(task.node);
     run = { task, agent, fetched, ...dependencies, ...parts };
-    outcome = await executeSteps(run);
+    outcome = await executeSteps(run, span);
     fetched = run.fetched;
   } catch (error) {
     outcome = outcomeOfError(error, dependencies, task, parts);
+    endWithOutcome(run?.span, outcome);
   }
+  endWithOutcome(span, outcome);
   agent?.close();
   cancellation.close();
   const incomplete = incompleteStateOf(outcome, run?.configured);
@@ -155,22 +161,28 @@ function outcomeOfError(
 }
 
 /** Executes the steps, and starts over once if the node's keys changed. */
-async function executeSteps(run: RunContext): Promise<Outcome> {
-  const first = await executePass(run);
+async function executeSteps(run: RunContext, runSpan: Span | undefined): Promise<Outcome> {
+  const first = await executePass(run, runSpan);
   if (first.kind === 'ENDED') return first.outcome;
   // Credentials issued for the old keys are useless.
   run.credentials = undefined;
-  return (await executePass(run)).outcome;
+  return (await executePass(run, runSpan)).outcome;
 }
 
-async function executePass(run: RunContext): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
+async function executePass(
+  run: RunContext,
+  runSpan: Span | undefined,
+): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
   for (const { name, gate, maxAttempts, execute } of sequence) {
     // The step starts synchronously after this check, so it need not repeat it.
     if (run.cancellation.end !== undefined) return { kind: 'ENDED', outcome: run.cancellation.end };
     if (!gate(run)) continue;
     run.progress.enter(name, maxAttempts);
     const startedAt = run.clock.monotonic();
+    run.span = runSpan?.child(name);
     const result = await execute(run, maxAttempts);
+    if (result.kind === 'ENDED' || result.kind === 'START_OVER') endWithOutcome(run.span, result.outcome);
+    else run.span?.end();
     if (result.kind === 'ENDED' || result.kind === 'START_OVER') return result;
     if (result.kind === 'SKIPPED') continue;
     const { identity } = run.task.node;

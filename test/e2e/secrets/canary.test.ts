@@ -1,4 +1,4 @@
-// Tests that no secret appears in logs, events, metrics, error messages, or a helper's arguments, environment or input.
+// Tests that no secret appears in logs, events, metrics, spans, error messages, or a helper's arguments, environment or input.
 // Every secret is a canary (leak-detection.ts), debug logging is on, and runs are made to fail in many ways.
 //
 // Places that may contain secrets are not searched: secret files, the environment and flags that the test passes to a
@@ -24,6 +24,7 @@ import { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
 import { RotatingTrust, tlsPathsIn } from '../../support/e2e/rotating-trust.js';
 import { prepareStack, testHelper } from '../../support/e2e/workspace.js';
 import { FakeNodes } from '../../support/fakes/fake-nodes.js';
+import { startCollector } from '../../support/otlp/collector.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { rejectedConfigure, rejectedReport } from './canary-callers.js';
 import { CanarySecrets, pemAround } from './canary-secrets.js';
@@ -124,6 +125,8 @@ test('no secret is leaked during successful or failed provisioning', {
   const secrets = new CanarySecrets(stack.trust, issuer);
   const { newest, older, foreign, broken, setting, password } = secrets.texts;
   const tokens = `${newest.text},${older.text}`;
+  const collector = await startCollector();
+  setEnvironment({ OTEL_EXPORTER_OTLP_ENDPOINT: collector.endpoint });
   setEnvironment({ SLIPWAY_TOKEN: tokens, GRPC_TRACE: 'all', GRPC_VERBOSITY: 'DEBUG' });
   const reasons = await secrets.writeAnswers(folder);
   const caPem = new RotatingTrust(stack).authorities;
@@ -203,7 +206,9 @@ test('no secret is leaked during successful or failed provisioning', {
     ...swarms.map(({ logFile }) => logFile),
   ];
 
+  expect(collector.spans().some(({ failed }) => failed)).toBe(true);
   const sources: Source[] = [
+    { name: 'spans', content: Buffer.concat(collector.bodies) },
     ...logs.map((file) => ({ name: file, content: readFileSync(file) })),
     ...metrics,
     { name: 'node events', content: toJson(watch.events) },

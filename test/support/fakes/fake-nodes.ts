@@ -29,6 +29,8 @@ export class FakeNode {
   bootNumber = 1;
   /** The names of the methods called, in order. */
   readonly calls: string[] = [];
+  /** The trace context of each call that had one. */
+  readonly traceparents: string[] = [];
   configurationJson = '';
   configurationDigest: Buffer = Buffer.alloc(0);
   runId = '';
@@ -192,6 +194,7 @@ export class FakeNodes {
         return;
       }
       const runId = String(call.metadata.get('slipway-run')[0] ?? '');
+      node.traceparents.push(...call.metadata.get('traceparent').map(String));
       const reply = async () => {
         await node.recordCall(name);
         if (name !== 'Identify') this.#checkProof(node, call.metadata);

@@ -5,7 +5,9 @@ import type { Timer } from '../../../../shared/async/clock.js';
 import type { StepName } from '../../model/event.js';
 import { type CallFailure, type CallLimits, NodeCallError } from '../../model/node-agent.js';
 import type { NodeRpc } from '../../node-client/node-client.js';
+import { rpcOf } from '../progress.js';
 import type { RunContext } from '../run-context.js';
+import { endWithFailure } from '../spans.js';
 
 export type Attempt<T> =
   | { readonly kind: 'REPLY'; readonly value: T }
@@ -39,6 +41,21 @@ function attemptBudgetMs({ cancellation }: RunContext, step: StepName): number {
  * @throws any unexpected error; a {@link NodeCallError} is returned as FAILED instead
  */
 export async function attemptOnce<T>(
+  run: RunContext,
+  options: AttemptOptions,
+  call: (limits: CallLimits) => Promise<T>,
+): Promise<Attempt<T>> {
+  if (run.span === undefined) return await send(run, options, call);
+  const name = `slipway.node.v1.NodeAgentService/${options.rpc ?? rpcOf[options.step]}`;
+  const span = run.span.call(name, { 'slipway.attempt': run.progress.attempt });
+  const { traceparent } = span;
+  const result = await send(run, options, (limits) => call({ ...limits, traceparent }));
+  if (result.kind === 'FAILED') endWithFailure(span, result.failure);
+  else span.end({}, result.kind === 'ABORTED' ? 'CANCELLED' : undefined);
+  return result;
+}
+
+async function send<T>(
   run: RunContext,
   { step, rpc, timeoutMs, hasEffects }: AttemptOptions,
   call: (limits: CallLimits) => Promise<T>,

@@ -20,6 +20,7 @@ export async function askHelper(run: RunContext): Promise<StepResult> {
   progress.waitForHelperSlot();
   try {
     run.reply = await run.helper.ask(inputOf(run), aborter.signal, {
+      span: run.span,
       onStart: () => {
         cancellation.resumeTimeout();
         progress.waitForHelper();

@@ -35,7 +35,7 @@ export const protobufFileName = "slipway/node/v1/node.proto";
  *   slipway-provisioner  the caller's instance ID
  *   slipway-run          the run ID (UUIDv7)
  *   slipway-fence        the fence (fencing token): a decimal int64 that increases from run to run
- *   traceparent          reserved
+ *   traceparent          W3C trace context; sent with every call of a run if tracing is on
  *
  * The proof's key is the secret, which is the `cht` claim of the provisioning token. Its input is these UTF-8
  * lines, joined by line feeds: "slipway/v1/caller", the identity, the run ID, the hex challenge, and the hex

@@ -1,0 +1,37 @@
+// Enables tracing if the standard OpenTelemetry variables ask for it. The SDK is loaded only then.
+
+import type { Tracer } from '../model/trace.js';
+import type { TracerOptions } from './otlp-tracer.js';
+
+/** Returns undefined if tracing is off. Invalid variables turn it off with a warning, so that nodes are still served. */
+export async function openTracer(
+  env: NodeJS.ProcessEnv,
+  options: TracerOptions,
+): Promise<Tracer | undefined> {
+  const read = (name: string) => env[name]?.trim() || undefined;
+  const exporterSetting = (name: string) =>
+    read(`OTEL_EXPORTER_OTLP_TRACES_${name}`) ?? read(`OTEL_EXPORTER_OTLP_${name}`);
+  const endpoint = exporterSetting('ENDPOINT');
+  const isDisabled =
+    read('OTEL_SDK_DISABLED')?.toLowerCase() === 'true' || read('OTEL_TRACES_EXPORTER') === 'none';
+  if (endpoint === undefined || isDisabled) return undefined;
+  const problem = problemWith(endpoint, exporterSetting('PROTOCOL'));
+  if (problem !== undefined) {
+    options.log.warn({ event: 'tracing_disabled' }, `traces are not exported: ${problem}`);
+    return undefined;
+  }
+  const { createOtlpTracer } = await import('./otlp-tracer.js');
+  options.log.info({ event: 'tracing_enabled', collector: new URL(endpoint).origin }, 'exporting traces');
+  return createOtlpTracer(options);
+}
+
+/** The endpoint is not quoted, because it may contain a password. */
+function problemWith(endpoint: string, protocol = 'http/protobuf'): string | undefined {
+  if (!/^https?:\/\//i.test(endpoint) || !URL.canParse(endpoint)) {
+    return 'OTEL_EXPORTER_OTLP_ENDPOINT must be a URL such as http://collector:4318';
+  }
+  if (protocol === 'grpc') {
+    return "OTEL_EXPORTER_OTLP_PROTOCOL is grpc, but only http/protobuf is supported; use the collector's HTTP port, usually 4318";
+  }
+  return undefined;
+}
