@@ -29,6 +29,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./status/command.js')).defineStatus,
       ),
       entry(
+        'cluster',
+        'Show the members of a provisioner cluster and their share',
+        async () => (await import('./cluster/command.js')).defineCluster,
+      ),
+      entry(
         'hosts',
         "List the provisioner's hosts",
         async () => (await import('./hosts/list.js')).defineHosts,

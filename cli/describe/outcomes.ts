@@ -69,6 +69,8 @@ const cancelCauses: Readonly<Record<CancelCause, string>> = {
   STOPPING: 'the provisioner stopped',
   RELEASED: 'an operator released the host',
   BREAKER: "the helper's circuit breaker opened",
+  HANDOVER: 'the host moved to another member of the cluster',
+  NO_LEASE: "the provisioner's cluster lease lapsed",
 };
 
 /** Returns a run's message on one line, with cancellation codes spelled out. */

@@ -6,7 +6,7 @@ const descriptions: Readonly<Record<WaitCause, string>> = {
   [WaitCause.UNSPECIFIED]: 'an unspecified cause',
   [WaitCause.TURN]: 'a free worker',
   [WaitCause.PAUSED]: 'provisioning to be resumed',
-  [WaitCause.NOT_LEADER]: 'this provisioner to become the leader',
+  [WaitCause.NOT_LEADER]: "this provisioner's cluster lease",
   [WaitCause.BREAKER]: 'the helper to recover',
   [WaitCause.HOLD]: 'the hold to end',
   [WaitCause.BACKOFF]: 'the backoff to end',

@@ -43,6 +43,7 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
         ['version', printable(shown.version)],
         ['certificate', Buffer.from(shown.certificateSha256).toString('hex')],
         ['discovery', printable(shown.discovery)],
+        ['owner', printable(shown.owner ?? '')],
         ['admitted', formatTime(shown.admittedAt, view)],
         ['sighted', formatTime(shown.lastSightedAt, view)],
         ['run', printable(shown.runId)],

@@ -10,6 +10,7 @@ import {
   WorkerStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { printable } from '../../shared/telemetry/printable.js';
+import { clusterLines } from '../cluster/lines.js';
 import { outcomeName } from '../describe/outcomes.js';
 import { count } from '../text/count.js';
 import { type Field, formatFields } from '../text/fields.js';
@@ -33,6 +34,7 @@ export function statusLines(status: GetStatusResponse, view: View): string[] {
 export function statusFields(status: GetStatusResponse, view: View): Field[] {
   return [
     ['ready', readyLine(status)],
+    ['cluster', clusterLines(status.cluster)],
     ['paused', pauseLine(status.pause, view)],
     ['queue', queueLine(status.queue)],
     ['workers', workersLine(status.workers)],

@@ -2,7 +2,7 @@
 
 import { hostname } from 'node:os';
 import { z } from 'zod';
-import { flag, hostPort, path, secret, text } from '../../shared/config/fields.js';
+import { duration, flag, hostPort, path, secret, text } from '../../shared/config/fields.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { readTextFile, TextFileError } from '../../shared/files/text-file.js';
 import { Secret } from '../../shared/trust/secret.js';
@@ -27,6 +27,8 @@ export const clusterFields = z
     name: text(nameFormat, namePattern).optional(),
     /** The address at which other members reach this member's API. */
     advertise: hostPort().optional(),
+    /** How long a silent member keeps its partitions. */
+    lease: duration({ min: '1s', max: '5m' }).prefault('3s'),
     /** Declares that only synchronous standbys are promoted, so that the event log keeps its ID in a failover. */
     synchronous_failover: flag().default(false),
   })

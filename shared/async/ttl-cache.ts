@@ -61,6 +61,13 @@ export class TtlCache<K extends string | number, V> {
     this.#entries.delete(key);
   }
 
+  /** Deletes the matching entries. Takes linear time. */
+  deleteIf(matches: (key: K, value: V) => boolean): void {
+    for (const [key, { value }] of [...this.#entries.entries()]) {
+      if (matches(key, value)) this.#entries.delete(key);
+    }
+  }
+
   /** Yields the values, oldest first. The cache may change during iteration; keys added meanwhile are skipped. */
   *values(): Generator<V> {
     for (const key of [...this.#entries.rkeys()]) {

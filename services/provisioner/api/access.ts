@@ -20,3 +20,6 @@ export const provisionerAccess: AccessTable = {
 
 /** slipway.provisioner.v1.ProvisioningEventService. */
 export const eventsAccess: AccessTable = { WatchEvents: readers, ListEvents: readers };
+
+/** slipway.provisioner.v1.PeerService. */
+export const peerAccess: AccessTable = { Forward: ['provisioner'] };

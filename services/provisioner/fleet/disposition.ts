@@ -87,6 +87,8 @@ export function afterRun(
     case 'CANCELLED':
       switch (outcome.cause) {
         case 'PAUSED':
+        case 'HANDOVER':
+        case 'NO_LEASE':
           return { state: 'QUEUED', at: 'HEAD' };
         case 'BREAKER':
           // A failed probe goes to the tail so that the next probe uses another host.

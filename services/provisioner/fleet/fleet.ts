@@ -40,6 +40,10 @@ export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBac
   /** Called just before a host is released. */
   readonly onRelease?: (host: HostView, cause: ReleaseCause) => void;
   readonly sink: EventSink;
+  /** In a cluster, returns false while this member may start no run. */
+  readonly hasLease?: () => boolean;
+  /** In a cluster, returns false if another member is responsible for the node. */
+  readonly isAssigned?: (identity: Identity) => boolean;
 }
 
 /** A snapshot of the fleet's counts. */
@@ -65,6 +69,8 @@ export class Fleet {
   readonly #upgradedBoots: UpgradedBoots;
   readonly #onProvisioned: (event: ProvisionedEvent) => void;
   readonly #activationFailures: ActivationFailuresOptions;
+  readonly #hasLease: () => boolean;
+  readonly #leaving = new Set<Identity>();
   #paused = false;
   #stopping = false;
 
@@ -84,6 +90,7 @@ export class Fleet {
     const mayAdmit = () => blockedReason() === undefined;
     this.requests = new OperatorRequests({ ...parts, blockedReason, queued: () => this.#workers.fill() });
     const completion = new RunCompletionHandler({ ...parts, enqueuer, mayAdmit });
+    this.#hasLease = options.hasLease ?? (() => true);
     this.#clock = clock;
     this.#sink = sink;
     this.#hosts = hosts;
@@ -98,8 +105,12 @@ export class Fleet {
     };
     this.#workers = new Workers({
       ...parts,
-      mayStart: mayAdmit,
-      ended: (host, result, incompleteRun) => completion.ended(host, result, incompleteRun),
+      mayStart: () => mayAdmit() && this.#hasLease(),
+      ended: (host, result, incompleteRun) => {
+        completion.ended(host, result, incompleteRun);
+        const next = this.#leaving.delete(host.identity) ? hosts.get(host.identity) : undefined;
+        if (next !== undefined) hosts.drop(next);
+      },
     });
     options.breaker.watch({
       opened: () => this.#workers.interrupt('BREAKER'),
@@ -137,6 +148,29 @@ export class Fleet {
   resume(): void {
     this.#paused = false;
     this.#workers.fill();
+  }
+
+  /** Starts runs if the lease is valid, and otherwise interrupts those before their point of no return. */
+  leaseChanged(): void {
+    if (this.#hasLease()) this.#workers.fill();
+    else this.#workers.interrupt('NO_LEASE');
+  }
+
+  /** Drops the hosts that move to another member. A running host is dropped when its run ends. */
+  dropUnassigned(matches: (identity: Identity) => boolean): void {
+    for (const host of [...this.#hosts.from('')].filter(({ identity }) => matches(identity))) {
+      if (host.state.kind === 'RUNNING') {
+        this.#leaving.add(host.identity);
+        host.state.run.interrupt('HANDOVER');
+      } else {
+        this.#hosts.drop(host);
+      }
+    }
+  }
+
+  /** The hosts that are dropped when their runs end. */
+  get leaving(): ReadonlySet<Identity> {
+    return this.#leaving;
   }
 
   /** Stops starting runs, gives active runs `graceMs` to finish, and waits for them. */

@@ -128,12 +128,17 @@ export class Hosts {
 
   release(host: Host, cause: ReleaseCause): void {
     this.#onRelease?.(host, cause);
+    this.drop(host);
+    const message = releaseMessages[cause];
+    this.#sink.publish({ type: 'HOST_RELEASED', identity: host.identity, cause, message });
+  }
+
+  /** Removes a host without an event. In a cluster, the host lives on at its next owner. */
+  drop(host: Host): void {
     this.#leave(host);
     this.#counts[host.state.kind] -= 1;
     this.#records.delete(host.identity);
     this.#sorted.delete(host.identity);
-    const message = releaseMessages[cause];
-    this.#sink.publish({ type: 'HOST_RELEASED', identity: host.identity, cause, message });
   }
 
   #deadline(ms: number, callback: () => void): Deadline {

@@ -1,7 +1,7 @@
 // The worker pool: dequeues hosts, checks that each still needs a run, and limits the number of concurrent runs.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import { newRunId } from '../../../shared/model/identity.js';
+import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
 import type { RunInProgress, RunResult, StartRun } from '../run/run.js';
@@ -22,6 +22,8 @@ export interface WorkersOptions {
   readonly clock: Clock;
   /** Checked before each run. */
   readonly mayStart: () => boolean;
+  /** Returns false if another member of the cluster is responsible for the node. */
+  readonly isAssigned?: (identity: Identity) => boolean;
   /** Called when a run ends. `incompleteRun` is an earlier run that configured the node without restarting it. */
   readonly ended: (host: Host, result: RunResult, incompleteRun?: IncompleteRun) => void;
 }
@@ -63,8 +65,10 @@ export class Workers {
   }
 
   #dispatch(host: Host): void {
-    const { hosts, staleness } = this.#options;
-    if (host.left !== undefined) {
+    const { hosts, staleness, isAssigned } = this.#options;
+    if (isAssigned?.(host.identity) === false) {
+      hosts.drop(host);
+    } else if (host.left !== undefined) {
       hosts.release(host, host.left);
     } else if (host.provisioned) {
       this.#finishWithoutRpc(host, { kind: 'PROVISIONED', unsettled: false });

@@ -42,7 +42,7 @@ export type HelperFailureReason =
   | 'HELPER_NOT_FOUND';
 
 /** Why a run was cancelled. */
-export type CancelCause = 'PAUSED' | 'RELEASED' | 'STOPPING' | 'BREAKER';
+export type CancelCause = 'PAUSED' | 'RELEASED' | 'STOPPING' | 'BREAKER' | 'HANDOVER' | 'NO_LEASE';
 
 /** Why a run is interrupted. Interruptions apply only before the point of no return. */
 export type Interruption = CancelCause | 'SUPERSEDED';

@@ -47,6 +47,8 @@ export interface ConfirmationsOptions {
   readonly pollConfirmation: PollConfirmation;
   /** Returns the confirmation timeout, measured from the end of the run. See {@link confirmTimeoutMs}. */
   readonly timeoutMs: () => number;
+  /** In a cluster, returns false while this member must emit no result for the node. */
+  readonly owns?: (identity: Identity) => boolean;
   /** Looks up runs that this process did not start. */
   readonly pastRuns?: {
     find(identity: Identity, runId: RunId): Promise<PastRun | undefined>;
@@ -71,6 +73,9 @@ interface Pending extends PendingConfirmation {
 }
 
 const cacheLimits = { maxEntries: 100_000, ttlMs: 3_600_000 } as const;
+
+/** How often a result that waits for this member's lease is tried again. */
+const leaseRetryMs = 1_000;
 
 export class Confirmations {
   readonly #options: ConfirmationsOptions;
@@ -122,14 +127,17 @@ export class Confirmations {
     const waitMs = timeoutMs();
     pending.endedAt = clock.monotonic();
     pending.until = pending.endedAt + waitMs;
-    pending.timer = clock.setTimer(waitMs, () => this.#miss(pending, provisioned, waitMs));
+    pending.timer = clock.setTimer(waitMs, () =>
+      this.#whenOwned(pending, () => this.#miss(pending, provisioned, waitMs)),
+    );
     // A node that was configured but not restarted may restart by itself.
     pending.canConfirm = provisioned || incomplete !== undefined;
     if (!pending.canConfirm || pending.node.source !== 'PROBED') return;
     const polling = new AbortController();
     pending.polling = polling;
     void pollConfirmation(pending, fence, polling.signal).then((confirmed) => {
-      if (confirmed && this.#pending.get(runId) === pending) this.#confirm(pending);
+      if (confirmed && this.#pending.get(runId) === pending)
+        this.#whenOwned(pending, () => this.#confirm(pending));
     });
   }
 
@@ -179,6 +187,13 @@ export class Confirmations {
     return true;
   }
 
+  /** Stops waiting for the runs of nodes that move to another member. */
+  forget(matches: (identity: Identity) => boolean): void {
+    for (const { runId, node } of this.#pending.values()) if (matches(node.identity)) this.#drop(runId);
+    this.#missed.deleteIf((_runId, { node }) => matches(node.identity));
+    this.#lookedUp.deleteIf(matches);
+  }
+
   /** Cancels all timers and polls. */
   close(): void {
     this.#closed = true;
@@ -206,6 +221,13 @@ export class Confirmations {
       this.#publishConfirmed(node, false, Math.max(0, clock.now() - past.endedAt));
   }
 
+  #whenOwned(pending: Pending, action: () => void): void {
+    const { owns, clock } = this.#options;
+    pending.timer?.cancel();
+    if (owns?.(pending.node.identity) ?? true) action();
+    else pending.timer = clock.setTimer(leaseRetryMs, () => this.#whenOwned(pending, action));
+  }
+
   #confirm({ node, runId, configurationDigest, endedAt }: Pending): void {
     const afterMs = endedAt === undefined ? 0 : this.#options.clock.monotonic() - endedAt;
     this.#drop(runId);
@@ -214,6 +236,8 @@ export class Confirmations {
   }
 
   #publishConfirmed(node: ConfirmationReport, onItsOwnWord: boolean, afterMs?: number): void {
+    // The report is delivered again to the member that next has the node and a lease.
+    if (this.#options.owns?.(node.identity) === false) return;
     this.#settled.set(node.runId, true);
     this.#options.events.publish({ type: 'NODE_CONFIRMED', ...node, onItsOwnWord, afterMs });
   }

@@ -90,6 +90,8 @@ export interface RunDependencies {
   /** Returns the current interval between sightings of a live node, which discovery can change. */
   readonly intervalMs: () => number;
   readonly confirmations: Confirmations;
+  /** In a cluster, returns false if this member's lease may have expired. */
+  readonly hasLease?: () => boolean;
 }
 
 export interface RunContext extends RunDependencies {

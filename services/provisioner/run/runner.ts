@@ -174,6 +174,8 @@ async function executePass(
   runSpan: Span | undefined,
 ): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
   for (const { name, gate, maxAttempts, execute } of sequence) {
+    // After a freeze, a reply can arrive before the timer that reports the lapsed lease.
+    if (run.hasLease?.() === false) run.cancellation.interrupt('NO_LEASE');
     // The step starts synchronously after this check, so it need not repeat it.
     if (run.cancellation.end !== undefined) return { kind: 'ENDED', outcome: run.cancellation.end };
     if (!gate(run)) continue;

@@ -131,6 +131,11 @@ export class History implements EventSink {
     }
   }
 
+  /** Removes the entries of nodes that move to another member, whose runs this cache would miss. */
+  forget(matches: (identity: Identity) => boolean): void {
+    this.#entries.deleteIf(matches);
+  }
+
   /** Stores the released host, and packs its last run because that is now unlikely to change. */
   recordRelease(identity: Identity, host: ReleasedHost): void {
     const entry = this.#touch(identity);

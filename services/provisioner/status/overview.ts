@@ -2,6 +2,7 @@
 // reads everything else from the components on each request.
 
 import type { Clock } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { Breaker } from '../fleet/breaker.js';
 import type { Fleet } from '../fleet/fleet.js';
@@ -36,6 +37,8 @@ export interface OverviewOptions {
   readonly sightings: Pick<Sightings, 'statuses' | 'disconnectedReason'>;
   readonly pause: Pick<OperatorPause, 'record'>;
   readonly readiness: () => Readiness;
+  /** In a cluster, returns why this member has no valid lease. */
+  readonly suspendedReason?: () => string | undefined;
   readonly log: () => EventLogStatus;
   readonly credentials: () => readonly CredentialState[];
 }
@@ -98,6 +101,11 @@ export class Overview implements EventSink {
     if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') this.#counters.sighted();
   }
 
+  /** Discards the history of nodes that move to another member. */
+  forget(matches: (identity: Identity) => boolean): void {
+    this.#history.forget(matches);
+  }
+
   /** Saves a host's record as the fleet releases it. */
   recordRelease({ identity, node, version, admittedAt, lastSightedAt }: HostView, cause: ReleaseCause): void {
     const { address, bootId, certificateSha256, discovery } = node;
@@ -120,6 +128,7 @@ export class Overview implements EventSink {
     return {
       now: clock.now(),
       pause: pause.record,
+      suspendedReason: this.#options.suspendedReason?.(),
       breaker: breaker.status,
       workers: { busy: fleet.status.busyWorkers, total: bounds.workers },
       runsPerSecond: this.#counters.perSecond.runs,

@@ -32,6 +32,8 @@ export const serverStopping = Symbol('serverStopping');
 /** The members that unary and server-streaming calls have in common. */
 export interface ServedCall {
   readonly metadata: Metadata;
+  /** The original caller's name, on a call that a verified peer has forwarded. grpc-js never sets it. */
+  readonly forwardedFor?: string;
   getPeer(): string;
   getHost(): string;
   getPath(): string;
@@ -66,7 +68,7 @@ export class ServerCallContext implements CallContext {
   }
 
   get peerName(): string {
-    return certificateName(this.#call.getAuthContext());
+    return this.#call.forwardedFor ?? certificateName(this.#call.getAuthContext());
   }
 
   get auth(): AuthContext {

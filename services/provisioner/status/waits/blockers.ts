@@ -39,9 +39,16 @@ export function breakerWait({ breaker, now }: WaitContext): Wait[] {
   ];
 }
 
+function leaseWait({ suspendedReason }: WaitContext): Wait[] {
+  if (suspendedReason === undefined) return [];
+  const advice = formatAdvice('Check that the provisioner can reach PostgreSQL');
+  const message = joinSentences(`This member is suspended, because ${suspendedReason}`, advice);
+  return [{ cause: 'NOT_LEADER', until: undefined, message }];
+}
+
 /** Returns the waits that block all runs. */
 export function globalWaits(context: WaitContext): Wait[] {
-  return [...pauseWait(context), ...breakerWait(context)];
+  return [...pauseWait(context), ...leaseWait(context), ...breakerWait(context)];
 }
 
 /** Returns a wait for the next sighting, with a warning if no discovery service is connected. */

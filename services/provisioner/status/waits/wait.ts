@@ -9,6 +9,7 @@ export type WaitCause =
   | 'TURN'
   | 'PAUSED'
   /** The helper's circuit breaker to close. */
+  | 'NOT_LEADER'
   | 'BREAKER'
   | 'HOLD'
   | 'BACKOFF'
@@ -57,6 +58,8 @@ export interface HostFacts {
 export interface WaitContext {
   readonly now: number;
   readonly pause: { readonly since: number; readonly by: string; readonly message: string } | undefined;
+  /** Why this cluster member has no valid lease; undefined if it has one. */
+  readonly suspendedReason?: string | undefined;
   readonly breaker: BreakerStatus;
   readonly workers: { readonly busy: number; readonly total: number };
   /** Runs finished per second over the last minute. */

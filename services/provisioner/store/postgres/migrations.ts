@@ -1,5 +1,7 @@
 // The PostgreSQL schema, as a list of migrations. A site's schema version is the number of migrations applied to it.
 
+import { ownershipSchema } from './ownership-schema.js';
+
 /**
  * Each migration is a list of statements that run in one transaction, with the site's schema as the search path.
  * After a release, add a migration instead of changing one.
@@ -12,5 +14,6 @@ export const migrations: readonly (readonly string[])[] = [
        paused_by bytea not null,
        message bytea not null
      )`,
+    ...ownershipSchema,
   ],
 ];

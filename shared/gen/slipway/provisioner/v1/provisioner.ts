@@ -17,6 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
+import { ClusterStatus } from "./cluster.js";
 import { HostState, Outcome, Step } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
@@ -33,7 +34,7 @@ export const WaitCause = {
   TURN: 1,
   /** PAUSED - An operator has paused the provisioner. */
   PAUSED: 2,
-  /** NOT_LEADER - This provisioner is not the leader. Reserved for leader election. */
+  /** NOT_LEADER - This cluster member has no valid lease, usually because it cannot reach the database. */
   NOT_LEADER: 3,
   /** BREAKER - The helper's circuit breaker is open. */
   BREAKER: 4,
@@ -165,6 +166,14 @@ export interface GetStatusResponse {
     | undefined;
   /** The state of the provisioner's keys and certificates. */
   credentials: CredentialStatus[];
+  /**
+   * Set if the provisioner is a member of a cluster. The queue, workers, hosts, rates of runs, outcomes,
+   * confirmations and subscribers are then totals of the members that answered, and `breaker` is an open
+   * one if any is. The other fields describe the member that received the call.
+   */
+  cluster?:
+    | ClusterStatus
+    | undefined;
   /** The caller of this RPC. Not set by older provisioners. */
   caller?: Caller | undefined;
 }
@@ -183,7 +192,7 @@ export interface PauseStatus {
   paused: boolean;
   /** True if an operator paused the provisioner. */
   byOperator: boolean;
-  /** True if another provisioner is the leader. Always false in this version, which has no leader election. */
+  /** True if another provisioner is the leader. Always false, because all members of a cluster are active. */
   notLeader: boolean;
   /** When the pause started. Not set if the provisioner is not paused. */
   since:
@@ -423,6 +432,10 @@ export interface Host {
   /** How the confirmation of its last run ended. Not set if it is pending, or if the run needs none. */
   lastConfirmation?:
     | Confirmation
+    | undefined;
+  /** The name of the cluster member that has the host. Set by ListHosts and GetHost in a cluster. */
+  owner?:
+    | string
     | undefined;
   /** True if the node calls home. Its address then has port 0. Not set for a node that is dialled directly. */
   callHome?: boolean | undefined;
@@ -781,6 +794,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     discoveries: [],
     log: undefined,
     credentials: [],
+    cluster: undefined,
     caller: undefined,
   };
 }
@@ -837,6 +851,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     for (const v of message.credentials) {
       CredentialStatus.encode(v!, writer.uint32(138).fork()).join();
+    }
+    if (message.cluster !== undefined) {
+      ClusterStatus.encode(message.cluster, writer.uint32(250).fork()).join();
     }
     if (message.caller !== undefined) {
       Caller.encode(message.caller, writer.uint32(242).fork()).join();
@@ -993,6 +1010,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.credentials.push(CredentialStatus.decode(reader, reader.uint32()));
             continue;
           }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.cluster = ClusterStatus.decode(reader, reader.uint32());
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -1047,6 +1072,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     message.discoveries = object.discoveries?.map((e) => DiscoveryStatus.fromPartial(e)) || [];
     message.log = (object.log !== undefined && object.log !== null) ? LogStatus.fromPartial(object.log) : undefined;
     message.credentials = object.credentials?.map((e) => CredentialStatus.fromPartial(e)) || [];
+    message.cluster = (object.cluster !== undefined && object.cluster !== null)
+      ? ClusterStatus.fromPartial(object.cluster)
+      : undefined;
     message.caller = (object.caller !== undefined && object.caller !== null)
       ? Caller.fromPartial(object.caller)
       : undefined;
@@ -2493,6 +2521,7 @@ function createBaseHost(): Host {
     lastReason: "",
     lastMessage: "",
     lastConfirmation: undefined,
+    owner: undefined,
     callHome: undefined,
   };
 }
@@ -2555,6 +2584,9 @@ export const Host: MessageFns<Host> = {
     }
     if (message.lastConfirmation !== undefined) {
       writer.uint32(152).int32(message.lastConfirmation);
+    }
+    if (message.owner !== undefined) {
+      writer.uint32(250).string(message.owner);
     }
     if (message.callHome !== undefined) {
       writer.uint32(240).bool(message.callHome);
@@ -2727,6 +2759,14 @@ export const Host: MessageFns<Host> = {
             message.lastConfirmation = reader.int32() as any;
             continue;
           }
+          case 31: {
+            if (tag !== 250) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
           case 30: {
             if (tag !== 240) {
               break;
@@ -2771,6 +2811,7 @@ export const Host: MessageFns<Host> = {
     message.lastReason = object.lastReason ?? "";
     message.lastMessage = object.lastMessage ?? "";
     message.lastConfirmation = object.lastConfirmation ?? undefined;
+    message.owner = object.owner ?? undefined;
     message.callHome = object.callHome ?? undefined;
     return message;
   },

@@ -1,0 +1,50 @@
+// Makes this member's services answer for the whole cluster, according to the table in routes.ts.
+
+import type { handleUnaryCall } from '@grpc/grpc-js';
+import { unary } from '../../../../shared/grpc/server/handler.js';
+import { serviceName } from '../../../../shared/grpc/server/reflection.js';
+import type { ServedService } from '../../../../shared/grpc/server/server.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { listClusterHosts } from './cluster-hosts.js';
+import { getClusterStatus } from './cluster-status.js';
+import type { LocalMethod } from './local-method.js';
+import { callOwner } from './owner-call.js';
+import { peerService } from './peer-service.js';
+import { type Cluster, RoutedCall } from './routed-call.js';
+import { type Route, routes } from './routes.js';
+
+const mergers = { STATUS: getClusterStatus, HOSTS: listClusterHosts } as const;
+
+/** Returns the services with routing added, and the service through which members call each other. */
+export function clusterApi(
+  services: readonly ServedService[],
+  cluster: Cluster,
+  log: Logger,
+): ServedService[] {
+  const methods = new Map<string, LocalMethod>();
+  const routed = services.map((service) => {
+    const implementation = { ...service.implementation };
+    for (const [name, definition] of Object.entries(service.definition)) {
+      const route = routes[serviceName(service.definition)]?.[name] as Route<unknown> | undefined;
+      if (route === undefined || route.to === 'ANY') continue;
+      const method = { definition, route, handler: implementation[name] as LocalMethod['handler'] };
+      methods.set(definition.path, method);
+      implementation[name] = routingHandler(method, cluster, log);
+    }
+    return { ...service, implementation };
+  });
+  return [...routed, peerService(methods, cluster.membership, log)];
+}
+
+function routingHandler(
+  method: LocalMethod,
+  cluster: Cluster,
+  log: Logger,
+): handleUnaryCall<unknown, unknown> {
+  const { route } = method;
+  return (call, callback) =>
+    unary<unknown, unknown>(log, (_request, context) => {
+      const routed = new RoutedCall<never>(cluster, method, call, context);
+      return route.to === 'OWNER' ? callOwner(routed, route) : mergers[route.merge](routed);
+    })(call, callback);
+}

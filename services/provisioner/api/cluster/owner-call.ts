@@ -1,0 +1,60 @@
+// Executes a call about one host on the member that owns the host.
+
+import { status } from '@grpc/grpc-js';
+import { RpcError } from '../../../../shared/grpc/errors.js';
+import type { Membership } from '../../cluster/membership.js';
+import { partitionOf } from '../../model/partition.js';
+import { identityArgument } from '../identity-argument.js';
+import { PeerError } from './peers.js';
+import type { RoutedCall } from './routed-call.js';
+import type { Route } from './routes.js';
+
+type OwnerRoute = Extract<Route<unknown>, { to: 'OWNER' }>;
+
+/** Returns the normalised identity. It is undefined if there is none or it is invalid, which the handler reports. */
+export function keyOf(route: OwnerRoute, request: unknown): string | undefined {
+  return identityArgument.safeParse(route.identity(request)).data;
+}
+
+/** Reads need no lease, so that operators can inspect hosts during a database outage. */
+export function isExecutableHere(
+  membership: Membership,
+  route: OwnerRoute,
+  key: string | undefined,
+): boolean {
+  if (key === undefined) return true;
+  return route.changes ? membership.owns(key) : membership.isAssigned(partitionOf(key));
+}
+
+/**
+ * Waits for a takeover if the host has no reachable owner.
+ *
+ * @throws RpcError from the handler; UNAVAILABLE with the reason NO_OWNER or OWNER_LOST
+ */
+export async function callOwner(call: RoutedCall, route: OwnerRoute): Promise<unknown> {
+  const { membership } = call;
+  const key = keyOf(route, call.request);
+  const labelled = (response: unknown, owner: string) => route.label?.(response, owner) ?? response;
+  let cause: string;
+  do {
+    if (key === undefined) return call.here();
+    if (isExecutableHere(membership, route, key)) return labelled(await call.here(), membership.self.name);
+    const owner = membership.ownerOf(key);
+    if (owner === undefined || owner.instance === membership.self.instance) {
+      cause = membership.suspendedReason ?? 'its partition is moving to another member';
+      continue;
+    }
+    try {
+      return labelled(await call.at(owner), owner.name);
+    } catch (error) {
+      if (!(error instanceof PeerError)) throw error;
+      if (route.changes && !error.notExecuted) {
+        const message = `the result for host ${key} is unknown, because its owner did not answer: ${error.message}; run "slipway host ${key}" before you retry`;
+        throw new RpcError(status.UNAVAILABLE, message, { reason: 'OWNER_LOST' });
+      }
+      cause = error.message;
+    }
+  } while (await call.mayRetry());
+  const message = `host ${key} has no available owner: ${cause}; run "slipway cluster" to check the members`;
+  throw new RpcError(status.UNAVAILABLE, message, { reason: 'NO_OWNER' });
+}

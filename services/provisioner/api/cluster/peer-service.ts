@@ -1,0 +1,76 @@
+// Implements slipway.provisioner.v1.PeerService, which executes the calls that other members forward.
+
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
+import {
+  type ForwardRequest,
+  ForwardResponse,
+  type PeerServiceServer,
+  PeerServiceService,
+} from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { RpcError } from '../../../../shared/grpc/errors.js';
+import type { ServedCall } from '../../../../shared/grpc/server/context.js';
+import { unary } from '../../../../shared/grpc/server/handler.js';
+import type { ServedService } from '../../../../shared/grpc/server/server.js';
+import { encodeDetails } from '../../../../shared/grpc/status-details.js';
+import type { Logger } from '../../../../shared/telemetry/logger.js';
+import { printable } from '../../../../shared/telemetry/printable.js';
+import { clip } from '../../../../shared/text.js';
+import type { Membership } from '../../cluster/membership.js';
+import { peerAccess } from '../access.js';
+import { invalid } from '../arguments.js';
+import { callLocally, type LocalMethod } from './local-method.js';
+import { isExecutableHere, keyOf } from './owner-call.js';
+
+const maxCallerBytes = 1024;
+
+/** @param methods by path */
+export function peerService(
+  methods: ReadonlyMap<string, LocalMethod>,
+  membership: Membership,
+  log: Logger,
+): ServedService {
+  const execute = async ({ peerToken, caller, path, request: bytes }: ForwardRequest, call: ServedCall) => {
+    const { self } = membership;
+    // The role alone is not enough: it is also given to other sites' provisioners, and is not checked without TLS.
+    if (!timingSafeEqual(digest(peerToken), digest(self.peerToken))) {
+      const message = `the call is not for this process of ${self.name}; check each member's cluster.advertise`;
+      throw new RpcError(status.UNAVAILABLE, message, { reason: 'WRONG_MEMBER' });
+    }
+    const method = methods.get(path);
+    if (method === undefined)
+      throw invalid([{ field: 'path', description: 'is not an RPC that is forwarded' }]);
+    const request = decode(method, bytes);
+    const { route } = method;
+    if (route.to === 'OWNER' && !isExecutableHere(membership, route, keyOf(route, request))) {
+      const message = membership.suspendedReason ?? "it does not own the host's partition yet";
+      throw new RpcError(status.UNAVAILABLE, message, { reason: 'NOT_OWNER' });
+    }
+    try {
+      const response = await callLocally(method, request, call, printable(clip(caller, maxCallerBytes)));
+      return { ...ForwardResponse.create(), response: method.definition.responseSerialize(response) };
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      const { code, message } = error;
+      const details = encodeDetails({ ...error, message }) ?? Buffer.of();
+      return { response: Buffer.of(), code, message, details };
+    }
+  };
+  const implementation: PeerServiceServer = {
+    forward: (call, callback) =>
+      unary(log, (request: ForwardRequest) => execute(request, call))(call, callback),
+  };
+  return { definition: PeerServiceService, implementation, access: peerAccess };
+}
+
+function decode({ definition }: LocalMethod, bytes: Uint8Array): unknown {
+  try {
+    return definition.requestDeserialize(Buffer.from(bytes));
+  } catch {
+    throw invalid([{ field: 'request', description: 'cannot be decoded' }]);
+  }
+}
+
+function digest(text: string): Buffer {
+  return createHash('sha256').update(text).digest();
+}

@@ -1,0 +1,118 @@
+// Calls the other members of the cluster.
+
+import { type ChannelCredentials, status } from '@grpc/grpc-js';
+import {
+  type ForwardResponse,
+  PeerServiceClient,
+} from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { callUnary } from '../../../../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.js';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
+import { RpcError } from '../../../../shared/grpc/errors.js';
+import { decodeDetails } from '../../../../shared/grpc/status-details.js';
+import type { Membership } from '../../cluster/membership.js';
+import type { ForwardResult } from '../../cluster/metrics.js';
+import type { Member } from '../../model/member.js';
+
+/** A member did not execute a call, or its response was lost. */
+export class PeerError extends Error {
+  override readonly name = 'PeerError';
+  /** True if the call certainly had no effect. */
+  readonly notExecuted: boolean;
+
+  constructor(message: string, notExecuted: boolean) {
+    super(message);
+    this.notExecuted = notExecuted;
+  }
+}
+
+export interface PeerCall {
+  readonly path: string;
+  readonly request: Buffer;
+  readonly caller: string;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+export interface PeersOptions {
+  readonly membership: Pick<Membership, 'view' | 'onChange'>;
+  readonly credentials: ChannelCredentials;
+  readonly observe: (result: ForwardResult) => void;
+}
+
+/** The largest response is TestHelper's. */
+const channelOptions = { ...serviceChannelOptions, 'grpc.max_receive_message_length': 41 << 20 };
+
+export class Peers {
+  readonly #options: PeersOptions;
+  /** By instance ID, so that a restarted member gets a channel without leftover backoff. */
+  readonly #peers = new Map<string, { client: PeerServiceClient; calls: Set<AbortController> }>();
+
+  constructor(options: PeersOptions) {
+    this.#options = options;
+    options.membership.onChange(() => {
+      const live = options.membership.view.members.filter(({ state }) => state !== 'DOWN');
+      for (const instance of this.#peers.keys()) {
+        if (!live.some((member) => member.instance === instance)) this.#drop(instance);
+      }
+    });
+  }
+
+  /**
+   * Executes a call on another member, and returns the encoded response. A frozen member delays the call only until
+   * its lease is revoked.
+   *
+   * @throws RpcError from the member's handler; PeerError; the signal's reason
+   */
+  async call(member: Member, { timeoutMs, signal, ...call }: PeerCall): Promise<Buffer> {
+    const { client, calls } = this.#peerOf(member);
+    const aborter = new AbortController();
+    const abort = () => aborter.abort(signal.reason);
+    signal.throwIfAborted();
+    signal.addEventListener('abort', abort, { once: true });
+    calls.add(aborter);
+    let result: ForwardResponse;
+    try {
+      const request = { ...call, peerToken: member.peerToken };
+      const limits = { timeoutMs, signal: aborter.signal };
+      result = await callUnary(client.forward.bind(client), request, limits);
+    } catch (error) {
+      signal.throwIfAborted();
+      throw error instanceof RpcError ? this.#classify(member, error) : error;
+    } finally {
+      calls.delete(aborter);
+      signal.removeEventListener('abort', abort);
+    }
+    this.#options.observe('ANSWERED');
+    const { response, code, message, details } = result;
+    if (code !== status.OK) throw new RpcError(code, message, decodeDetails(Buffer.from(details)));
+    return Buffer.from(response);
+  }
+
+  close(): void {
+    for (const instance of this.#peers.keys()) this.#drop(instance);
+  }
+
+  #classify({ name, address }: Member, error: RpcError): PeerError {
+    this.#options.observe(error.reason === 'NOT_OWNER' ? 'ANSWERED' : 'UNREACHABLE');
+    // Forward fails with a reason only before it runs the handler.
+    const notExecuted = error.neverConnected || error.reason !== '' || error.code === status.UNIMPLEMENTED;
+    return new PeerError(`member ${name} at ${address}: ${describeCallFailure(error.message)}`, notExecuted);
+  }
+
+  #peerOf({ instance, address }: Member) {
+    const peer = this.#peers.get(instance) ?? {
+      client: new PeerServiceClient(address, this.#options.credentials, channelOptions),
+      calls: new Set<AbortController>(),
+    };
+    this.#peers.set(instance, peer);
+    return peer;
+  }
+
+  #drop(instance: string): void {
+    const peer = this.#peers.get(instance);
+    this.#peers.delete(instance);
+    for (const call of peer?.calls ?? []) call.abort(new RpcError(status.UNAVAILABLE, 'it left the cluster'));
+    peer?.client.close();
+  }
+}

@@ -1,0 +1,87 @@
+// One API call that may be executed on any member, and retried while partitions move.
+
+import type { ServerUnaryCall } from '@grpc/grpc-js';
+import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import type { CallContext } from '../../../../shared/grpc/server/handler.js';
+import type { Membership } from '../../cluster/membership.js';
+import type { Member } from '../../model/member.js';
+import { callerOf } from '../control-status.js';
+import { callLocally, type LocalMethod } from './local-method.js';
+import type { Peers } from './peers.js';
+
+export interface Cluster {
+  readonly membership: Membership;
+  readonly peers: Pick<Peers, 'call'>;
+  readonly clock: Clock;
+}
+
+const retryMs = 100;
+
+/** Applies if the caller set no deadline. */
+const defaultTimeoutMs = 600_000;
+
+export class RoutedCall<Response = unknown> {
+  readonly membership: Membership;
+  readonly #cluster: Cluster;
+  readonly #method: LocalMethod;
+  readonly #call: ServerUnaryCall<unknown, unknown>;
+  readonly #context: CallContext;
+  /** Monotonic milliseconds. */
+  readonly #retryUntil: number;
+
+  constructor(
+    cluster: Cluster,
+    method: LocalMethod,
+    call: ServerUnaryCall<unknown, unknown>,
+    context: CallContext,
+  ) {
+    this.membership = cluster.membership;
+    this.#cluster = cluster;
+    this.#method = method;
+    this.#call = call;
+    this.#context = context;
+    // Two leases cover a takeover. Stopping before the deadline lets the caller receive the cause.
+    this.#retryUntil = cluster.clock.monotonic() + Math.min(2 * this.membership.leaseMs, this.leftMs * 0.8);
+  }
+
+  get request(): unknown {
+    return this.#call.request;
+  }
+
+  /** The time until the caller's deadline. */
+  get leftMs(): number {
+    return Math.min(Number(this.#call.getDeadline()) - Date.now(), defaultTimeoutMs);
+  }
+
+  /** @throws RpcError */
+  here(): Promise<Response> {
+    this.#context.signal.throwIfAborted();
+    return callLocally(this.#method, this.request, this.#call) as Promise<Response>;
+  }
+
+  /** @throws RpcError from the member's handler; PeerError */
+  async at(member: Member, timeoutMs = this.leftMs): Promise<Response> {
+    const { path, requestSerialize, responseDeserialize } = this.#method.definition;
+    const response = await this.#cluster.peers.call(member, {
+      path,
+      request: requestSerialize(this.request),
+      caller: callerOf(this.#context),
+      timeoutMs,
+      signal: this.#context.signal,
+    });
+    return responseDeserialize(response) as Response;
+  }
+
+  /** Waits before another attempt. Returns false if there is no time for one. */
+  async mayRetry(): Promise<boolean> {
+    const { clock } = this.#cluster;
+    if (clock.monotonic() + retryMs > this.#retryUntil) return false;
+    await sleep(clock, retryMs, this.#context.signal);
+    return true;
+  }
+}
+
+/** Returns the other members that can have hosts. */
+export function livePeers({ view, self }: Pick<Membership, 'view' | 'self'>): Member[] {
+  return view.members.filter(({ instance, state }) => instance !== self.instance && state !== 'DOWN');
+}

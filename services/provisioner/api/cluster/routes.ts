@@ -1,0 +1,66 @@
+// Lists which member of a cluster executes each RPC.
+
+import type { ServiceDefinition } from '@grpc/grpc-js';
+import type { FleetServiceService } from '../../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type {
+  ProvisionerServiceService,
+  TestHelperRequest,
+} from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+
+export type Route<Request, Response = unknown> =
+  /** The member that received the call answers it, from the shared stores. */
+  | { readonly to: 'ANY' }
+  /** Every member answers for its own hosts, and the responses are merged. */
+  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' }
+  /**
+   * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
+   * if it may have been executed. If `identity` returns undefined, any member answers.
+   */
+  | {
+      readonly to: 'OWNER';
+      readonly changes: boolean;
+      identity(request: Request): string | undefined;
+      /** Adds the owner's name to the response. */
+      label?(response: Response, owner: string): Response;
+    };
+
+/** The type makes an RPC without a route a compile error. */
+export type Routes<Service extends ServiceDefinition> = {
+  readonly [Method in keyof Service]: Route<
+    ReturnType<Service[Method]['requestDeserialize']>,
+    ReturnType<Service[Method]['responseDeserialize']>
+  >;
+};
+
+const identity = (request: { readonly identity: string }) => request.identity;
+const any = { to: 'ANY' } as const;
+const read = { to: 'OWNER', changes: false, identity } as const;
+const change = { to: 'OWNER', changes: true, identity } as const;
+
+const provisioner: Routes<typeof ProvisionerServiceService> = {
+  getStatus: { to: 'ALL', merge: 'STATUS' },
+  listHosts: { to: 'ALL', merge: 'HOSTS' },
+  getHost: { ...read, label: ({ host, ...rest }, owner) => ({ ...rest, host: host && { ...host, owner } }) },
+  pause: any,
+  resume: any,
+  provisionHost: change,
+  reprovisionHost: change,
+  releaseHost: change,
+  testHelper: {
+    ...read,
+    identity: ({ input }: TestHelperRequest) => (input?.$case === 'identity' ? input.value : undefined),
+  },
+};
+
+const fleet: Routes<typeof FleetServiceService> = {
+  listNodeRecords: any,
+  getFleetTotals: any,
+  restartNode: change,
+  shutdownNode: change,
+};
+
+/** Routes by service name. Any member answers the calls of other services. */
+export const routes: Readonly<Record<string, Readonly<Record<string, Route<never>>>>> = {
+  'slipway.provisioner.v1.ProvisionerService': provisioner,
+  'slipway.provisioner.v1.FleetService': fleet,
+};

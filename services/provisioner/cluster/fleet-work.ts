@@ -1,0 +1,174 @@
+// Restricts the fleet and the confirmations to the nodes that this member owns, and moves them with their partitions.
+
+import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { TimeSlicer } from '../../../shared/async/time-slicer.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Fleet } from '../fleet/fleet.js';
+import type { StalenessPolicy } from '../fleet/staleness.js';
+import type { NodeEvent, ProvisionedEvent } from '../model/node-event.js';
+import { allPartitions, partitionOf } from '../model/partition.js';
+import type { Confirmations } from '../run/confirmations.js';
+import type { Overview } from '../status/overview.js';
+import { EventCache } from './event-cache.js';
+import type { Membership, MemberWork } from './membership.js';
+import type { PartitionHandler } from './partitions.js';
+
+export interface FleetWorkOptions {
+  readonly membership: Pick<Membership, 'hasLease' | 'isAssigned' | 'partitions'>;
+  readonly fleet: Pick<Fleet, 'dropUnassigned' | 'leaving' | 'leaseChanged'>;
+  readonly confirmations: Pick<Confirmations, 'forget'>;
+  readonly overview: Pick<Overview, 'forget'>;
+  readonly staleness: Pick<StalenessPolicy, 'isStale'>;
+  /** The state that one owner stores for the next. */
+  readonly state: Pick<PartitionHandler, 'restore' | 'flush' | 'forget'>;
+  readonly canWork: () => boolean;
+  /** Reads the shared pause, which may have changed while this member had no lease. */
+  readonly refreshPause: () => Promise<void>;
+  /** Applies a discovery event to the fleet and the confirmations. */
+  readonly deliver: (event: NodeEvent) => void;
+  /** Applies a report to the confirmations only. */
+  readonly confirm: (event: ProvisionedEvent) => void;
+  readonly clock: Clock;
+}
+
+const purgeIntervalMs = 60_000;
+const retryMs = 250;
+
+export class FleetWork implements MemberWork {
+  readonly #options: FleetWorkOptions;
+  readonly #cache: EventCache;
+  readonly #slicer: TimeSlicer;
+  /** Partitions whose cached events have yet to be delivered. */
+  readonly #behind = new Set<number>();
+  #purgeTimer: Timer | undefined;
+  #hasResumed = false;
+  #leaseChanges = 0;
+
+  constructor(options: FleetWorkOptions) {
+    this.#options = options;
+    this.#cache = new EventCache(options.clock);
+    this.#slicer = new TimeSlicer(options.clock);
+  }
+
+  /** Caches a discovery event, and delivers it if this member owns the node. */
+  handle(event: NodeEvent): void {
+    const partition = partitionOf(event.node.identity);
+    this.#cache.add(partition, event);
+    if (this.#isCurrent(partition)) this.#options.deliver(event);
+  }
+
+  /** Returns true if this member owns the node and has applied all its events, so that it may judge a confirmation. */
+  isCurrent(identity: Identity): boolean {
+    return this.#isCurrent(partitionOf(identity));
+  }
+
+  /** After a lapse, stays false until this member has read the pause and replayed the events that it missed. */
+  get mayStartRuns(): boolean {
+    return this.#options.membership.hasLease && this.#hasResumed;
+  }
+
+  canWork(): boolean {
+    return this.#options.canWork();
+  }
+
+  leaseChanged(isValid: boolean): void {
+    const { membership, fleet } = this.#options;
+    // Nothing expires during an outage, because no member may have acted on it.
+    this.#purgeTimer?.cancel();
+    this.#hasResumed = false;
+    this.#leaseChanges += 1;
+    if (!isValid) {
+      fleet.leaseChanged();
+      return;
+    }
+    this.#schedulePurge();
+    this.start(membership.partitions);
+    void this.#resume(this.#leaseChanges);
+  }
+
+  restore(partitions: readonly number[]): Promise<void> {
+    return this.#options.state.restore(partitions);
+  }
+
+  start(partitions: readonly number[]): void {
+    for (const partition of partitions) {
+      if (this.#behind.has(partition)) continue;
+      this.#behind.add(partition);
+      void this.#slicer.run(() => this.#replay(partition));
+    }
+  }
+
+  stop(partitions: readonly number[]): void {
+    const stopped = new Set(partitions);
+    const isStopped = (identity: Identity) => stopped.has(partitionOf(identity));
+    this.#options.fleet.dropUnassigned(isStopped);
+    this.#options.confirmations.forget(isStopped);
+    this.#options.overview.forget(isStopped);
+  }
+
+  busy(): ReadonlySet<number> {
+    return new Set([...this.#options.fleet.leaving].map(partitionOf));
+  }
+
+  flush(): Promise<void> {
+    return this.#options.state.flush();
+  }
+
+  forget(partitions: readonly number[]): void {
+    this.#options.state.forget(partitions);
+  }
+
+  #isCurrent(partition: number): boolean {
+    const { membership } = this.#options;
+    return membership.isAssigned(partition) && membership.hasLease && !this.#behind.has(partition);
+  }
+
+  async #resume(leaseChanges: number): Promise<void> {
+    const { refreshPause, fleet, clock } = this.#options;
+    if (leaseChanges !== this.#leaseChanges) return;
+    try {
+      await refreshPause();
+    } catch {
+      clock.setTimer(retryMs, () => void this.#resume(leaseChanges));
+      return;
+    }
+    await this.#slicer.run(() => {
+      if (leaseChanges !== this.#leaseChanges) return;
+      this.#hasResumed = true;
+      fleet.leaseChanged();
+    });
+  }
+
+  #replay(partition: number): void {
+    const { deliver, confirm } = this.#options;
+    this.#behind.delete(partition);
+    if (!this.#isCurrent(partition)) return;
+    for (const { provisioned, latest } of this.#cache.of(partition)) {
+      // A report that a later event has overtaken can still confirm its run, but no longer describes the host.
+      if (provisioned !== undefined) (latest === undefined ? deliver : confirm)(provisioned);
+      if (latest !== undefined) deliver(latest);
+    }
+  }
+
+  #schedulePurge(): void {
+    const { clock, staleness } = this.#options;
+    this.#purgeTimer = clock.setTimer(purgeIntervalMs, () => {
+      for (const partition of allPartitions) {
+        void this.#slicer.run(() => this.#cache.purge(partition, (at) => staleness.isStale(at)));
+      }
+      this.#schedulePurge();
+    });
+  }
+}
+
+/** The work of the only instance. Its partitions never move, so its fleet needs no restriction. */
+export const soleWork: MemberWork = {
+  canWork: () => true,
+  leaseChanged: () => {},
+  restore: async () => {},
+  start: () => {},
+  stop: () => {},
+  busy: () => new Set(),
+  flush: async () => {},
+  forget: () => {},
+};

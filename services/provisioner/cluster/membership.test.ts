@@ -1,0 +1,166 @@
+import { randomUUID } from 'node:crypto';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { StartError } from '../../../shared/process/start-error.js';
+import { loggerTo } from '../../../shared/telemetry/logger.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { type Link, leaseMs, MembershipHarness } from '../../../test/support/harnesses/membership-harness.js';
+import { allPartitions } from '../model/partition.js';
+import { LocalOwnershipStore } from '../store/local/ownership.js';
+import { soleWork } from './fleet-work.js';
+import { Membership, type MemberWork, standbyAfterMs } from './membership.js';
+import { shareOf } from './placement.js';
+
+const working = (member: Membership) => (member.hasLease ? member.partitions : []);
+const share = (name: string, ...names: string[]) => [...shareOf(name, names)];
+
+/** Starts `a` and `b`, and waits until the partitions are divided. */
+async function pair(workOfA: Partial<MemberWork> = {}) {
+  const cluster = new MembershipHarness();
+  const links: { a: Link; b: Link } = { a: {}, b: {} };
+  const a = await cluster.join('a', links.a, workOfA);
+  const b = await cluster.join('b', links.b);
+  await cluster.clock.advance(2 * leaseMs);
+  return { cluster, clock: cluster.clock, links, a, b };
+}
+
+describe('a member', () => {
+  it('takes its share', async () => {
+    const { a, b } = await pair();
+    expect([working(a), working(b)]).toEqual([share('a', 'a', 'b'), share('b', 'a', 'b')]);
+    expect(a.owns('n1')).toBe(!b.owns('n1'));
+    expect(a.ownerOf('n1')?.name).toBe(a.owns('n1') ? 'a' : 'b');
+  });
+
+  it('stops before another member takes over, and regains its share when it reconnects', async () => {
+    const forgotten: number[] = [];
+    const { clock, links, a, b } = await pair({ forget: (partitions) => forgotten.push(...partitions) });
+    forgotten.length = 0;
+    links.a.lose = 'REQUEST';
+    await clock.advance(2_000);
+    expect([working(a), working(b)]).toEqual([[], share('b', 'a', 'b')]);
+    expect(a.suspendedReason).toContain('connection lost');
+    await clock.advance(1_500);
+    expect(working(b)).toEqual(allPartitions);
+    links.a.lose = undefined;
+    await clock.advance(2_000);
+    expect(forgotten).toEqual(share('a', 'a', 'b'));
+    expect(working(a)).toEqual(share('a', 'a', 'b'));
+  });
+
+  it('keeps its partitions through an outage of the store', async () => {
+    let restores = 0;
+    const { clock, links, a } = await pair({ restore: async () => void restores++ });
+    const before = restores;
+    links.a.lose = links.b.lose = 'REQUEST';
+    await clock.advance(60_000);
+    links.b.lose = undefined;
+    await clock.advance(1_000);
+    links.a.lose = undefined;
+    await clock.advance(500);
+    expect([working(a), restores]).toEqual([share('a', 'a', 'b'), before]);
+  });
+
+  it('has no lease after its machine was suspended', async () => {
+    const { clock, a } = await pair();
+    clock.jumpWall(leaseMs);
+    expect(a.hasLease).toBe(false);
+  });
+
+  it('releases a partition only after its runs have ended and its state is stored', async () => {
+    const [slow = 0] = share('a', 'a', 'b');
+    const busy = new Set<number>();
+    let flushed = Promise.resolve();
+    const { clock, a, b } = await pair({ busy: () => busy, flush: () => flushed });
+    let finishFlush = () => {};
+    flushed = new Promise((resolve) => {
+      finishFlush = resolve;
+    });
+    busy.add(slow);
+    a.beginLeaving();
+    await clock.advance(2 * leaseMs);
+    expect([working(a), working(b)]).toEqual([[], share('b', 'a', 'b')]);
+    finishFlush();
+    await clock.advance(1_000);
+    expect(working(b)).toEqual(allPartitions.filter((partition) => partition !== slow));
+    busy.clear();
+    await a.leave();
+    await clock.advance(500);
+    expect([working(b), b.view.members.length]).toEqual([allPartitions, 1]);
+  });
+
+  it('works on a partition only after its state has been restored', async () => {
+    let isBroken = true;
+    const restore = async () => {
+      if (isBroken) throw new Error('timeout');
+    };
+    const { clock, a } = await pair({ restore });
+    expect(working(a)).toEqual([]);
+    isBroken = false;
+    await clock.advance(1_000);
+    expect(working(a)).toEqual(share('a', 'a', 'b'));
+  });
+
+  it('hands over its partitions if it loses discovery for long', async () => {
+    let canWork = true;
+    const { clock, a, b } = await pair({ canWork: () => canWork });
+    canWork = false;
+    await clock.advance(standbyAfterMs - 1_000);
+    expect(working(a)).toEqual(share('a', 'a', 'b'));
+    await clock.advance(3_000);
+    expect(working(b)).toEqual(allPartitions);
+  });
+
+  it('is refused if a live instance has its name, but replaces a crashed one', async () => {
+    const { cluster, clock, links, a } = await pair();
+    const refused = cluster.join('a').catch((error: unknown) => error);
+    await clock.advance(1_500);
+    expect(await refused).toBeInstanceOf(StartError);
+    links.a.lose = 'REQUEST';
+    const joined = cluster.join('a');
+    await clock.advance(2 * leaseMs);
+    links.a.lose = undefined;
+    await clock.advance(leaseMs);
+    expect([working(await joined), working(a)]).toEqual([share('a', 'a', 'b'), []]);
+    expect(a.suspendedReason).toContain('cluster.name');
+  });
+
+  it('never works on the same partition as another, whatever happens to heartbeats', async () => {
+    const change = fc.record({
+      member: fc.nat(2),
+      lose: fc.constantFrom(undefined, undefined, 'REQUEST', 'REPLY'),
+      delayMs: fc.constantFrom(0, 0, 700, 2_500, 5_000),
+      forMs: fc.integer({ min: 100, max: 4_000 }),
+    });
+    const property = fc.asyncProperty(fc.array(change, { minLength: 6 }), async (changes) => {
+      const cluster = new MembershipHarness();
+      const links: Link[] = [{}, {}, {}];
+      const members = await Promise.all(links.map((link, index) => cluster.join(`m${index}`, link)));
+      const run = async (ms: number) => {
+        for (let passed = 0; passed < ms; passed += 100) {
+          await cluster.clock.advance(100);
+          const all = members.flatMap(working);
+          expect(new Set(all).size).toBe(all.length);
+        }
+      };
+      for (const { member, forMs, ...link } of changes) {
+        Object.assign(links[member] ?? {}, link);
+        await run(forMs);
+      }
+      for (const link of links) Object.assign(link, { lose: undefined, delayMs: 0 });
+      await run(8_000);
+      expect(members.map(working)).toEqual(members.map(({ self }) => share(self.name, 'm0', 'm1', 'm2')));
+    });
+    await fc.assert(property, { seed: 1, numRuns: 15 });
+  });
+});
+
+it('the only instance owns everything, without heartbeats or expiry', async () => {
+  const clock = new FakeClock();
+  const log = loggerTo({ write: () => {} }, { service: 'provisioner', site: 'lab', level: 'error' });
+  const store = new LocalOwnershipStore(clock);
+  const member = new Membership({ store, name: 'a', instance: randomUUID(), leaseMs, clock, log });
+  await member.join('a:7420', soleWork);
+  await clock.advance(86_400_000);
+  expect([working(member), member.owns('any key'), clock.pendingTimers]).toEqual([allPartitions, true, 0]);
+});

@@ -1,0 +1,54 @@
+// Cluster members that share an in-memory store and a fake clock. Their connections can fail or be delayed.
+
+import { randomUUID } from 'node:crypto';
+import { soleWork } from '../../../services/provisioner/cluster/fleet-work.js';
+import { Membership, type MemberWork } from '../../../services/provisioner/cluster/membership.js';
+import { LocalOwnershipStore } from '../../../services/provisioner/store/local/ownership.js';
+import type { OwnershipStore } from '../../../services/provisioner/store/ownership-store.js';
+import { sleep } from '../../../shared/async/clock.js';
+import { loggerTo } from '../../../shared/telemetry/logger.js';
+import { FakeClock } from '../fakes/fake-clock.js';
+
+export const leaseMs = 3_000;
+
+/** How a member's heartbeats fare. */
+export interface Link {
+  lose?: 'REQUEST' | 'REPLY' | undefined;
+  /** Delays the reply. */
+  delayMs?: number;
+}
+
+export class MembershipHarness {
+  readonly clock: FakeClock;
+  readonly #store: OwnershipStore;
+
+  constructor(clock = new FakeClock()) {
+    this.clock = clock;
+    this.#store = new LocalOwnershipStore(clock);
+  }
+
+  /** Creates a member that has not joined yet. Changes to `link` apply to later heartbeats. */
+  create(name: string, link: Link = {}): Membership {
+    const { clock } = this;
+    const store: OwnershipStore = {
+      isShared: true,
+      heartbeat: async (heartbeat) => {
+        const { lose, delayMs } = link;
+        const view = lose === 'REQUEST' ? undefined : await this.#store.heartbeat(heartbeat);
+        if (delayMs) await sleep(clock, delayMs);
+        if (view === undefined || lose === 'REPLY') throw new Error('connection lost');
+        return view;
+      },
+      leave: (member) => this.#store.leave(member),
+      close: async () => {},
+    };
+    const log = loggerTo({ write: () => {} }, { service: 'provisioner', site: 'lab', level: 'error' });
+    return new Membership({ store, name, instance: randomUUID(), leaseMs, clock, log });
+  }
+
+  async join(name: string, link: Link = {}, work: Partial<MemberWork> = {}): Promise<Membership> {
+    const member = this.create(name, link);
+    await member.join(`${name}:7420`, { ...soleWork, ...work });
+    return member;
+  }
+}
