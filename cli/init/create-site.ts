@@ -5,9 +5,9 @@ import { existsSync, lstatSync } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
+import { pinOf } from '../../shared/trust/ca-pin.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
-import { certificateSha256 } from '../../shared/trust/report-envelope.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
@@ -56,7 +56,7 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
   const token = await mintProvisioningToken(
     {
       secret,
-      caSha256: certificateSha256(new X509Certificate(authority.certificatePem).raw),
+      ...pinOf(new X509Certificate(authority.certificatePem)),
       expiresAt: nowSeconds + tokenValidityDays * 86_400,
     },
     signingKey,

@@ -4,8 +4,8 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { pinOf } from '../../shared/trust/ca-pin.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
-import { certificateSha256 } from '../../shared/trust/report-envelope.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey } from '../../shared/trust/signing-key.js';
 import { makeDevelopmentCertificates } from '../certs/development.js';
@@ -54,7 +54,7 @@ export async function makeTrust(folder: string): Promise<Trust> {
     {
       secret,
       provisioningByDefault: true,
-      caSha256: certificateSha256(new X509Certificate(authority.certificatePem).raw),
+      ...pinOf(new X509Certificate(authority.certificatePem)),
       expiresAt: nowSeconds + days * 86_400,
     },
     parseSigningKey(seed.reveal()),

@@ -1,16 +1,16 @@
-// Reads the hash of the CA certificate that a provisioning token pins.
+// Reads the hashes of the CA certificate that a provisioning token pins.
 
 import { X509Certificate } from 'node:crypto';
-import { certificateSha256 } from '../../shared/trust/report-envelope.js';
+import { pinOf } from '../../shared/trust/ca-pin.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';
 
 /**
- * @returns the hex SHA-256 of the DER-encoded certificate
+ * @returns the hex SHA-256 of the certificate and of its public key
  * @throws UsageError unless the file contains exactly one CA certificate
  */
-export async function readAuthorityHash(path: string, terminal: Terminal): Promise<string> {
+export async function readAuthorityPin(path: string, terminal: Terminal): Promise<ReturnType<typeof pinOf>> {
   const pem = await readText(path, 'the CA certificate', terminal);
   const count = pem.split('-----BEGIN CERTIFICATE-----').length - 1;
   if (count > 1) {
@@ -21,7 +21,7 @@ export async function readAuthorityHash(path: string, terminal: Terminal): Promi
   const certificate = parse(pem);
   if (certificate === undefined) throw new UsageError(`${path} is not a PEM certificate`);
   if (!certificate.ca) throw new UsageError(`${path} is not a CA certificate`);
-  return certificateSha256(certificate.raw);
+  return pinOf(certificate);
 }
 
 function parse(pem: string): X509Certificate | undefined {

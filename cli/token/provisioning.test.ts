@@ -56,7 +56,7 @@ describe('slipway token provisioning', () => {
       ['iss', 'Choria Tokens Package'],
       ['sub', 'choria_provisioning'],
       ['exp', nowSeconds + 365 * 86_400],
-      ['nbf', nowSeconds],
+      ['nbf', nowSeconds - 300],
       ['iat', nowSeconds],
       ['jti', expect.stringMatching(/^[0-9A-Za-z]{27}$/)],
     ]);
@@ -119,13 +119,33 @@ describe('slipway token provisioning', () => {
     expect(decodeToken().claims).not.toHaveProperty('exp');
   });
 
-  test('adds the CA hash to the other extensions with --ca', async () => {
+  test("adds the hashes of the CA's certificate and key to the other extensions with --ca", async () => {
     const certs = join(folder, 'certs');
     await slipway(['certs', 'dev', certs]);
-    const der = new X509Certificate(readFileSync(join(certs, 'ca.pem'))).raw;
+    const { raw, publicKey } = new X509Certificate(readFileSync(join(certs, 'ca.pem')));
     await createToken('--ca', join(certs, 'ca.pem'), '--extensions', '{"rack":7}');
-    const hash = createHash('sha256').update(der).digest('hex');
-    expect(decodeToken().claims.extensions).toEqual({ rack: 7, slipway_ca_sha256: hash });
+    const hash = (der: Buffer) => createHash('sha256').update(der).digest('hex');
+    expect(decodeToken().claims.extensions).toEqual({
+      rack: 7,
+      slipway_ca_sha256: hash(raw),
+      slipway_ca_key_sha256: hash(publicKey.export({ type: 'spki', format: 'der' })),
+    });
+  });
+
+  test('lists each --identity in the extensions', async () => {
+    await createToken('--identity', 'Rack7-*.example.net', '--identity', 'db[0-9]');
+    expect(decodeToken().claims.extensions).toEqual({
+      slipway_identities: ['rack7-*.example.net', 'db[0-9]'],
+    });
+  });
+
+  test.each([
+    [['--identity', 'n{1,2}'], '"{" is not allowed'],
+    [['--identity', ''], 'it is empty'],
+    [['--extensions', '{"slipway_identities":[]}'], 'one or more patterns'],
+    [Array.from({ length: 101 }, (_, n) => `--identity=n${n}`), 'limited to 100 patterns'],
+  ])('rejects unusable identity patterns: %#', async (flags, message) => {
+    expect(await createToken(...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
   });
 
   test('signs with RS256 if the key is RSA', async () => {

@@ -3,16 +3,19 @@
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DurationError, durationMs } from '../../shared/config/durations.js';
+import { namePatternProblem } from '../../shared/model/name-pattern.js';
 import { formatUnixTime } from '../../shared/trust/claims.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
+import { TrustError } from '../../shared/trust/trust-error.js';
 import { UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../files/write.js';
 import type { Terminal } from '../terminal.js';
-import { readAuthorityHash } from './authority-hash.js';
+import { readAuthorityPin } from './authority-hash.js';
 
 export function addProvisioningCommand(token: Command, terminal: Terminal): void {
   token
@@ -30,6 +33,11 @@ export function addProvisioningCommand(token: Command, terminal: Terminal): void
     .option(
       '--ca <FILE>',
       'CA certificate (PEM) to pin; nodes only report to discovery services that it signed',
+    )
+    .option(
+      '--identity <PATTERN>',
+      'accept the token only for matching identities; a glob such as "rack7-*.example.net" (repeatable)',
+      addPattern,
     )
     .option('--default', 'start unconfigured nodes in provisioning mode')
     .addOption(
@@ -65,6 +73,7 @@ interface Options {
   readonly signingKey: string;
   readonly secretFile?: string;
   readonly ca?: string;
+  readonly identity?: readonly string[];
   readonly default?: true;
   readonly validity: Validity;
   readonly org: string;
@@ -97,7 +106,7 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
 
   const signingKey = await readSigningKey(options.signingKey, terminal);
   const secret = await readSecret(options.secretFile, terminal);
-  const caSha256 = options.ca === undefined ? undefined : await readAuthorityHash(options.ca, terminal);
+  const pin = options.ca === undefined ? undefined : await readAuthorityPin(options.ca, terminal);
   const password =
     options.passwordFile &&
     (await readText(options.passwordFile, 'the password', terminal, { secret: true }));
@@ -109,7 +118,8 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
       secret,
       ...(expiresAt !== undefined && { expiresAt }),
       provisioningByDefault: options.default ?? false,
-      ...(caSha256 !== undefined && { caSha256 }),
+      ...pin,
+      ...(options.identity && { identities: options.identity }),
       organization: options.org,
       ...(options.extensions && { extensions: options.extensions }),
       secure: options.secure ?? false,
@@ -125,6 +135,7 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     signingKey,
     now,
   );
+  assertReadable(token);
 
   if (newSecretFile !== undefined) {
     await writeAtomically({ path: newSecretFile, text: `${secret.reveal()}\n`, isPrivate: true }, force);
@@ -136,15 +147,32 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
       ? []
       : [`${newSecretFile}  the new secret; set the provisioner's token_file to this path`]),
     ...publicKeyLines(signingKey.key),
-    ...(caSha256 === undefined ? [] : [`CA, SHA-256: ${caSha256}`]),
+    ...(pin === undefined ? [] : [`CA, SHA-256: ${pin.caSha256}`]),
+    ...(options.identity ? [`valid only for: ${options.identity.join(', ')}`] : []),
   ];
   terminal.out(`${lines.join('\n')}\n`);
-  if (caSha256 === undefined) {
+  if (pin === undefined) {
     terminal.err('without --ca: nodes need their own copy of the CA certificate to report over TLS\n');
   }
   if (options.default !== true) {
     terminal.err('without --default: nodes enter provisioning mode only if their configuration enables it\n');
   }
+}
+
+/** Applies the services' rules for claims, which `--identity` and `--extensions` can break. */
+function assertReadable(token: string): void {
+  try {
+    readProvisioningToken(token);
+  } catch (error) {
+    if (!(error instanceof TrustError)) throw error;
+    throw new UsageError(`the services would reject this token: ${error.message}`);
+  }
+}
+
+function addPattern(pattern: string, before: readonly string[] = []): string[] {
+  const problem = namePatternProblem(pattern);
+  if (problem !== undefined) throw new InvalidArgumentError(`Expected a glob, but ${problem}.`);
+  return [...before, pattern.toLowerCase()];
 }
 
 async function readSigningKey(path: string, terminal: Terminal): Promise<SigningKey> {

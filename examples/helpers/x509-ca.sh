@@ -27,6 +27,15 @@ prompt = no
 distinguished_name = name
 [name]
 CN = Example CA
+[ca]
+default_ca = signer
+[signer]
+database = "$work/index"
+serial = "$work/serial"
+new_certs_dir = "$work"
+policy = subject
+[subject]
+commonName = supplied
 [authority]
 basicConstraints = critical, CA:TRUE
 keyUsage = critical, keyCertSign, cRLSign
@@ -47,8 +56,9 @@ make_ca() {
   if [ -e "$file" ]; then return; fi
   mkdir -p "$dir"
   settings example >"$work/settings"
-  run openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -sha256 \
-    -config "$work/settings" -extensions authority -keyout "$work/key.pem" -out "$work/certificate.pem"
+  run openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -config "$work/settings" \
+    -keyout "$work/key.pem" -out "$work/request.pem"
+  issue -selfsign -keyfile "$work/key.pem" -extensions authority -days 3650
   new=$(mktemp "$dir/new.XXXXXX")
   cat "$work/key.pem" "$work/certificate.pem" >"$new"
   ln "$new" "$file" 2>/dev/null || [ -e "$file" ] || exit 75
@@ -60,9 +70,19 @@ make_ca() {
 sign() {
   settings "$1" >"$work/settings"
   cat >"$work/request.pem"
-  run openssl x509 -req -in "$work/request.pem" -days "$days" -sha256 -set_serial "0x$(openssl rand -hex 16)" \
-    -CA "$file" -CAkey "$file" -extfile "$work/settings" -extensions node -out "$work/certificate.pem"
+  issue -cert "$file" -keyfile "$file" -extensions node -days "$days"
   cat "$work/certificate.pem"
+}
+
+# Signs request.pem. The certificate is valid from five minutes ago, because a node's clock may be behind.
+issue() {
+  start=$(($(date +%s) - 300))
+  # GNU date takes -d, and BSD date takes -r.
+  start=$(date -u -d "@$start" +%y%m%d%H%M%SZ 2>/dev/null || date -u -r "$start" +%y%m%d%H%M%SZ)
+  : >"$work/index"
+  openssl rand -hex 16 >"$work/serial"
+  run openssl ca -batch -notext -md sha256 -config "$work/settings" -startdate "$start" "$@" \
+    -in "$work/request.pem" -out "$work/certificate.pem"
 }
 
 # Hides the command's standard error unless it fails.

@@ -6,6 +6,7 @@ import { errorCode, messageOf } from '../../shared/errors.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import { pemCertificates } from '../../shared/tls/certificate-chain.js';
+import { hasPin } from '../../shared/trust/ca-pin.js';
 import { type ProvisioningClaims, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { Secret } from '../../shared/trust/secret.js';
 import type { AgentConfig } from './config.js';
@@ -32,7 +33,7 @@ export async function readCredentials(
   }));
   const caPem =
     config.ca === undefined ? undefined : readSetting('ca', config.ca, 'a PEM certificate', parseCa);
-  if (caPem === undefined && claims.caSha256 === '') {
+  if (caPem === undefined && !hasPin(claims)) {
     throw invalid('ca', `is required, because the token in ${config.jwt_file} does not pin the site's CA`);
   }
   if (claims.expiresAt !== undefined && claims.expiresAt * 1000 <= now) {

@@ -7,18 +7,21 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RegistryAnchor } from '../../shared/grpc/client/service-credentials.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
-import { certificateSha256 } from '../../shared/trust/report-envelope.js';
+import { pemCertificates } from '../../shared/tls/certificate-chain.js';
+import { type CaPin, pinnedAuthorities } from '../../shared/trust/ca-pin.js';
 import type { Credentials } from './credentials.js';
 
 export class SiteCa {
   readonly #cacheFile: string;
-  readonly #pin: string;
+  readonly #pin: CaPin;
+  readonly #configuredPem: string | undefined;
   readonly #log: Logger;
   #pem: string | undefined;
 
   constructor({ caPem, claims }: Credentials, stateDir: string, log: Logger) {
     this.#cacheFile = join(stateDir, 'site-ca.pem');
-    this.#pin = claims.caSha256.toLowerCase();
+    this.#pin = { caSha256: claims.caSha256, caKeySha256: claims.caKeySha256 };
+    this.#configuredPem = caPem;
     this.#log = log;
     this.#pem = caPem ?? this.#readCache();
   }
@@ -30,15 +33,17 @@ export class SiteCa {
 
   /** The trust anchor for connections to discovery. */
   get anchor(): RegistryAnchor {
-    if (this.#pem !== undefined) return { kind: 'CA', caPem: this.#pem };
-    return { kind: 'HASH', caSha256: this.#pin, onLearned: (pem) => this.#store(pem) };
+    if (this.#configuredPem !== undefined) return { kind: 'CA', caPem: this.#configuredPem };
+    return { kind: 'HASH', ...this.#pin, cachedPem: this.#pem, onLearned: (pem) => this.#store(pem) };
   }
 
   /** A missing or damaged cache, or one that belongs to another token, is a cache miss. */
   #readCache(): string | undefined {
     try {
-      const certificate = new X509Certificate(readFileSync(this.#cacheFile));
-      return certificateSha256(certificate.raw) === this.#pin ? certificate.toString() : undefined;
+      const cached = pemCertificates(readFileSync(this.#cacheFile, 'utf8')).map(
+        (pem) => new X509Certificate(pem),
+      );
+      return pinnedAuthorities(cached, this.#pin).join('') || undefined;
     } catch {
       return undefined;
     }

@@ -110,11 +110,11 @@ describe('TLS files', () => {
     const leaf = await makeCertificate({ issuer: old });
     const folder = folderWith(leaf, old, renewed);
     const chain = leaf.certificatePem + renewed.certificatePem;
-    expect((await open(folder)).files.current.chainToRootPem).toBe(chain);
+    expect((await open(folder)).files.current.chainToRootPem).toBe(chain + old.certificatePem);
     const valid = await makeAuthority({ name: 'site CA', keys: old.keys });
     folder.put(leaf, [renewed]);
     folder.write('cert', leaf.certificatePem + valid.certificatePem);
-    expect((await open(folder)).files.current.chainToRootPem).toBe(chain);
+    expect((await open(folder)).files.current.chainToRootPem).toBe(chain + valid.certificatePem);
   });
 
   it.each(['P-256', 'ED25519', 'RSA'] as const)('accept %s keys', async (key) => {

@@ -121,8 +121,11 @@ export class TlsFiles {
     const { clock, usages = [] } = this.#options;
     try {
       const texts = await readTexts(this.#paths);
-      if (!isSame(texts, this.#loadedTexts)) this.#apply(texts, checkTlsTexts(texts, clock.now(), usages));
-      else if (this.#lastWarning !== '')
+      if (!isSame(texts, this.#loadedTexts)) {
+        const material = checkTlsTexts(texts, clock.now(), usages);
+        await warnIfWorldReadable('tls.key', this.#paths.key, this.#options.log);
+        this.#apply(texts, material);
+      } else if (this.#lastWarning !== '')
         this.#options.log.info({ event: 'tls_files_restored' }, 'the TLS files match the loaded ones again');
       this.#lastFailure = '';
       this.#lastWarning = '';

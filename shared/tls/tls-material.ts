@@ -18,7 +18,10 @@ import { minVersion } from './handshake.js';
 export interface TlsMaterial {
   /** The certificate and its intermediates, without the root. */
   readonly certificatePem: string;
-  /** The same chain, including the root. */
+  /**
+   * The same chain, including the root, followed by the other certificates of those CAs. A token may pin either
+   * certificate of a CA that was renewed with the same key.
+   */
   readonly chainToRootPem: string;
   readonly keyPem: string;
   readonly caPem: string;
@@ -61,7 +64,7 @@ export function checkTlsTexts(texts: TlsTexts, now: number, usages: readonly Usa
     if (key !== undefined) attempt('key', () => checkKeyMatches(leaf, key));
     const chain = authorities && attempt('cert', () => chainOf(certificates, authorities, now));
     if (problems.length === 0 && chain !== undefined) {
-      const material = materialOf(leaf, chain, texts);
+      const material = materialOf(leaf, chain, [...certificates, ...(authorities ?? [])], texts);
       attempt('cert', () => checkOpenSsl(material));
       if (problems.length === 0) return material;
     }
@@ -171,12 +174,20 @@ function chainOf(
   );
 }
 
-function materialOf(leaf: X509Certificate, chain: X509Certificate[], texts: TlsTexts): TlsMaterial {
+function materialOf(
+  leaf: X509Certificate,
+  chain: X509Certificate[],
+  available: readonly X509Certificate[],
+  texts: TlsTexts,
+): TlsMaterial {
+  const renewals = available.filter(
+    (each) => each.ca && chain.some(({ publicKey }) => publicKey.equals(each.publicKey)),
+  );
   const { notBefore, notAfter } = readCertificate(leaf.raw);
   const sent = chain.filter((certificate, index) => index === 0 || !isSelfSigned(certificate));
   return {
     certificatePem: sent.join(''),
-    chainToRootPem: chain.join(''),
+    chainToRootPem: [...new Set([...chain, ...renewals].map(String))].join(''),
     keyPem: texts.key.text,
     caPem: texts.ca.text,
     validFrom: notBefore,

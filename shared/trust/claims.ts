@@ -62,6 +62,9 @@ export function audienceClaim(claims: Claims): string | string[] | undefined {
   return textsClaim(claims, 'aud');
 }
 
+/** New tokens are valid from this long before they are signed, because a verifier's clock may be behind. */
+export const backdatedSeconds = 300;
+
 /**
  * Checks that `notBefore <= now < expiresAt`, with no allowance for clock skew.
  *

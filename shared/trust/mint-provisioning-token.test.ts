@@ -38,7 +38,7 @@ test("writes every claim in Choria's order", async () => {
   expect(Buffer.from(token.split('.')[0] ?? '', 'base64url').toString()).toBe('{"alg":"EdDSA","typ":"JWT"}');
   expect(payloadOf(token)).toMatch(
     new RegExp(
-      `^{"cht":"s3\\\\u003ccret\\\\u003e\\\\u0026","chs":true,"chu":"nats://a:4222,nats://b:4222","chsrv":"example.net","chpd":true,"chrd":"/r.json","chf":"/f.json","chusr":"user","chpwd":"pw","extensions":{"region":"eu","slipway_ca_sha256":"${'ab'.repeat(32)}"},"ou":"acme","v2":true,"update":true,"purpose":"choria_provisioning","iss":"Choria Tokens Package","sub":"choria_provisioning","exp":${now + 100},"nbf":${now},"iat":${now},"jti":"[0-9A-Za-z]{27}"}$`,
+      `^{"cht":"s3\\\\u003ccret\\\\u003e\\\\u0026","chs":true,"chu":"nats://a:4222,nats://b:4222","chsrv":"example.net","chpd":true,"chrd":"/r.json","chf":"/f.json","chusr":"user","chpwd":"pw","extensions":{"region":"eu","slipway_ca_sha256":"${'ab'.repeat(32)}"},"ou":"acme","v2":true,"update":true,"purpose":"choria_provisioning","iss":"Choria Tokens Package","sub":"choria_provisioning","exp":${now + 100},"nbf":${now - 300},"iat":${now},"jti":"[0-9A-Za-z]{27}"}$`,
     ),
   );
 });

@@ -1,5 +1,6 @@
 // Mints provisioning tokens. Supports all of Choria's claims and writes them in Choria's order.
 
+import { backdatedSeconds } from './claims.js';
 import { newKsuid } from './ksuid.js';
 import { provisioningPurpose } from './provisioning-token.js';
 import type { Secret } from './secret.js';
@@ -15,6 +16,10 @@ export interface NewProvisioningToken {
   readonly provisioningByDefault?: boolean;
   /** Hex SHA-256 of the CA certificate (DER); becomes `extensions.slipway_ca_sha256`. */
   readonly caSha256?: string;
+  /** Hex SHA-256 of the CA's public key (SPKI); becomes `extensions.slipway_ca_key_sha256`. */
+  readonly caKeySha256?: string;
+  /** Globs for the identities that may use the token; becomes `extensions.slipway_identities`. */
+  readonly identities?: readonly string[];
   /** `ou`. Default `choria`. */
   readonly organization?: string;
   readonly extensions?: Readonly<Record<string, unknown>>;
@@ -37,7 +42,7 @@ export interface NewProvisioningToken {
 }
 
 /**
- * @param now whole Unix seconds; used for nbf, iat and the ID's timestamp
+ * @param now whole Unix seconds; used for iat and the ID's timestamp; nbf is five minutes earlier
  * @returns the token in compact form
  */
 export function mintProvisioningToken(
@@ -63,7 +68,7 @@ export function mintProvisioningToken(
     iss: 'Choria Tokens Package',
     sub: provisioningPurpose,
     exp: token.expiresAt,
-    nbf: now,
+    nbf: now - backdatedSeconds,
     iat: now,
     jti: newKsuid(now),
   };
@@ -71,7 +76,16 @@ export function mintProvisioningToken(
 }
 
 /** Returns null if there are no extensions, as Choria does. */
-function extensionsOf({ extensions, caSha256 }: NewProvisioningToken): object | null {
-  if (extensions === undefined && caSha256 === undefined) return null;
-  return { ...extensions, ...(caSha256 !== undefined && { slipway_ca_sha256: caSha256 }) };
+function extensionsOf({
+  extensions,
+  caSha256,
+  caKeySha256,
+  identities,
+}: NewProvisioningToken): object | null {
+  const own = {
+    ...(caSha256 !== undefined && { slipway_ca_sha256: caSha256 }),
+    ...(caKeySha256 !== undefined && { slipway_ca_key_sha256: caKeySha256 }),
+    ...(identities !== undefined && { slipway_identities: identities }),
+  };
+  return extensions === undefined && Object.keys(own).length === 0 ? null : { ...extensions, ...own };
 }

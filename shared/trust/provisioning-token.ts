@@ -1,5 +1,7 @@
 // Reads and verifies provisioning tokens, which nodes boot with.
 
+import { createHash } from 'node:crypto';
+import { matchesNamePattern, namePatternProblem } from '../model/name-pattern.js';
 import {
   audienceClaim,
   type Claims,
@@ -9,18 +11,29 @@ import {
   textClaim,
   timeClaim,
 } from './claims.js';
-import { decodeToken, verifySignature } from './compact-token.js';
+import { type DecodedToken, decodeToken, signedPart, verifySignature } from './compact-token.js';
 import { Secret } from './secret.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
 
 export interface ProvisioningClaims {
+  /**
+   * Hex SHA-256 of the signed header and claims. It excludes the signature and white space, which a holder could
+   * change without the signing key.
+   */
+  readonly fingerprint: string;
+  /** `jti`, or empty. */
+  readonly id: string;
+  /** Globs for the identities that may use the token (`extensions.slipway_identities`). Undefined allows all. */
+  readonly identities: readonly string[] | undefined;
   /** The provisioning secret (`cht`), if the token has one. */
   readonly secret: Secret | undefined;
   /** `chpd`: whether the node starts in provisioning mode if its settings do not specify that. */
   readonly provisioningByDefault: boolean | undefined;
   /** Hex SHA-256 of the CA certificate that the node trusts (`extensions.slipway_ca_sha256`), or empty. */
   readonly caSha256: string;
+  /** Hex SHA-256 of that CA's public key (`extensions.slipway_ca_key_sha256`), or empty. */
+  readonly caKeySha256: string;
   /** Unix seconds. Undefined if the token does not expire. */
   readonly expiresAt: number | undefined;
   /** Unix seconds. Undefined if the token has no start time. */
@@ -45,7 +58,7 @@ export async function verifyProvisioningToken(
 ): Promise<ProvisioningClaims> {
   const decoded = decodeToken(token);
   await verifySignature(decoded, key);
-  const claims = readClaims(decoded.claims);
+  const claims = readClaims(decoded);
   // A chain would need an organisation key for verification, and `key` is not one.
   if (textClaim(decoded.claims, 'tcs') !== '') {
     throw new TrustError('CHAIN', 'a provisioning token must not be part of a chain of issuers (tcs)');
@@ -61,11 +74,23 @@ export async function verifyProvisioningToken(
  * @throws TrustError MALFORMED, PURPOSE, CLAIM
  */
 export function readProvisioningToken(token: string): ProvisioningClaims {
-  return readClaims(decodeToken(token).claims);
+  return readClaims(decodeToken(token));
+}
+
+/** Returns why the token is not valid for the identity, or undefined if it is. */
+export function identityProblem(
+  { identities }: Pick<ProvisioningClaims, 'identities'>,
+  identity: string,
+): string | undefined {
+  if (identities === undefined || identities.some((each) => matchesNamePattern(each, identity)))
+    return undefined;
+  const more = identities.length > 3 ? ` and ${identities.length - 3} more` : '';
+  return `the token is not valid for the identity ${identity}, only for ${identities.slice(0, 3).join(', ')}${more}`;
 }
 
 /** @throws TrustError PURPOSE, CLAIM */
-function readClaims(claims: Claims): ProvisioningClaims {
+function readClaims(token: DecodedToken): ProvisioningClaims {
+  const { claims } = token;
   // Very old tokens have no purpose, so fall back to the subject.
   const purpose = textClaim(claims, 'purpose') || textClaim(claims, 'sub');
   if (purpose !== provisioningPurpose) {
@@ -77,19 +102,43 @@ function readClaims(claims: Claims): ProvisioningClaims {
   const secret = textClaim(claims, 'cht');
   textClaim(claims, 'chpwd');
   return {
+    fingerprint: createHash('sha256').update(signedPart(token).data).digest('hex'),
+    id: textClaim(claims, 'jti'),
+    identities: identitiesClaim(claims),
     secret: secret === '' ? undefined : new Secret(secret),
     provisioningByDefault: flagClaim(claims, 'chpd'),
-    caSha256: caSha256(claims),
+    caSha256: hashClaim(claims, 'slipway_ca_sha256'),
+    caKeySha256: hashClaim(claims, 'slipway_ca_key_sha256'),
     expiresAt: timeClaim(claims, 'exp'),
     notBefore: timeClaim(claims, 'nbf'),
     forHelperJson: helperClaimsJson(claims),
   };
 }
 
-function caSha256(claims: Claims): string {
-  const value = objectClaim(claims, 'extensions')?.get('slipway_ca_sha256') ?? '';
+const maxIdentityPatterns = 100;
+
+/** The token travels in the metadata of every report. */
+const maxIdentityCharacters = 4_096;
+
+function identitiesClaim(claims: Claims): readonly string[] | undefined {
+  const value = objectClaim(claims, 'extensions')?.get('slipway_identities') ?? undefined;
+  if (value === undefined) return undefined;
+  const invalid = (why: string) => new TrustError('CLAIM', `the claim extensions.slipway_identities ${why}`);
+  if (!Array.isArray(value) || value.length === 0 || !value.every((each) => typeof each === 'string')) {
+    throw invalid('must be a list of one or more patterns');
+  }
+  if (value.length > maxIdentityPatterns || value.join('').length > maxIdentityCharacters) {
+    throw invalid(`is limited to ${maxIdentityPatterns} patterns and ${maxIdentityCharacters} characters`);
+  }
+  const problem = value.map(namePatternProblem).find((each) => each !== undefined);
+  if (problem !== undefined) throw invalid(`has an invalid pattern: ${problem}`);
+  return value;
+}
+
+function hashClaim(claims: Claims, name: string): string {
+  const value = objectClaim(claims, 'extensions')?.get(name) ?? '';
   if (typeof value !== 'string' || !/^(?:[0-9a-fA-F]{64})?$/.test(value)) {
-    throw new TrustError('CLAIM', 'the claim extensions.slipway_ca_sha256 must be 64 hex digits');
+    throw new TrustError('CLAIM', `the claim extensions.${name} must be 64 hex digits`);
   }
   return value.toLowerCase();
 }

@@ -5,6 +5,7 @@ import { faultOf, issuedAt, publicOf, seeds, signingToken } from '../../test/sup
 import { newKsuid } from './ksuid.js';
 import { ed25519KeyFromSeed } from './raw-keys.js';
 import { createServerTokenIssuer, type ServerTokenClaims, verifyServerToken } from './server-token.js';
+import { parseSigningKey, signToken } from './signing-key.js';
 import { parseVerificationKey } from './verification-key.js';
 
 const key = parseVerificationKey(publicOf(seeds.organization));
@@ -26,16 +27,20 @@ function payloadOf(token: string): Readonly<Record<string, unknown>> {
 }
 
 describe('a minted token', () => {
-  test("matches Choria's output byte for byte", async () => {
+  test("matches Choria's output byte for byte, except for nbf", async () => {
     const newId = (seconds: number) => newKsuid(seconds, Buffer.alloc(16, 0x22));
     const issuer = createServerTokenIssuer(seeds.provisioner, await signingToken(), issuedAt, newId);
     const token = await issuer.mint({ ...claims, expiresAt: 5_000_000_000 }, issuedAt);
-    const [header = '', payload = '', signature] = token.split('.');
+    const [header = '', payload = ''] = token.split('.');
     expect(Buffer.from(header, 'base64url').toString()).toBe('{"alg":"EdDSA","typ":"JWT"}');
     expect(Buffer.from(payload, 'base64url').toString()).toBe(
-      '{"identity":"n1.example.net","collectives":["choria"],"ou":"choria","purpose":"choria_server","tcs":"ba09e81fe578e6943b9059a26d9a6d7a21a0057d0b28288b6f0dd9d8da5baa838caccab8942da8fb04a64c0af5ef3d99f15cdcb457db0882caee83cb5c2c4b07.ff65135e377a4c42b7f5f08961052a216a93f5c94dc3e1fc544e9cf2caf4ef1871721a0fdd15ae599708fb3553d103c076512e1e1463162ff9ccf4a8612c0407","public_key":"ed4928c628d1c2c6eae90338905995612959273a5c63f93636c14614ac8737d1","issexp":4000000000,"iss":"C-2yY8AB06KFtlxl7ZvFjl4IXobqb.8139770ea87d175f56a35466c34c7ecccb8d8a91b4ee37a25df60f5b8fc9b394","exp":4000000000,"nbf":1750000000,"iat":1750000000,"jti":"2yY8ABWIzjiSlixxlvitv9opeks"}',
+      '{"identity":"n1.example.net","collectives":["choria"],"ou":"choria","purpose":"choria_server","tcs":"ba09e81fe578e6943b9059a26d9a6d7a21a0057d0b28288b6f0dd9d8da5baa838caccab8942da8fb04a64c0af5ef3d99f15cdcb457db0882caee83cb5c2c4b07.ff65135e377a4c42b7f5f08961052a216a93f5c94dc3e1fc544e9cf2caf4ef1871721a0fdd15ae599708fb3553d103c076512e1e1463162ff9ccf4a8612c0407","public_key":"ed4928c628d1c2c6eae90338905995612959273a5c63f93636c14614ac8737d1","issexp":4000000000,"iss":"C-2yY8AB06KFtlxl7ZvFjl4IXobqb.8139770ea87d175f56a35466c34c7ecccb8d8a91b4ee37a25df60f5b8fc9b394","exp":4000000000,"nbf":1749999700,"iat":1750000000,"jti":"2yY8ABWIzjiSlixxlvitv9opeks"}',
     );
-    expect(signature).toBe(
+    const asChoria = await signToken(
+      { ...payloadOf(token), nbf: issuedAt },
+      parseSigningKey(seeds.provisioner),
+    );
+    expect(asChoria.split('.')[2]).toBe(
       's8zl-I3Vh1AISHGE9FtmmL7HxwkY_wRuUV2wFd27QX6h-gM-ZYenn6Rb1Ygdyo3_11rM7UhqTziwXP6dhMfXBw',
     );
   });
@@ -61,9 +66,13 @@ describe('a minted token', () => {
     });
   });
 
-  test('uses the same second for its ID, iat and nbf', async () => {
+  test('uses the same second for its ID and iat, and backdates nbf', async () => {
     const payload = payloadOf(await mint({}, issuedAt + 0.9));
-    expect(payload).toMatchObject({ iat: issuedAt, nbf: issuedAt, jti: expect.stringMatching(/^2yY8A/) });
+    expect(payload).toMatchObject({
+      iat: issuedAt,
+      nbf: issuedAt - 300,
+      jti: expect.stringMatching(/^2yY8A/),
+    });
   });
 
   test('expires at the requested time, but no later than the signing token', async () => {
@@ -71,11 +80,12 @@ describe('a minted token', () => {
     expect(payloadOf(await mint({ expiresAt: 4_100_000_000 }))).toMatchObject({ exp: 4_000_000_000 });
   });
 
-  test('is valid from its issue time until just before it expires', async () => {
+  test('is valid from five minutes before its issue time until just before it expires', async () => {
     const token = await mint();
     expect(await faultOf(() => verifyServerToken(token, key, issuedAt + 99))).toBe('none');
     expect(await faultOf(() => verifyServerToken(token, key, issuedAt + 100))).toBe('EXPIRED');
-    expect(await faultOf(() => verifyServerToken(token, key, issuedAt - 1))).toBe('NOT_YET_VALID');
+    expect(await faultOf(() => verifyServerToken(token, key, issuedAt - 300))).toBe('none');
+    expect(await faultOf(() => verifyServerToken(token, key, issuedAt - 301))).toBe('NOT_YET_VALID');
   });
 
   test('round-trips arbitrary claims', async () => {

@@ -3,6 +3,7 @@
 import { chainClaims, chainPrefix, verifyChain } from './chain.js';
 import {
   audienceClaim,
+  backdatedSeconds,
   type Claims,
   checkTimes,
   flagClaim,
@@ -45,7 +46,7 @@ export interface ServerTokenIssuer {
   /**
    * Mints a token. Its expiry is capped at the signing token's expiry.
    *
-   * @param now Unix seconds; used for nbf, iat and the KSUID's timestamp
+   * @param now Unix seconds; used for iat and the KSUID's timestamp; nbf is five minutes earlier
    * @throws TrustError EXPIRED if the signing token has expired
    */
   mint(claims: ServerTokenClaims, now: number): Promise<string>;
@@ -136,7 +137,8 @@ function buildPayload(claims: ServerTokenClaims, { seconds, issexp, iss, tcs, id
     issexp,
     iss,
     exp: Math.min(Math.floor(claims.expiresAt), issexp ?? Number.POSITIVE_INFINITY),
-    nbf: seconds,
+    nbf: seconds - backdatedSeconds,
+    // Not backdated, because Choria compares it with the time in the KSUID.
     iat: seconds,
     jti: id,
   };

@@ -15,6 +15,7 @@ import {
 import { callUnary } from '../../shared/grpc/client/call.js';
 import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
 import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
+import { AuthorisedStreams } from '../../shared/grpc/server/authorised-streams.js';
 import { unary } from '../../shared/grpc/server/handler.js';
 import { Injectors } from '../../shared/grpc/server/injectors.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
@@ -130,7 +131,12 @@ test('releasing credentials aborts calls and handshakes that exceed the grace pe
 
 test('released credentials leave no HTTP/2 server or session behind', async () => {
   const server = new Server();
-  const injectors = new Injectors(server, systemClock, silentLogger());
+  const injectors = new Injectors(
+    server,
+    systemClock,
+    silentLogger(),
+    new AuthorisedStreams(systemClock, silentLogger()),
+  );
   let next = ServerCredentials.createInsecure();
   const listener = createServer({ pauseOnConnect: true }, (socket: Socket) => injectors.inject(socket, next));
   listener.listen(0, '127.0.0.1');

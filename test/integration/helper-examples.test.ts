@@ -108,6 +108,7 @@ describe.each(languages)('the x509 example in $language', ({ extension, missing 
       openssl('verify', '-x509_strict', '-purpose', 'sslclient', '-CAfile', 'ca.pem', 'certificate.pem'),
     ).toBe('certificate.pem: OK\n');
     const text = openssl('x509', '-in', 'certificate.pem', '-noout', '-text');
+    expect(Date.parse(/Not Before: (.*)/.exec(text)?.[1] ?? '')).toBeLessThanOrEqual(Date.now() - 300_000);
     expect(text).toContain('CN = n1.example.net');
     expect(text).toContain('DNS:n1.example.net');
     expect(text).not.toContain('vault');

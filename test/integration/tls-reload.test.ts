@@ -1,8 +1,9 @@
-// Tests certificate and CA rotation in running services. Open streams survive, and new connections use the new files.
+// Tests certificate and CA rotation in running services.
 
+import { X509Certificate } from 'node:crypto';
 import { connect as connectTcp } from 'node:net';
-import type { ClientReadableStream } from '@grpc/grpc-js';
-import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { type ClientReadableStream, status } from '@grpc/grpc-js';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { systemClock } from '../../shared/async/clock.js';
 import {
   DiscoverResponse,
@@ -22,7 +23,14 @@ import {
 } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../support/certificates.js';
+import { pinOf } from '../../shared/trust/ca-pin.js';
+import {
+  dayMs,
+  makeAuthority,
+  makeCertificate,
+  type TestCertificate,
+  type TestCertificateOptions,
+} from '../support/certificates.js';
 import { deferred, numbered, numberOf } from './grpc-support.js';
 import { startPeer } from './peers.js';
 import { type Held, hold, ofService } from './tls-support.js';
@@ -43,11 +51,14 @@ interface Fixture {
 let oldCa: TestCertificate;
 let newCa: TestCertificate;
 let fixture: Fixture;
+/** How far the clock of the servers is ahead. */
+let serverAheadMs: number;
 
 const discovery = (issuer: TestCertificate) => makeCertificate({ issuer, ...ofService('discovery') });
 const provisioner = (issuer: TestCertificate) => makeCertificate({ issuer, ...ofService('provisioner') });
 
 beforeEach(async () => {
+  serverAheadMs = 0;
   oldCa = await makeAuthority({ name: 'site CA' });
   newCa = await makeAuthority({ name: 'site CA' });
   fixture = await setUp();
@@ -69,7 +80,8 @@ async function setUp(): Promise<Fixture> {
     listNodes: unimplemented('ListNodes'),
     discover: unary(log, () => DiscoverResponse.fromPartial({})),
   };
-  const serving = { listen: '127.0.0.1:0', log, reflection: false } as const;
+  const clock = { ...systemClock, now: () => Date.now() + serverAheadMs };
+  const serving = { listen: '127.0.0.1:0', log, clock, reflection: false } as const;
   const consumers = await startServer({
     ...serving,
     services: [
@@ -106,7 +118,7 @@ async function setUp(): Promise<Fixture> {
 async function change({ folder, files }: Held, certificate: TestCertificate, trusted: TestCertificate[]) {
   folder.put(certificate, trusted);
   await files.refresh();
-  expect(files.current.certificatePem).toBe(certificate.certificatePem);
+  expect(files.current.certificatePem).toContain(certificate.certificatePem);
 }
 
 function connect(address: string, channel = serviceCredentials(fixture.client.files, 'discovery')) {
@@ -162,7 +174,7 @@ test('renewing the server certificate keeps open watches and accepts new connect
   expect(await received).toBe(1);
 });
 
-test('a CA is rotated in three stages while a watch stays open', async () => {
+test('a CA is rotated in three stages, and a watch stays open until its CA is removed', async () => {
   const watch = await Watch.open(connect(fixture.address));
   const asNode = (ca: TestCertificate) => registryCredentials({ kind: 'HASH', caSha256: ca.sha256 });
   const both = [oldCa, newCa];
@@ -179,10 +191,12 @@ test('a CA is rotated in three stages while a watch stays open', async () => {
     await change(fixture.client, ofClient, [...clientTrusts]);
     await call();
     await call(fixture.nodes, asNode(index === 0 ? oldCa : newCa));
+    if (index === moves.length - 1) break;
     const received = watch.next();
     fixture.emit();
     expect(await received).toBe(index + 1);
   }
+  await expect(watch.next()).rejects.toMatchObject({ code: status.UNAUTHENTICATED });
   await expect(call(fixture.nodes, asNode(oldCa))).rejects.toThrow(oldCa.sha256);
 });
 
@@ -195,12 +209,13 @@ test('existing channel credentials use the reloaded files', async () => {
   await call(fixture.address, channel);
 });
 
-test('a client from a removed CA cannot make new calls on its open connection', async () => {
+test('a client from a removed CA loses its stream and cannot make new calls', async () => {
   const old = connect(fixture.address);
   const ofNew = await hold(await provisioner(newCa), [oldCa, newCa]);
   await change(fixture.service, await discovery(oldCa), [oldCa, newCa]);
   const newClient = connect(fixture.address, serviceCredentials(ofNew.files, 'discovery'));
   const watch = await Watch.open(old);
+  const newWatch = await Watch.open(newClient);
   const discover = (client: NodeDiscoveryServiceClient) =>
     callUnary(client.discover.bind(client), {}, { timeoutMs: 10_000 });
   await discover(old);
@@ -208,9 +223,93 @@ test('a client from a removed CA cannot make new calls on its open connection', 
   await change(fixture.service, await discovery(newCa), [newCa]);
   await expect(discover(old)).rejects.toMatchObject({ reason: 'CERTIFICATE_INVALID' });
   await discover(newClient);
-  const received = watch.next();
+  await expect(watch.next()).rejects.toMatchObject({ code: status.UNAUTHENTICATED });
+  const received = newWatch.next();
   fixture.emit();
   expect(await received).toBe(1);
+});
+
+test.each(['certificate', 'CA'])('a stream ends when the %s of its client expires', async (expiring) => {
+  const notAfter = new Date(Date.now() + dayMs);
+  const issuer = expiring === 'CA' ? await makeAuthority({ name: 'old CA', notAfter }) : oldCa;
+  await change(fixture.service, await discovery(oldCa), [oldCa, issuer]);
+  const certificate = await makeCertificate({
+    issuer,
+    ...ofService('provisioner'),
+    ...(expiring === 'certificate' && { notAfter }),
+  });
+  const expiringClient = await hold(certificate, [oldCa, issuer]);
+  const watch = await Watch.open(
+    connect(fixture.address, serviceCredentials(expiringClient.files, 'discovery')),
+  );
+  const other = await Watch.open(connect(fixture.address));
+  serverAheadMs = 2 * dayMs;
+  await expect(watch.next()).rejects.toMatchObject({
+    code: status.UNAUTHENTICATED,
+    details: expect.stringContaining('expired'),
+  });
+  const received = other.next();
+  fixture.emit();
+  expect(await received).toBe(1);
+});
+
+test('a client closes its connection when it removes the CA of the server', async () => {
+  const watch = await Watch.open(connect(fixture.address));
+  await change(fixture.client, await provisioner(newCa), [newCa]);
+  await expect(watch.next()).rejects.toMatchObject({ code: status.UNAVAILABLE });
+});
+
+describe('a CA that is renewed with the same key', () => {
+  const renew = (ca: TestCertificate, options: TestCertificateOptions = {}) =>
+    makeAuthority({ name: 'site CA', keys: ca.keys, ...options });
+  const byHash = (ca: TestCertificate) => registryCredentials({ kind: 'HASH', caSha256: ca.sha256 });
+  const byKey = (ca: TestCertificate) =>
+    registryCredentials({ kind: 'HASH', ...pinOf(new X509Certificate(ca.certificatePem)) });
+
+  test.each(['first', 'last'])('keeps streams and both pins working if it is listed %s', async (place) => {
+    const watch = await Watch.open(connect(fixture.address));
+    const renewed = await renew(oldCa);
+    await change(
+      fixture.service,
+      await discovery(oldCa),
+      place === 'first' ? [renewed, oldCa] : [oldCa, renewed],
+    );
+    await call(fixture.nodes, byHash(oldCa));
+    await call(fixture.nodes, byHash(renewed));
+    const received = watch.next();
+    fixture.emit();
+    expect(await received).toBe(1);
+  });
+
+  test('keeps both pins working if it is an intermediate', async () => {
+    const original = await makeAuthority({ name: 'issuing CA', issuer: oldCa });
+    const renewed = await renew(original, { name: 'issuing CA', issuer: oldCa });
+    await change(fixture.service, await discovery(original), [renewed, original]);
+    await call(fixture.nodes, byHash(original));
+    await call(fixture.nodes, byHash(renewed));
+  });
+
+  test('is accepted for a token that pins the expired original', async () => {
+    const expired = await renew(oldCa, { notAfter: new Date(Date.now() - 60_000) });
+    await change(fixture.service, await discovery(oldCa), [expired, oldCa]);
+    await call(fixture.nodes, byHash(expired));
+  });
+
+  test('is accepted without the original only by a token that pins the key', async () => {
+    await change(fixture.service, await discovery(oldCa), [await renew(oldCa)]);
+    await call(fixture.nodes, byKey(oldCa));
+    await expect(call(fixture.nodes, byHash(oldCa))).rejects.toThrow(oldCa.sha256);
+    await expect(call(fixture.nodes, byKey(newCa))).rejects.toThrow('no CA with the key hash');
+  });
+
+  test('replaces an expired certificate in the cache of an agent', async () => {
+    const expired = await renew(oldCa, { notAfter: new Date(Date.now() - 60_000) });
+    const learned: string[] = [];
+    const onLearned = (pem: string) => learned.push(pem);
+    const anchor = { caSha256: expired.sha256, cachedPem: expired.certificatePem, onLearned };
+    await call(fixture.nodes, registryCredentials({ kind: 'HASH', ...anchor }));
+    expect(learned).toEqual([expect.stringContaining(oldCa.certificatePem)]);
+  });
 });
 
 test('a client whose CA is removed during the handshake cannot make calls', async () => {

@@ -41,7 +41,7 @@ export async function mintServerToken(
     identity: claims.identity,
     public_key: nodePublicKey,
     purpose: 'choria_server',
-    nbf: now,
+    nbf: now - 300,
     iat: now,
   };
   if (JSON.stringify(fixed) !== JSON.stringify(expected)) {

@@ -54,14 +54,14 @@ export function bootCredentials(
   return async (identity) => {
     const { certificate, serverCredentials } = (await certificateOf(identity)) ?? {};
     const token = tokenFile?.current();
-    const caSha256 = token?.caSha256 ?? '';
+    const pin = { caSha256: token?.caSha256 ?? '', caKeySha256: token?.caKeySha256 };
     return {
       certificate,
       serverCredentials,
       token: token?.text,
       secret: token === undefined ? options.secret : token.secret,
       provisioningByDefault: token?.provisioningByDefault ?? false,
-      registry: registries?.open({ certificate, token: token?.text, caSha256 }),
+      registry: registries?.open({ certificate, token: token?.text, ...pin }),
       release: () => {
         if (serverCredentials !== undefined && !shareCertificate) release(serverCredentials);
       },

@@ -22,16 +22,14 @@ export function readNodeSecrets(
 ): { readonly tokenFile: TokenFile | undefined; readonly secret: Secret | undefined } {
   const secret = secretFile === undefined ? undefined : new Secret(readText('secret-file', secretFile));
   if (tokenFile === undefined) return { tokenFile: undefined, secret };
-  const file = TokenFile.open(tokenFile, secret, (message) =>
-    log.warn({ event: 'token_file_invalid' }, message),
-  );
-  const { expiresAt } = file.current();
-  if (expiresAt !== undefined && expiresAt * 1000 <= clock.now()) {
+  const warn = (message: string) => log.warn({ event: 'token_file_invalid' }, message);
+  const file = TokenFile.open(tokenFile, secret, warn, ({ expiresAt }) => {
+    if (expiresAt === undefined || expiresAt * 1000 > clock.now()) return;
     log.warn(
       { event: 'token_expired', expired_at: new Date(expiresAt * 1000).toISOString() },
       'the provisioning token has expired',
     );
-  }
+  });
   return { tokenFile: file, secret };
 }
 

@@ -7,6 +7,7 @@ import { ReportFailureLog } from '../../../shared/agent/reports/report-failure-l
 import type { Clock } from '../../../shared/async/clock.js';
 import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
 import { type RegistryAnchor, registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
+import { type CaPin, hasPin } from '../../../shared/trust/ca-pin.js';
 
 export interface RegistriesOptions {
   /** The host:port of discovery's node listener. */
@@ -21,10 +22,7 @@ export interface RegistriesOptions {
   readonly warn: (message: string) => void;
 }
 
-export interface BootReportCredentials extends ReportCredentials {
-  /** Hex SHA-256 of discovery's CA certificate, from the token. Empty if the token has none. */
-  readonly caSha256: string;
-}
+export type BootReportCredentials = ReportCredentials & CaPin;
 
 export class Registries {
   readonly #options: RegistriesOptions;
@@ -41,12 +39,12 @@ export class Registries {
   open(boot: BootReportCredentials): Registry | undefined {
     const { tls, caPem, clock } = this.#options;
     if (!tls) return this.#clientOf('', () => insecureNodeCredentials(clock)).forBoot(boot);
-    const anchor = anchorOf(caPem, boot.caSha256);
+    const anchor = anchorOf(caPem, boot);
     if (anchor === undefined) {
       this.#warnOnce();
       return undefined;
     }
-    const name = anchor.kind === 'CA' ? 'CA' : anchor.caSha256;
+    const name = anchor.kind === 'CA' ? 'CA' : `${anchor.caSha256} ${anchor.caKeySha256}`;
     return this.#clientOf(name, () => registryCredentials(anchor, clock)).forBoot(boot);
   }
 
@@ -81,7 +79,7 @@ export class Registries {
   }
 }
 
-function anchorOf(caPem: string | undefined, caSha256: string): RegistryAnchor | undefined {
+function anchorOf(caPem: string | undefined, pin: CaPin): RegistryAnchor | undefined {
   if (caPem !== undefined) return { kind: 'CA', caPem };
-  return caSha256 === '' ? undefined : { kind: 'HASH', caSha256 };
+  return hasPin(pin) ? { kind: 'HASH', caSha256: pin.caSha256, caKeySha256: pin.caKeySha256 } : undefined;
 }

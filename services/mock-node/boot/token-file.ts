@@ -14,6 +14,8 @@ export interface NodeToken {
   readonly provisioningByDefault: boolean;
   /** Hex SHA-256 of discovery's CA certificate. Empty if the token has none. */
   readonly caSha256: string;
+  /** Hex SHA-256 of that CA's public key. Empty if the token has none. */
+  readonly caKeySha256: string;
   /** Unix seconds. Undefined if the token does not expire. */
   readonly expiresAt: number | undefined;
 }
@@ -22,10 +24,17 @@ export class TokenFile {
   readonly #path: string;
   readonly #secret: Secret | undefined;
   readonly #warn: (message: string) => void;
+  readonly #onLoad: (token: NodeToken) => void;
   #last: NodeToken;
   #lastWarning = '';
 
-  private constructor(path: string, secret: Secret | undefined, warn: (message: string) => void) {
+  private constructor(
+    path: string,
+    secret: Secret | undefined,
+    warn: (message: string) => void,
+    onLoad: (token: NodeToken) => void,
+  ) {
+    this.#onLoad = onLoad;
     this.#path = path;
     this.#secret = secret;
     this.#warn = warn;
@@ -35,10 +44,16 @@ export class TokenFile {
   /**
    * @param secret the content of --secret-file
    * @param warn called if the file later becomes unreadable or invalid
+   * @param onLoad called for the first token and for each changed one
    * @throws StartError if the file is unreadable or invalid now
    */
-  static open(path: string, secret: Secret | undefined, warn: (message: string) => void): TokenFile {
-    const file = new TokenFile(path, secret, warn);
+  static open(
+    path: string,
+    secret: Secret | undefined,
+    warn: (message: string) => void,
+    onLoad: (token: NodeToken) => void = () => {},
+  ): TokenFile {
+    const file = new TokenFile(path, secret, warn, onLoad);
     file.#last = file.#read();
     return file;
   }
@@ -77,13 +92,16 @@ export class TokenFile {
           'them match',
       );
     }
-    return {
+    const token = {
       text: new Secret(text),
       secret: claims.secret ?? fileSecret,
       provisioningByDefault: claims.provisioningByDefault ?? false,
       caSha256: claims.caSha256,
+      caKeySha256: claims.caKeySha256,
       expiresAt: claims.expiresAt,
     };
+    this.#onLoad(token);
+    return token;
   }
 }
 
@@ -93,6 +111,7 @@ const noToken: NodeToken = {
   secret: undefined,
   provisioningByDefault: false,
   caSha256: '',
+  caKeySha256: '',
   expiresAt: undefined,
 };
 

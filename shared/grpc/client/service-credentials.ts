@@ -6,16 +6,18 @@ import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tl
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { type Clock, systemClock } from '../../async/clock.js';
 import { readCertificate } from '../../tls/certificate-facts.js';
-import { clientHandshake, minVersion, peerCertificate, presentedChain } from '../../tls/handshake.js';
+import { clientHandshake, minVersion, peerCertificate } from '../../tls/handshake.js';
+import { PeerMonitor } from '../../tls/peer-monitor.js';
 import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.js';
-import { certificateSha256 } from '../../trust/report-envelope.js';
 import { GuardedCredentials, type PendingConnection, type SocketGuard } from './guarded-credentials.js';
+import { PinnedCa, type PinnedCaOptions } from './pinned-ca.js';
 
 const handshakeTimeoutMs = 10_000;
 
 /**
  * Returns mutual TLS credentials. The service's certificate must chain to the site's CA and contain either
- * the URI SAN `slipway:role:ROLE` or the dialled name. Each new connection uses the current TLS files.
+ * the URI SAN `slipway:role:ROLE` or the dialled name. Each new connection uses the current TLS files. A
+ * connection is closed when the service's certificate expires or its CA is removed.
  *
  * @param service the role of the service being dialled
  */
@@ -28,30 +30,37 @@ export function serviceCredentials(
     createSecureContext({ minVersion, cert: certificatePem, key: keyPem, ...trustOptions(caPem) }),
   );
   const hasRole = roleCheck(service);
-  return new GuardedCredentials(clock, (connection) =>
-    verifiedHandshake(connection, connection.socket, contextOf(files.current), clock, (der) => {
-      if (!hasRole(der) && !hasName(der, connection.host)) {
-        throw new Error(
-          `the peer's certificate has neither the URI ${roleUri(service)} nor the name ${connection.host}`,
-        );
-      }
-    }),
-  );
+  const monitor = new PeerMonitor({
+    clock,
+    caPem: () => files.current.caPem,
+    onDistrusted: (socket) => socket.destroy(),
+  });
+  return new GuardedCredentials(clock, async (connection) => {
+    const material = files.current;
+    const secured = await verifiedHandshake(
+      connection,
+      connection.socket,
+      contextOf(material),
+      clock,
+      (der) => {
+        if (!hasRole(der) && !hasName(der, connection.host)) {
+          throw new Error(
+            `the peer's certificate has neither the URI ${roleUri(service)} nor the name ${connection.host}`,
+          );
+        }
+      },
+    );
+    monitor.add(secured, material.caPem);
+    return secured;
+  });
 }
 
 /** The trust anchor with which a node verifies discovery. */
 export type RegistryAnchor =
   /** PEM, from a file on the node. */
   | { readonly kind: 'CA'; readonly caPem: string }
-  /**
-   * The hex SHA-256 of a CA certificate (DER), from the node's token. Discovery presents that certificate.
-   */
-  | {
-      readonly kind: 'HASH';
-      readonly caSha256: string;
-      /** Receives the certificate (PEM) that matches the hash, before the first report is sent. */
-      readonly onLearned?: (caPem: string) => void;
-    };
+  /** The pin from the node's token. Discovery presents the certificate. */
+  | ({ readonly kind: 'HASH' } & PinnedCaOptions);
 
 /**
  * Returns credentials for node reports, without a client certificate. Discovery's certificate must chain to
@@ -63,28 +72,37 @@ export function registryCredentials(anchor: RegistryAnchor, clock: Clock = syste
   const contextOf = memoizeLast((caPem: string) =>
     createSecureContext({ minVersion, ...trustOptions(caPem) }),
   );
-  let caPem: string | undefined;
-  if (anchor.kind === 'CA') {
-    caPem = anchor.caPem;
-    // Parse it here, because OpenSSL accepts text without a certificate as an empty CA list.
-    new X509Certificate(caPem);
-    contextOf(caPem);
-  }
   const hasRole = roleCheck('discovery');
+  const handshake = (connection: PendingConnection, socket: Socket, caPem: string) =>
+    verifiedHandshake(connection, socket, contextOf(caPem), clock, (der) => {
+      if (!hasRole(der)) throw new Error(`the peer's certificate lacks the URI ${roleUri('discovery')}`);
+    });
+  if (anchor.kind === 'CA') {
+    // Parse it here, because OpenSSL accepts text without a certificate as an empty CA list.
+    new X509Certificate(anchor.caPem);
+    contextOf(anchor.caPem);
+    return new GuardedCredentials(clock, (connection) =>
+      handshake(connection, connection.socket, anchor.caPem),
+    );
+  }
+  const pinned = new PinnedCa(anchor);
   return new GuardedCredentials(clock, async (connection) => {
     let { socket } = connection;
-    if (caPem === undefined && anchor.kind === 'HASH') {
+    let caPem = pinned.pem;
+    if (caPem === undefined) {
       const { remoteAddress: host, remotePort: port } = socket;
-      caPem = await fetchPinnedCa(socket, anchor.caSha256.toLowerCase(), clock);
-      anchor.onLearned?.(caPem);
+      caPem = await pinned.fetch(socket, clock, handshakeTimeoutMs);
       // The first connection was unverified and only fetched the CA, so open a new one.
       socket = await dial(host, port, connection.guard);
     }
-    return verifiedHandshake(connection, socket, contextOf(caPem ?? ''), clock, (der) => {
-      if (!hasRole(der)) {
-        throw new Error(`the peer's certificate lacks the URI ${roleUri('discovery')}`);
-      }
-    });
+    try {
+      const secured = await handshake(connection, socket, caPem);
+      pinned.verified(caPem);
+      return secured;
+    } catch (error) {
+      pinned.failed(error);
+      throw error;
+    }
   });
 }
 
@@ -125,25 +143,6 @@ function verifiedHandshake(
       verify(peerCertificate(secured));
     },
   });
-}
-
-/** Returns the PEM of the CA certificate in the peer's chain that matches the hash. */
-async function fetchPinnedCa(socket: Socket, caSha256: string, clock: Clock): Promise<string> {
-  let found: X509Certificate | undefined;
-  const secured = await clientHandshake(socket, {
-    clock,
-    timeoutMs: handshakeTimeoutMs,
-    tls: { secureContext: createSecureContext({ minVersion, ca: [] }), rejectUnauthorized: false },
-    verify: (peer) => {
-      const der = presentedChain(peer).find((each) => certificateSha256(each) === caSha256);
-      if (der === undefined) throw new Error(`the peer presents no certificate with the hash ${caSha256}`);
-      found = new X509Certificate(der);
-      if (!found.ca) throw new Error(`the certificate with the hash ${caSha256} is not a CA certificate`);
-    },
-  });
-  secured.destroy();
-  if (found === undefined) throw new Error('the handshake completed without a certificate check');
-  return found.toString();
 }
 
 function dial(host: string | undefined, port: number | undefined, guard: SocketGuard): Promise<Socket> {

@@ -9,6 +9,7 @@ import {
 import type { Logger } from '../../telemetry/logger.js';
 import type { Role } from '../../tls/roles.js';
 import { RpcError, toStatus } from '../errors.js';
+import type { AuthorisedStreams } from './authorised-streams.js';
 import { type AuthContext, certificateName } from './peer-name.js';
 
 /** `OPEN` allows any caller. Otherwise the caller needs one of the listed roles. */
@@ -47,11 +48,14 @@ export class AccessByPath {
   }
 
   /** Returns an interceptor that rejects calls without the required role and calls to RPCs without a rule. */
-  interceptor(authenticator: Authenticator, log: Logger): ServerInterceptor {
-    return ({ path }, call) => {
+  interceptor(authenticator: Authenticator, log: Logger, streams: AuthorisedStreams): ServerInterceptor {
+    return ({ path, requestStream, responseStream }, call) => {
       const access = this.#access.get(path);
       const error = checkAccess(path, access, () => call.getAuthContext(), authenticator);
-      if (error === undefined) return new ServerInterceptingCall(call);
+      if (error === undefined) {
+        const isAuthorisedStream = access !== 'OPEN' && (requestStream || responseStream);
+        return isAuthorisedStream ? streams.track(call) : new ServerInterceptingCall(call);
+      }
       const errorStatus = toStatus(error);
       log.debug(
         { event: 'call_refused', rpc: path, peer: call.getPeer(), why: errorStatus.details },

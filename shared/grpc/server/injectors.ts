@@ -2,10 +2,12 @@
 // credentials can be released together with their connections.
 
 import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../async/clock.js';
 import type { Logger } from '../../telemetry/logger.js';
 import type { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
+import type { AuthorisedStreams } from './authorised-streams.js';
 import { createTlsTerminator } from './tls-termination.js';
 
 type Injector = ReturnType<Server['createConnectionInjector']>;
@@ -21,16 +23,24 @@ export class Injectors {
   readonly #server: Server;
   readonly #clock: Clock;
   readonly #log: Logger;
+  readonly #streams: AuthorisedStreams;
   readonly #limiter: AnonymousConnectionLimiter | undefined;
   readonly #entries = new Map<ServerCredentials, Entry>();
   readonly #sockets = new Set<Socket>();
   readonly #graceTimers = new Set<Timer>();
 
   /** @param limiter limits connections that have not presented a valid client certificate */
-  constructor(server: Server, clock: Clock, log: Logger, limiter?: AnonymousConnectionLimiter) {
+  constructor(
+    server: Server,
+    clock: Clock,
+    log: Logger,
+    streams: AuthorisedStreams,
+    limiter?: AnonymousConnectionLimiter,
+  ) {
     this.#server = server;
     this.#clock = clock;
     this.#log = log;
+    this.#streams = streams;
     this.#limiter = limiter;
   }
 
@@ -106,8 +116,15 @@ export class Injectors {
   #createAcceptor(injector: Injector, credentials: ServerCredentials): (socket: Socket) => void {
     const inject = (socket: Socket) => injector.injectConnection(socket);
     const onAuthenticated = (socket: Socket) => this.#limiter?.markAuthenticated(socket);
+    const onDistrusted = (socket: TLSSocket, why: string) => this.#streams.distrust(socket, why);
     return credentials._isSecure()
-      ? createTlsTerminator(credentials, inject, this.#log, onAuthenticated)
+      ? createTlsTerminator(
+          credentials,
+          inject,
+          this.#log,
+          { clock: this.#clock, onDistrusted },
+          onAuthenticated,
+        )
       : inject;
   }
 }

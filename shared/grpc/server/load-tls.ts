@@ -1,12 +1,15 @@
 // Loads a service's TLS files and builds its server credentials and authenticator.
 
+import { X509Certificate } from 'node:crypto';
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { Clock } from '../../async/clock.js';
 import { ConfigError } from '../../config-error.js';
 import type { Logger } from '../../telemetry/logger.js';
+import { pemCertificates } from '../../tls/certificate-chain.js';
 import { readCertificate } from '../../tls/certificate-facts.js';
 import type { TlsConfig } from '../../tls/tls-config.js';
 import { TlsFiles } from '../../tls/tls-files.js';
+import { certificateSha256 } from '../../trust/report-envelope.js';
 import type { Authenticator } from './access.js';
 import { certificateAuthenticator } from './certificate-authenticator.js';
 import { mutualServerCredentials } from './server-credentials.js';
@@ -39,14 +42,36 @@ export async function loadTls(
   const authenticator = certificateAuthenticator(roles, clock);
   const files = await TlsFiles.open({ cert, key, ca }, { clock, log, usages: ['serverAuth', 'clientAuth'] });
   const uri = `slipway:role:${service}`;
-  const { names } = readCertificate(files.current.certificatePem);
-  if (!names.some(({ kind, value }) => kind === 'URI' && value === uri)) {
+  const checkRoleUri = () => {
+    const { names } = readCertificate(files.current.certificatePem);
+    if (names.some(({ kind, value }) => kind === 'URI' && value === uri)) return;
     log.warn(
       { event: 'tls_role_uri_missing' },
       `tls.cert: ${cert} lacks the URI ${uri}, so ${missingUriEffects[service]}`,
     );
-  }
+  };
+  checkRoleUri();
+  files.onChange(checkRoleUri);
+  if (service === 'discovery') warnOfDroppedAuthorities(files, log);
   return { files, serverCredentials: mutualServerCredentials(files), authenticator };
+}
+
+/** Nodes find their CA by its hash in discovery's chain, so dropping a certificate from it can lock them out. */
+function warnOfDroppedAuthorities(files: TlsFiles, log: Logger): void {
+  const authorities = () => pemCertificates(files.current.chainToRootPem).slice(1);
+  let before = authorities();
+  files.onChange(() => {
+    const after = authorities();
+    for (const pem of before.filter((each) => !after.includes(each))) {
+      const hash = certificateSha256(new X509Certificate(pem).raw);
+      log.warn(
+        { event: 'tls_ca_no_longer_presented', ca_sha256: hash },
+        `discovery no longer presents the CA certificate ${hash}: nodes whose token pins only that certificate ` +
+          'will reject it; if the CA was renewed with the same key, keep both certificates in tls.ca',
+      );
+    }
+    before = after;
+  });
 }
 
 const missingUriEffects = {

@@ -15,6 +15,7 @@ import { roles } from '../../tls/roles.js';
 import { AcceptQueue, type AcceptQueueOptions } from './accept-queue.js';
 import { AccessByPath, type AccessTable, type Authenticator } from './access.js';
 import { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
+import { AuthorisedStreams } from './authorised-streams.js';
 import { Health } from './health.js';
 import { Injectors } from './injectors.js';
 import { openListener } from './listener.js';
@@ -109,12 +110,13 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const { services, log, clock = systemClock } = options;
   const { authenticator } = options;
   const access = new AccessByPath();
+  const streams = new AuthorisedStreams(clock, log);
   const server = new Server({
     ...defaultServerOptions,
     ...options.options,
     interceptors: [
       ...(options.options?.interceptors ?? []),
-      ...(authenticator === undefined ? [] : [access.interceptor(authenticator, log)]),
+      ...(authenticator === undefined ? [] : [access.interceptor(authenticator, log, streams)]),
     ],
   });
   const calls = new OpenCalls();
@@ -136,7 +138,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     maxAnonymousConnections === undefined
       ? undefined
       : new AnonymousConnectionLimiter(maxAnonymousConnections);
-  const injectors = new Injectors(server, clock, log, limiter);
+  const injectors = new Injectors(server, clock, log, streams, limiter);
   const defaultCredentials = options.credentials ?? ServerCredentials.createInsecure();
   const { credentialsFor = () => defaultCredentials } = options;
   // Fail at startup on unusable credentials, not on the first connection.

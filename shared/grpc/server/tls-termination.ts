@@ -1,18 +1,17 @@
 // Terminates TLS in front of grpc-js. The library's own TLS hides handshake errors, and drops a client whose
 // certificate has a bad signature instead of returning an error for each call.
 
-import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { Logger } from '../../telemetry/logger.js';
-import { buildCertificatePath, containsAuthority, pemCertificates } from '../../tls/certificate-chain.js';
-import { presentedChain } from '../../tls/handshake.js';
+import { PeerMonitor, type PeerMonitorOptions } from '../../tls/peer-monitor.js';
 
 /**
  * Creates a function that performs the server handshake on an unread socket. Follows credential reloads.
  *
  * @param onConnection receives each connection after it has negotiated TLS and HTTP/2
+ * @param monitoring handles a verified peer whose certificate later expires or whose CA is removed
  * @param onAuthenticated is called first if the peer presented a valid certificate
  * @throws Error if the credentials are unusable
  */
@@ -20,9 +19,10 @@ export function createTlsTerminator(
   credentials: ServerCredentials,
   onConnection: (socket: TLSSocket) => void,
   log: Logger,
+  monitoring: Omit<PeerMonitorOptions, 'caPem'>,
   onAuthenticated: (socket: TLSSocket) => void = () => {},
 ): (socket: Socket) => void {
-  const verified = new Set<TLSSocket>();
+  const monitor = new PeerMonitor({ ...monitoring, caPem: () => String(current.context.ca) });
   const onError = (error: Error, socket: TLSSocket) => {
     log.debug(
       { event: 'tls_connection_failed', peer: socket.remoteAddress, why: error.message },
@@ -30,17 +30,14 @@ export function createTlsTerminator(
     );
     socket.destroy();
   };
-  const onSecure = (socket: TLSSocket, acceptedBy: Server) => {
+  const onSecure = (socket: TLSSocket, { ca }: SecureContextOptions) => {
     socket.on('error', (error) => onError(error, socket));
     // Reading the certificate clears OpenSSL's error queue. Node.js would treat a leftover error, such as one
     // from a bad signature, as a connection failure.
     socket.getPeerCertificate();
     if (socket.authorized) {
-      verified.add(socket);
       onAuthenticated(socket);
-      socket.once('close', () => verified.delete(socket));
-      // The credentials were reloaded during the handshake, which used the old CAs.
-      if (acceptedBy !== current.server) recheckTrust(socket, current.context);
+      monitor.add(socket, String(ca));
     }
     if (socket.alpnProtocol === 'h2') onConnection(socket);
     else socket.destroy();
@@ -52,7 +49,7 @@ export function createTlsTerminator(
       ALPNProtocols: ['h2'],
     });
     server.on('tlsClientError', onError);
-    server.on('secureConnection', (socket) => onSecure(socket, server));
+    server.on('secureConnection', (socket) => onSecure(socket, context));
     return server;
   };
   const stateFor = (context: SecureContextOptions) => ({ context, server: serverFor(context) });
@@ -60,22 +57,9 @@ export function createTlsTerminator(
   credentials._addWatcher((changed) => {
     if (changed === null) return;
     current = stateFor(changed);
-    for (const socket of verified) recheckTrust(socket, changed);
+    monitor.checkAll();
   });
   return (socket) => {
     current.server.emit('connection', socket);
   };
-}
-
-/**
- * Marks a peer as unauthorised if its CA is no longer trusted. Open calls continue, but new calls are
- * rejected.
- */
-function recheckTrust(socket: TLSSocket, { ca }: SecureContextOptions): void {
-  if (socket.destroyed) return;
-  const [leaf, ...others] = presentedChain(socket).map((der) => new X509Certificate(der));
-  const trusted = pemCertificates(String(ca)).map((pem) => new X509Certificate(pem));
-  // grpc-js checks this flag on every call before it exposes the peer's certificate.
-  socket.authorized =
-    leaf !== undefined && containsAuthority(buildCertificatePath(leaf, [...trusted, ...others]), trusted);
 }

@@ -105,7 +105,7 @@ function expectTokenOf(site: Site, node: NodeFiles): CompactToken {
     public_key: publicKeyOf(node.read('server.seed')),
     ...(chain ? { issexp: chain.expiresAt, tcs, iss } : { iss: 'Choria Provisioner' }),
     exp: chain ? chain.expiresAt : Number(iat) + yearSeconds,
-    nbf: iat,
+    nbf: Number(iat) - 300,
     iat,
     jti,
   });

@@ -74,7 +74,9 @@ async function checkMinting(
     expiresAt,
   };
   const issuer = createServerTokenIssuer(keys.chain_signer_seed, chain, now, () => String(theirs.jti));
-  return same(theirs, claimsOf(await issuer.mint(wanted, Number(theirs.iat))));
+  // Unlike Choria, Slipway backdates nbf by five minutes.
+  const expected = { ...theirs, nbf: Number(theirs.iat) - 300 };
+  return same(expected, claimsOf(await issuer.mint(wanted, Number(theirs.iat))));
 }
 
 function claimsOf(token: string): Readonly<Record<string, unknown>> {

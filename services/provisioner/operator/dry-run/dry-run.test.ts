@@ -108,7 +108,7 @@ test('returns the unsigned claims of the server token', async () => {
     purpose: 'choria_server',
     public_key: 'ab'.repeat(32),
     exp: now + 3_600,
-    nbf: now,
+    nbf: now - 300,
     iat: now,
   });
 });

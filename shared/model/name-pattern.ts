@@ -1,0 +1,59 @@
+// Globs for node identities and DNS names: `*` matches any text, including dots, `?` one character, and `[0-9a]`
+// one of a set. Case is ignored.
+
+const maxLength = 253;
+
+const elementPattern = /\[[^\]]*\]|./gs;
+const validElement = /^(?:[a-z0-9._*?-]|\[(?:[a-z0-9]-[a-z0-9]|[a-z0-9._])+\])$/i;
+
+/** Returns why the text is not a usable pattern, or undefined if it is one. */
+export function namePatternProblem(pattern: string): string | undefined {
+  if (pattern === '') return 'it is empty';
+  if (pattern.length > maxLength) return `it has ${pattern.length} characters; the limit is ${maxLength}`;
+  if (pattern.startsWith('.')) return 'no name starts with a dot; write * for any text';
+  if (pattern.endsWith('.')) return 'it must not end with a dot';
+  const invalid = elementsOf(pattern).find(
+    (element) =>
+      !validElement.test(element) || rangesOf(element.toLowerCase()).some(([from, to]) => from > to),
+  );
+  if (invalid === undefined) return undefined;
+  return `${JSON.stringify(invalid)} is not allowed; a pattern has letters, digits, ".", "-", "_", *, ? and sets such as [0-9]`;
+}
+
+/** Matches the whole name. Takes at most pattern length × name length steps, unlike a regular expression. */
+export function matchesNamePattern(pattern: string, name: string): boolean {
+  const elements = elementsOf(pattern.toLowerCase());
+  const text = name.toLowerCase();
+  let next = 0;
+  let star: { readonly next: number; at: number } | undefined;
+  for (let at = 0; at < text.length; ) {
+    const element = elements[next];
+    if (element === '*') {
+      star = { next: ++next, at };
+    } else if (element !== undefined && matchesCharacter(element, text.charAt(at))) {
+      next++;
+      at++;
+    } else if (star !== undefined) {
+      // Let the last star take one more character.
+      next = star.next;
+      at = ++star.at;
+    } else {
+      return false;
+    }
+  }
+  return elements.slice(next).every((element) => element === '*');
+}
+
+function elementsOf(pattern: string): string[] {
+  return pattern.match(elementPattern) ?? [];
+}
+
+function matchesCharacter(element: string, character: string): boolean {
+  if (element.length === 1) return element === '?' || element === character;
+  return rangesOf(element).some(([from, to]) => from <= character && character <= to);
+}
+
+/** Returns the ranges of a set. A single character is a range of one. */
+function rangesOf(set: string): [from: string, to: string][] {
+  return (set.slice(1, -1).match(/.-.|./g) ?? []).map((range) => [range.charAt(0), range.slice(-1)]);
+}
