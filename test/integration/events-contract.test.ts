@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { maxWatches } from '../../services/provisioner/api/watch-events.js';
+import { maxWatches } from '../../services/provisioner/api/limits.js';
 import { StoreError } from '../../services/provisioner/store/log-store.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { plain } from '../support/fakes/fake-event-log.js';
@@ -178,15 +178,16 @@ describe('WatchEvents', () => {
     expect(await client.watch({ start: 'after', after }).count(2)).toEqual(['=0', '1']);
   });
 
-  it('is rejected at the subscriber limit until another watch ends', async () => {
+  it('is rejected at the client share of the subscriber limit until another watch ends', async () => {
     const { server, service } = await serveEvents({ 'grpc.max_concurrent_streams': 2 * maxWatches });
     const client = eventsClient(server.address);
-    const watches = Array.from({ length: maxWatches }, () => client.watch());
+    const share = maxWatches * 0.75;
+    const watches = Array.from({ length: share }, () => client.watch());
     for (const watch of watches) await watch.count(1);
     expect(await client.watch().ended).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
     watches[0]?.cancel();
     await watches[0]?.ended;
-    while (service.subscribers === maxWatches) await new Promise((resolve) => setImmediate(resolve));
+    while (service.subscribers === share) await new Promise((resolve) => setImmediate(resolve));
     await client.watch().count(1);
   });
 });

@@ -57,6 +57,7 @@ async function startReflected(): Promise<string> {
 test.each(['v1', 'v1alpha'])('reflection %s lists exactly the served services', async (version) => {
   const reply = await ask(await startReflected(), version, { list_services: '*' });
   expect(reply.list_services_response?.service.map(({ name }) => name).sort()).toEqual([
+    'grpc.health.v1.Health',
     'slipway.discovery.v1.NodeRegistryService',
     'slipway.node.v1.NodeAgentService',
   ]);
@@ -98,6 +99,12 @@ test('buf curl can list and call methods through reflection alone', async () => 
     `http://${address}/slipway.node.v1.NodeAgentService/Restart`,
   ]);
   await expect(call).rejects.toMatchObject({ stderr: expect.stringContaining('unimplemented') });
+});
+
+test.each(['Check', 'List'])('buf curl can call Health/%s through reflection alone', async (method) => {
+  const url = `http://${await startReflected()}/grpc.health.v1.Health/${method}`;
+  const flags = ['curl', '--protocol', 'grpc', '--http2-prior-knowledge', '--data', '{}'];
+  expect((await promisify(execFile)(buf, [...flags, url])).stdout).toContain('"SERVING"');
 });
 
 test('descriptors.binpb matches proto/', () => {

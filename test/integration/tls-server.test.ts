@@ -126,7 +126,7 @@ test('anonymous connections are limited to 256, and authenticated connections ar
 });
 
 test('a server without client authentication evicts its oldest connections at the limit', async () => {
-  const { address, port } = await serve({ maxAnonymousConnections: 3 });
+  const { address, port } = await serve({ quotas: { anonymous: { connections: 3, bytes: 1 << 20 } } });
   const watching: TLSSocket[] = [];
   // Connect sequentially, because eviction follows the connection order.
   for (let count = 0; count < 5; count++) {

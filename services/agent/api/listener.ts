@@ -3,6 +3,7 @@
 import { type ServerCredentials, status } from '@grpc/grpc-js';
 import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
 import {
+  agentLimits,
   createNodeAgentApi,
   type Dispatcher,
   maxRequestBytes,
@@ -45,7 +46,10 @@ const access: AccessTable = Object.fromEntries(
 );
 
 /** A node has few legitimate callers, and each makes one call at a time. */
-const maxAnonymousConnections = 16;
+const quotas = {
+  anonymous: { connections: 16, bytes: 2 << 20 },
+  authenticated: { connections: 64, bytes: 4 * maxRequestBytes },
+} as const;
 const maxCallsPerConnection = 4;
 
 /** How long calls may continue on the connections of an earlier boot. */
@@ -81,6 +85,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
         definition: NodeAgentServiceService,
         implementation: createNodeAgentApi(createDispatcher(currentBoot), log),
         access,
+        limits: agentLimits,
       },
     ],
     credentialsFor,
@@ -89,7 +94,7 @@ export async function startListener(options: ListenerOptions): Promise<RunningSe
       clock,
     ),
     reflection: false,
-    maxAnonymousConnections,
+    quotas,
     options: {
       'grpc.max_receive_message_length': maxRequestBytes,
       'grpc.max_concurrent_streams': maxCallsPerConnection,

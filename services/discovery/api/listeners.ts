@@ -34,6 +34,16 @@ const maxStreamsPerConnection = 256;
  */
 const maxConnections = 1024;
 
+/** Enough for about 3,000 concurrent reports. */
+const maxCallBytes = 64 << 20;
+
+/** A call that is not being read holds up to a page of 1 MiB, or a watch's buffer. */
+const consumerLimits = {
+  WatchNodes: { maxCalls: 256, reason: 'WATCHES_LIMIT' },
+  ListNodes: { maxCalls: 128 },
+  Discover: { maxCalls: 128 },
+} as const;
+
 const idleTimeoutMs = 60_000;
 
 /**
@@ -102,6 +112,7 @@ export class Listeners {
         definition: discoveryServiceDefinition,
         implementation: consumers,
         access: discoveryAccess,
+        limits: consumerLimits,
       },
       tls && { credentials: tls.serverCredentials, authenticator: tls.authenticator },
     );
@@ -115,7 +126,7 @@ export class Listeners {
           'grpc.max_concurrent_streams': maxStreamsPerConnection,
           'grpc.max_connection_idle_ms': idleTimeoutMs,
         },
-        maxAnonymousConnections: maxConnections,
+        quotas: { anonymous: { connections: maxConnections, bytes: maxCallBytes } },
         acceptQueue: {
           concurrency: concurrencyRange,
           sourceOf: ({ remoteAddress = '' }) => originOf(unmapIp(remoteAddress)),

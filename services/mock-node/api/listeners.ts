@@ -4,9 +4,10 @@
 
 import type { Socket } from 'node:net';
 import type { ServerCredentials } from '@grpc/grpc-js';
-import { createNodeAgentApi, maxRequestBytes } from '../../../shared/agent/api/service.js';
+import { agentLimits, createNodeAgentApi, maxRequestBytes } from '../../../shared/agent/api/service.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
+import type { Quota } from '../../../shared/grpc/server/connection-limiter.js';
 import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -145,12 +146,14 @@ async function serve(
           options.log,
         ),
         access: agentAccess,
+        limits: agentLimits,
       },
     ],
     ...(tls && { credentialsFor }),
     intercept: (socket) =>
       dead.intercept(socket, forHost(localHostOf(socket), options.connectionHandlingOf) ?? 'SERVED'),
     log,
+    quotas: { anonymous: quotaFor(options.addressing === 'LOOPBACK' ? options.nodes : 1) },
     options: { 'grpc.max_receive_message_length': maxRequestBytes },
   });
   return server;
@@ -171,6 +174,11 @@ async function serve(
     const index = nodeAt(host);
     return index === undefined ? undefined : get(index);
   }
+}
+
+/** Allows a few connections for each node of a listener, and up to 64 requests of the largest size. */
+function quotaFor(nodes: number): Quota {
+  return { connections: 256 + 4 * nodes, bytes: Math.min(3 + nodes, 64) * maxRequestBytes };
 }
 
 function hostOf(authority: string): string {

@@ -15,6 +15,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventLogReader } from '../model/log-reader.js';
 import { StoreError } from '../store/log-store.js';
 import { eventsAccess } from './access.js';
+import { eventsLimits } from './limits.js';
 import { listEvents } from './list-events.js';
 import { EventWatches } from './watch-events.js';
 
@@ -56,6 +57,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
       ),
     },
     access: eventsAccess,
+    limits: eventsLimits,
     get subscribers() {
       return watches.open;
     },

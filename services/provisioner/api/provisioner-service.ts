@@ -30,6 +30,7 @@ import { callerOf, describeCaller } from './control-status.js';
 import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
 import { getHost } from './get-host.js';
+import { provisionerLimits } from './limits.js';
 import { listHosts } from './list-hosts.js';
 import type { HistoryLoader } from './load-history.js';
 import { provisionHost } from './provision-host.js';
@@ -92,7 +93,12 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     releaseHost: unary(log, (request: ReleaseHostRequest, context) => releaseHost(control, request, context)),
     testHelper: unary(log, (request: TestHelperRequest, context) => testHelper(control, request, context)),
   };
-  return { definition: ProvisionerServiceService, implementation, access: provisionerAccess };
+  return {
+    definition: ProvisionerServiceService,
+    implementation,
+    access: provisionerAccess,
+    limits: provisionerLimits,
+  };
 }
 
 function rethrowAsRpcError(error: unknown): never {

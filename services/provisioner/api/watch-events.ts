@@ -1,4 +1,4 @@
-// WatchEvents handler: streams the event log to a limited number of subscribers.
+// WatchEvents handler: streams the event log to subscribers.
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
@@ -21,11 +21,6 @@ import type { EventLogReader } from '../model/log-reader.js';
 import { parseRequest } from './arguments.js';
 import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.js';
 import { filterSchema, positionSchema } from './event-arguments.js';
-
-/**
- * Maximum number of concurrent watches. Each buffers up to about 100 kB while its subscriber is not reading.
- */
-export const maxWatches = 1000;
 
 const requestSchema = z.object({ after: positionSchema.optional(), filter: filterSchema });
 
@@ -61,7 +56,7 @@ export class EventWatches {
    * Serves one watch until its signal is aborted.
    *
    * @param write receives serialised messages
-   * @throws RpcError INVALID_ARGUMENT, OUT_OF_RANGE, RESOURCE_EXHAUSTED; the signal's reason
+   * @throws RpcError INVALID_ARGUMENT, OUT_OF_RANGE; the signal's reason
    */
   async serve(
     request: WatchEventsRequest,
@@ -75,7 +70,6 @@ export class EventWatches {
     await this.#log.refresh();
     signal.throwIfAborted();
     const beginning = this.#beginningOf(startOf(start?.$case, after));
-    if (this.#open >= maxWatches) throw watchLimitError();
     this.#open += 1;
     try {
       await watch({
@@ -128,9 +122,4 @@ export class EventWatches {
 function startOf(kind: 'earliest' | 'after' | 'now' | undefined, position: Position | undefined): Start {
   if (position !== undefined) return { kind: 'AFTER', position };
   return { kind: kind === 'earliest' ? 'EARLIEST' : 'NOW' };
-}
-
-function watchLimitError(): RpcError {
-  const message = `the limit of ${maxWatches} open watches is reached; close one or try again later`;
-  return new RpcError(status.RESOURCE_EXHAUSTED, message, { reason: 'WATCHES_LIMIT' });
 }

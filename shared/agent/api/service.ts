@@ -29,6 +29,9 @@ export type ServedRpc = (typeof servedRpcs)[number];
 /** The largest request that an agent accepts: 16 MiB of files, plus the rest of a configuration. */
 export const maxRequestBytes = 20 * 2 ** 20;
 
+/** Identify is open to any caller, and its request is empty. */
+export const agentLimits = { Identify: { maxRequestBytes: 1024 } } as const;
+
 /** Chooses the agent for each call. It may also wrap the call, for example to log or count it. */
 export interface Dispatcher {
   /**

@@ -1,8 +1,10 @@
 // Serves grpc.health.v1. The server and all of its services report the same status.
 
-import type { Server, ServiceDefinition } from '@grpc/grpc-js';
+import type { handleServerStreamingCall, Server, ServiceDefinition } from '@grpc/grpc-js';
 import { HealthImplementation, service } from 'grpc-health-check';
 import type { OpenCalls } from './open-calls.js';
+
+type Watch = handleServerStreamingCall<{ service: string }, { status: string }>;
 
 export class Health {
   readonly #names: readonly string[];
@@ -25,7 +27,13 @@ export class Health {
     const definition = service as ServiceDefinition;
     this.#implementation.addToServer({
       addService: (_definition, implementation) => {
-        server.addService(definition, calls.track(implementation, true));
+        const watchKnown = implementation.watch as Watch;
+        // The library never forgets a watched name. An unknown one cannot change, so it needs no watcher.
+        const watch: Watch = (call) => {
+          if (this.#names.includes(call.request.service)) watchKnown(call);
+          else call.write({ status: 'SERVICE_UNKNOWN' });
+        };
+        server.addService(definition, calls.track({ ...implementation, watch }, true));
       },
     });
     return definition;

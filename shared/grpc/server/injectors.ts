@@ -6,11 +6,17 @@ import type { TLSSocket } from 'node:tls';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../async/clock.js';
 import type { Logger } from '../../telemetry/logger.js';
-import type { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
 import type { AuthorisedStreams } from './authorised-streams.js';
 import { createTlsTerminator } from './tls-termination.js';
 
 type Injector = ReturnType<Server['createConnectionInjector']>;
+
+/** Counts connections against their quotas. */
+interface Limiter {
+  add(socket: Socket): void;
+  /** Called if the peer presented a valid certificate. */
+  markAuthenticated(socket: TLSSocket): void;
+}
 
 interface Entry {
   readonly injector: Injector;
@@ -24,19 +30,12 @@ export class Injectors {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #streams: AuthorisedStreams;
-  readonly #limiter: AnonymousConnectionLimiter | undefined;
+  readonly #limiter: Limiter | undefined;
   readonly #entries = new Map<ServerCredentials, Entry>();
   readonly #sockets = new Set<Socket>();
   readonly #graceTimers = new Set<Timer>();
 
-  /** @param limiter limits connections that have not presented a valid client certificate */
-  constructor(
-    server: Server,
-    clock: Clock,
-    log: Logger,
-    streams: AuthorisedStreams,
-    limiter?: AnonymousConnectionLimiter,
-  ) {
+  constructor(server: Server, clock: Clock, log: Logger, streams: AuthorisedStreams, limiter?: Limiter) {
     this.#server = server;
     this.#clock = clock;
     this.#log = log;
@@ -115,7 +114,7 @@ export class Injectors {
 
   #createAcceptor(injector: Injector, credentials: ServerCredentials): (socket: Socket) => void {
     const inject = (socket: Socket) => injector.injectConnection(socket);
-    const onAuthenticated = (socket: Socket) => this.#limiter?.markAuthenticated(socket);
+    const onAuthenticated = (socket: TLSSocket) => this.#limiter?.markAuthenticated(socket);
     const onDistrusted = (socket: TLSSocket, why: string) => this.#streams.distrust(socket, why);
     return credentials._isSecure()
       ? createTlsTerminator(

@@ -1,10 +1,11 @@
 // Serves gRPC reflection for tools such as grpcurl. It uses the descriptors built by buf, because clients
 // reject those from proto-loader, which omit imports and rename types.
 
-import { toBinary } from '@bufbuild/protobuf';
-import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
+import { fromBinary, toBinary } from '@bufbuild/protobuf';
+import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import type { Server, ServiceDefinition } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
+import { service as healthService } from 'grpc-health-check';
 import { descriptorSet } from '../descriptors.js';
 import type { OpenCalls } from './open-calls.js';
 
@@ -42,7 +43,7 @@ export function addReflection(
 }
 
 function buildReflection(services: string[]): readonly ReflectionVersion[] {
-  const { file } = descriptorSet();
+  const file = [...descriptorSet().file, healthFile()];
   const fileDescriptorProtos = file.map((each) => Buffer.from(toBinary(FileDescriptorProtoSchema, each)));
   // The library expects proto-loader output, but reads only the descriptors from it.
   const format = 'Protocol Buffer 3 EnumDescriptorProto' as const;
@@ -52,6 +53,26 @@ function buildReflection(services: string[]): readonly ReflectionVersion[] {
     addService: (definition, implementation) => versions.push({ definition, implementation }),
   });
   return versions;
+}
+
+/** Returns the health library's descriptor, with the type and map entry names that protoc would give it. */
+function healthFile(): FileDescriptorProto {
+  const [bytes = new Uint8Array()] = healthService.Check?.requestType.fileDescriptorProtos ?? [];
+  const file = fromBinary(FileDescriptorProtoSchema, bytes);
+  file.name = 'grpc/health/v1/health.proto';
+  for (const message of file.messageType) {
+    const names = new Map<string, string>([['HealthCheckResponse', 'HealthCheckResponse']]);
+    for (const { name } of message.enumType) names.set(name, `${message.name}.${name}`);
+    for (const entry of message.nestedType) {
+      names.set(entry.name, `${message.name}.${entry.name}Entry`);
+      entry.name += 'Entry';
+    }
+    for (const field of [message, ...message.nestedType].flatMap((type) => type.field)) {
+      field.jsonName = field.name;
+      if (field.typeName !== '') field.typeName = `.${file.package}.${names.get(field.typeName)}`;
+    }
+  }
+  return file;
 }
 
 /** Returns a service's full name, such as `slipway.node.v1.NodeAgentService`. */

@@ -1,6 +1,7 @@
 // Starts a gRPC server with health, reflection, access control, connection limits and graceful shutdown.
 
 import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import {
   Server,
   ServerCredentials,
@@ -11,14 +12,18 @@ import {
 import { type Clock, systemClock } from '../../async/clock.js';
 import { formatHostPort, parseHostPort } from '../../net/addresses.js';
 import type { Logger } from '../../telemetry/logger.js';
+import { ThrottledWarning } from '../../telemetry/throttled-warning.js';
 import { roles } from '../../tls/roles.js';
 import { AcceptQueue, type AcceptQueueOptions } from './accept-queue.js';
 import { AccessByPath, type AccessTable, type Authenticator } from './access.js';
-import { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
 import { AuthorisedStreams } from './authorised-streams.js';
+import { CallLimits, type LimitTable } from './call-limits.js';
+import { ConnectionLimiter, type Endpoints, type OnEvict, type Quotas } from './connection-limiter.js';
 import { Health } from './health.js';
 import { Injectors } from './injectors.js';
+import { beforeEachStream } from './library-hooks.js';
 import { openListener } from './listener.js';
+import { dropLongDeadline } from './long-deadline.js';
 import { OpenCalls } from './open-calls.js';
 import { addReflection, serviceName } from './reflection.js';
 
@@ -27,6 +32,8 @@ export interface ServedService {
   readonly implementation: UntypedServiceImplementation;
   /** The access rule for each RPC. Enforced only if the server has an authenticator. */
   readonly access: AccessTable;
+  /** Limits for individual RPCs. */
+  readonly limits?: LimitTable;
 }
 
 export interface StartServerOptions {
@@ -56,11 +63,10 @@ export interface StartServerOptions {
   readonly options?: ServerOptions;
   readonly clock?: Clock;
   /**
-   * Limits connections that are in a handshake or have no valid client certificate. Above the limit, the
-   * address with the most connections loses its oldest. Defaults to 256 with an authenticator, and to no
-   * limit without one.
+   * Limits on connections and on the memory that their calls hold. A connection is anonymous until it presents a
+   * certificate with a role. Without an authenticator, anonymous peers get the default for authenticated ones.
    */
-  readonly maxAnonymousConnections?: number;
+  readonly quotas?: Partial<Quotas>;
   /** Admission control for bursts of connections. Without it, every connection is admitted immediately. */
   readonly acceptQueue?: Omit<AcceptQueueOptions<Socket>, 'clock'>;
 }
@@ -76,6 +82,8 @@ export interface RunningServer {
    * calls.
    */
   release(credentials: ServerCredentials, graceMs: number): void;
+  /** Moves a connection to the authenticated quota, for a peer that proved its identity in a call. */
+  markAuthenticated(connection: Endpoints): void;
   /** Sends a TCP reset on the matching connections. Their open calls get no response. */
   reset(matches: (socket: Socket) => boolean): void;
   /** Closes the connections that match now after `graceMs`, even if they have open calls. */
@@ -97,7 +105,13 @@ const defaultServerOptions: Readonly<ServerOptions> = Object.freeze({
   'grpc.enable_channelz': 1,
 });
 
-const defaultMaxAnonymousConnections = 256;
+const defaultQuotas: Quotas = {
+  anonymous: { connections: 256, bytes: 16 << 20 },
+  authenticated: { connections: 4096, bytes: 128 << 20 },
+};
+
+/** Health and reflection requests hold little more than a name. */
+const nameRequestLimits = { maxRequestBytes: 1024, maxRequests: 1000 } as const;
 
 /**
  * Starts a server.
@@ -111,34 +125,52 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const { authenticator } = options;
   const access = new AccessByPath();
   const streams = new AuthorisedStreams(clock, log);
+  const anonymous = authenticator === undefined ? defaultQuotas.authenticated : defaultQuotas.anonymous;
+  const limiter = new ConnectionLimiter(
+    { ...defaultQuotas, anonymous, ...options.quotas },
+    evictionWarning(clock, log),
+  );
+  const serverOptions = { ...defaultServerOptions, ...options.options };
+  const limits = new CallLimits(limiter, Number(serverOptions['grpc.max_receive_message_length']), clock);
   const server = new Server({
-    ...defaultServerOptions,
-    ...options.options,
+    ...serverOptions,
     interceptors: [
+      limits.interceptor,
       ...(options.options?.interceptors ?? []),
       ...(authenticator === undefined ? [] : [access.interceptor(authenticator, log, streams)]),
     ],
+  });
+  beforeEachStream(server, (stream, headers) => {
+    dropLongDeadline(headers);
+    limits.track(stream, headers);
   });
   const calls = new OpenCalls();
   const health = new Health(
     services.map(({ definition }) => serviceName(definition)),
     options.serving ?? true,
   );
-  for (const { definition, implementation, access: table } of services) {
+  for (const { definition, implementation, access: table, limits: limitTable } of services) {
+    limits.add(definition, limitTable);
     access.add(definition, table);
     server.addService(definition, calls.track(implementation));
   }
-  access.addAll(health.addTo(server, calls), 'OPEN');
+  const healthDefinition = health.addTo(server, calls);
+  access.addAll(healthDefinition, 'OPEN');
+  limits.add(healthDefinition, {}, nameRequestLimits);
   if (options.reflection ?? true) {
-    const served = services.map(({ definition }) => definition);
-    for (const definition of addReflection(server, calls, served)) access.addAll(definition, roles);
+    const served = [...services.map(({ definition }) => definition), healthDefinition];
+    for (const definition of addReflection(server, calls, served)) {
+      access.addAll(definition, roles);
+      limits.add(definition, {}, nameRequestLimits);
+    }
   }
-  const { maxAnonymousConnections = authenticator && defaultMaxAnonymousConnections } = options;
-  const limiter =
-    maxAnonymousConnections === undefined
-      ? undefined
-      : new AnonymousConnectionLimiter(maxAnonymousConnections);
-  const injectors = new Injectors(server, clock, log, streams, limiter);
+  const admission = {
+    add: (socket: Socket) => limiter.add(socket),
+    markAuthenticated: (socket: TLSSocket) => {
+      if (hasRole(socket, authenticator)) limiter.markAuthenticated(socket);
+    },
+  };
+  const injectors = new Injectors(server, clock, log, streams, admission);
   const defaultCredentials = options.credentials ?? ServerCredentials.createInsecure();
   const { credentialsFor = () => defaultCredentials } = options;
   // Fail at startup on unusable credentials, not on the first connection.
@@ -166,6 +198,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     port,
     setServing: (serving) => health.setServing(serving && stopped === undefined),
     release: (credentials, graceMs) => injectors.release(credentials, graceMs),
+    markAuthenticated: (connection) => limiter.markAuthenticated(connection),
     reset: (matches) => injectors.reset(matches),
     disconnect: (matches, graceMs) => injectors.disconnect(matches, graceMs),
     stop: (graceMs) => {
@@ -191,6 +224,24 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     injectors.close();
     log.debug({ event: 'listening_stopped', address }, 'stopped listening');
   }
+}
+
+/** Every node may hold a certificate from the site's CA, so a certificate alone does not earn the larger quota. */
+function hasRole(socket: TLSSocket, authenticator: Authenticator | undefined): boolean {
+  try {
+    return authenticator?.rolesOf({ sslPeerCertificate: socket.getPeerCertificate() }).size !== 0;
+  } catch {
+    return false;
+  }
+}
+
+function evictionWarning(clock: Clock, log: Logger): OnEvict {
+  const warning = new ThrottledWarning(clock, (text) => log.warn({ event: 'connections_evicted' }, text));
+  return (source, peers, exceeded) =>
+    warning.record((count) => {
+      const limit = exceeded === 'bytes' ? 'the memory limit for their calls' : 'their connection limit';
+      return `closed ${count} connection(s), the last from ${source}: ${peers} peers exceeded ${limit}`;
+    });
 }
 
 /** How long streams may take to end, so that a stalled reader cannot block shutdown. */

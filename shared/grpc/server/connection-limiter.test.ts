@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { AnonymousConnectionLimiter } from './anonymous-connection-limiter.js';
+import { ConnectionLimiter } from './connection-limiter.js';
 
 class FakeSocket extends EventEmitter {
   readonly remoteAddress: string;
@@ -21,7 +21,10 @@ class FakeSocket extends EventEmitter {
 }
 
 function setUp(maxConnections: number) {
-  const limiter = new AnonymousConnectionLimiter(maxConnections);
+  const limiter = new ConnectionLimiter({
+    anonymous: { connections: maxConnections, bytes: 100 },
+    authenticated: { connections: 2, bytes: 1000 },
+  });
   let port = 1000;
   const add = (address = '10.0.0.2') => {
     const socket = new FakeSocket(address, ++port);
@@ -45,7 +48,7 @@ test('evicts from the address with the most connections', () => {
   expect(flood.map(({ closed }) => closed)).toEqual([true, true, false, false]);
 });
 
-test('neither counts nor closes authenticated connections', () => {
+test('anonymous connections do not displace authenticated ones', () => {
   const { limiter, add } = setUp(1);
   const operator = add();
   // The TLS socket is a different object with the same endpoints.
@@ -60,4 +63,32 @@ test('stops counting closed connections', () => {
   first.destroy();
   expect(add().closed).toBe(false);
   expect(second.closed).toBe(false);
+});
+
+test('limits authenticated connections separately', () => {
+  const { limiter, add } = setUp(5);
+  const sockets = [add(), add(), add()];
+  for (const socket of sockets) limiter.markAuthenticated(socket);
+  expect(sockets.map(({ closed }) => closed)).toEqual([true, false, false]);
+});
+
+test('frees memory by closing the largest connection of the address that holds the most', () => {
+  const { limiter, add } = setUp(5);
+  const [alone, small, large, newcomer] = [add('10.0.0.9'), add(), add(), add('10.0.0.8')];
+  limiter.accountOf(alone).charge(40);
+  limiter.accountOf(small).charge(20);
+  limiter.accountOf(large).charge(35);
+  expect(limiter.accountOf(newcomer).charge(10)).toBe(true);
+  expect([alone, small, large, newcomer].map(({ closed }) => closed)).toEqual([false, false, true, false]);
+});
+
+test('releases the memory of a closed connection exactly once', () => {
+  const { limiter, add } = setUp(5);
+  const socket = add();
+  const account = limiter.accountOf(socket);
+  account.charge(90);
+  socket.destroy();
+  expect(account.charge(-90)).toBe(false);
+  const next = limiter.accountOf(add());
+  expect([next.charge(100), next.charge(1)]).toEqual([true, false]);
 });

@@ -1,0 +1,25 @@
+// Limits the concurrent calls to the provisioner's RPCs.
+
+import type { LimitTable } from '../../../shared/grpc/server/call-limits.js';
+
+/** Each watch buffers up to about 100 kB while its subscriber is not reading. */
+export const maxWatches = 1000;
+
+/** A reply that is not being read holds up to 1 MiB. */
+const paged = { maxCalls: 128 } as const;
+
+/** Each call may dial a node and wait for it. */
+const dialling = { maxCalls: 256, maxRequestBytes: 64 << 10 } as const;
+
+/** slipway.provisioner.v1.ProvisionerService. */
+export const provisionerLimits: LimitTable = {
+  ListHosts: paged,
+  ProvisionHost: dialling,
+  ReprovisionHost: dialling,
+};
+
+/** slipway.provisioner.v1.ProvisioningEventService. */
+export const eventsLimits: LimitTable = {
+  WatchEvents: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' },
+  ListEvents: paged,
+};
