@@ -2,6 +2,7 @@
 
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
 import { NodeDiscoveryServiceClient } from '../../shared/gen/slipway/discovery/v1/discovery.js';
+import { RefusalServiceClient } from '../../shared/gen/slipway/discovery/v1/refusals.js';
 import { ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
@@ -58,6 +59,16 @@ export function withDiscovery<T>(
   use: Use<NodeDiscoveryServiceClient, T>,
 ): Promise<T> {
   return withClient(NodeDiscoveryServiceClient, 'discovery', options, terminal, use);
+}
+
+/** Calls `use` with a RefusalService connection to either service, then closes it. */
+export function withRefusals<T>(
+  peer: Peer,
+  options: ConnectionOptions,
+  terminal: Terminal,
+  use: Use<RefusalServiceClient, T>,
+): Promise<T> {
+  return withClient(RefusalServiceClient, peer, options, terminal, use);
 }
 
 async function withClient<Client extends { close(): void }, T>(

@@ -10,6 +10,7 @@ import {
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { stateName } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
+import { hostRefusalLines } from '../nodes/refusal-lines.js';
 import { count } from '../text/count.js';
 import { summariseLines } from '../text/multiline.js';
 import { colourise, type Style } from '../text/style.js';
@@ -29,6 +30,7 @@ export function whyLines(response: GetHostResponse, view: View): string[] {
   const summary = [
     ...headlineLines(host, runs, headlineRun, view),
     ...stateLines(host, waits, view),
+    ...hostRefusalLines(response, view),
     ...waitLines(waits, headlineRun, view),
   ];
   if (runs.length === 0) return summary;

@@ -1,7 +1,8 @@
 // The `slipway nodes` and `slipway discover` commands, which call the discovery service.
 
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { DiscoverResponse, ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';
+import { UsageError } from '../command-error.js';
 import { withDiscovery } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { pageSize, pagesOf } from '../connection/pages.js';
@@ -10,11 +11,13 @@ import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
 import { count } from '../text/count.js';
 import { viewOf } from '../text/view.js';
+import { listRefused } from './refused.js';
 import { nodeLines, nodeRow } from './rows.js';
 
 interface Options extends ConnectionOptions {
   readonly component?: string[];
   readonly label?: Readonly<Record<string, string>>;
+  readonly refused?: true;
   readonly json?: true;
 }
 
@@ -22,8 +25,20 @@ export function defineNodes(command: Command, terminal: Terminal): void {
   command
     .option('--component <NAME>', 'filter by component (repeatable)', collect)
     .option('--label <NAME=VALUE>', 'filter by label (repeatable)', collectLabel)
+    .addOption(
+      new Option('--refused', 'list the nodes that were refused in the last hour').conflicts([
+        'component',
+        'label',
+      ]),
+    )
+    .option(
+      '--provisioner <HOST:PORT>',
+      'with --refused: the provisioner to ask (default: SLIPWAY_PROVISIONER)',
+    )
     .option('--json', 'print JSON');
-  addConnectionOptions(command, 'discovery').action((options: Options) => listNodes(options, terminal));
+  addConnectionOptions(command, 'discovery').action((options: Options) =>
+    options.refused === true ? listRefused(options, terminal) : listNodes(options, terminal),
+  );
 }
 
 export function defineDiscover(command: Command, terminal: Terminal): void {
@@ -40,6 +55,8 @@ export function defineDiscover(command: Command, terminal: Terminal): void {
 }
 
 async function listNodes(options: Options, terminal: Terminal): Promise<void> {
+  if (options.provisioner !== undefined)
+    throw new UsageError('--provisioner needs --refused; nodes are listed by discovery');
   const filter = { components: options.component ?? [], labels: options.label ?? {} };
   await withDiscovery(options, terminal, async ({ client, call }) => {
     const pages = pagesOf((pageToken) => call(client.listNodes, { pageSize, pageToken, filter }));

@@ -12,6 +12,7 @@ import {
 import { printable } from '../../shared/telemetry/printable.js';
 import { clusterLines } from '../cluster/lines.js';
 import { outcomeName } from '../describe/outcomes.js';
+import { refusalSummaryLines } from '../nodes/refusal-lines.js';
 import { count } from '../text/count.js';
 import { type Field, formatFields } from '../text/fields.js';
 import { colourise, type StyledText } from '../text/style.js';
@@ -42,6 +43,7 @@ export function statusFields(status: GetStatusResponse, view: View): Field[] {
     ['per second', ratesLine(status.rates)],
     ['runs', runsLine(status.outcomes)],
     ['failed', failedLine(status.outcomes)],
+    ['refused', refusalSummaryLines(status.refusals, view)],
     ['confirmed', confirmationsLine(status)],
     ['helper', breakerLine(status.breaker, view)],
     ['discovery', status.discoveries.flatMap((each) => discoveryLines(each, view))],

@@ -4,13 +4,15 @@ import { setMaxListeners } from 'node:events';
 import { v4 } from 'uuid';
 import type { Clock } from '../../shared/async/clock.js';
 import { Semaphore } from '../../shared/async/semaphore.js';
+import type { HandshakeFailure } from '../../shared/grpc/server/handshake-watcher.js';
 import { type Lookup, parseCidr } from '../../shared/net/dial-policy.js';
+import { RecentRefusals } from '../../shared/refusals/recent-refusals.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import type { Metrics } from '../../shared/telemetry/metrics.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import type { DiscoveryConfig } from './config.js';
 import { type DiscoveryMetrics, discoveryMetrics } from './metrics.js';
-import type { RefusalReason } from './model/announcement.js';
+import type { Report } from './model/announcement.js';
 import type { NodeEvent } from './model/node-event.js';
 import type { Prober } from './model/prober.js';
 import { Cycles } from './probes/cycles.js';
@@ -20,9 +22,10 @@ import { type ReadText, Targets } from './probes/targets.js';
 import { Ticker } from './probes/ticker.js';
 import { Registry } from './registry/registry.js';
 import { SightingSlots } from './registry/sighting-slots.js';
+import { AbandonedHandshakes } from './reports/abandoned-handshakes.js';
 import { type BusyTime, CapacityEstimator } from './reports/capacity-estimator.js';
 import { Intake } from './reports/intake.js';
-import { RefusalLog, type RefusalSummary } from './reports/refusals.js';
+import { RefusalLog, type RefusalReason, type RefusalSummary, routineReasons } from './reports/refusals.js';
 import { ReportRateLimiter } from './reports/report-rate-limiter.js';
 import { originOf, SourceRateLimiter } from './reports/source-rates.js';
 import { ReportTrust } from './reports/trust.js';
@@ -55,7 +58,9 @@ export class Discovery {
   readonly intake: Intake;
   readonly cycles: Cycles;
   readonly metrics: DiscoveryMetrics;
+  readonly recentRefusals: RecentRefusals;
   readonly #refusals: RefusalLog;
+  readonly #abandoned: AbandonedHandshakes;
   readonly #estimator: CapacityEstimator;
   readonly #ticker: Ticker;
   readonly #stopped = new AbortController();
@@ -105,6 +110,10 @@ export class Discovery {
       tokens,
     });
     this.#refusals = new RefusalLog(clock, (summaries) => logRefusals(log, summaries));
+    this.recentRefusals = new RecentRefusals(clock, 'discovery');
+    this.#abandoned = new AbandonedHandshakes(clock, ({ reason, peerIp, message }) =>
+      this.#recordRefusal(reason, peerIp, message, ''),
+    );
     this.intake = new Intake({
       registry: this.registry,
       rateLimiter: new ReportRateLimiter(
@@ -136,6 +145,7 @@ export class Discovery {
           this.metrics.probeFailed();
           log.debug({ event: 'probe_failed', target }, `probe failed: ${why}`);
         },
+        refused: (target, why) => this.#recordRefusal('ADDRESS_REFUSED', target, why, ''),
       }),
       intervalMs: config.interval,
       slots: slots.count,
@@ -144,6 +154,7 @@ export class Discovery {
     this.#ticker = new Ticker(clock, secondMs, 1, () => {
       this.#estimator.tick();
       this.registry.tick(this.#estimator.overloaded);
+      this.#abandoned.tick(this.#estimator.overloaded);
       this.#refusals.tick();
     });
   }
@@ -153,10 +164,33 @@ export class Discovery {
     await this.cycles.start();
   }
 
-  /** Counts a refused report and includes it in the next log summary. */
-  refused(reason: RefusalReason, peerIp: string, message: string): void {
+  /** Counts an accepted report. */
+  accepted({ type, sequence }: Report, peerIp: string): void {
+    this.metrics.reportAccepted(type);
+    if (sequence === 1n || type === 'STARTUP') this.#abandoned.discardOne(peerIp);
+  }
+
+  /**
+   * Counts a refused report, and includes it in the next log summary and in the recent refusals.
+   *
+   * @param identity as claimed by the report; empty if it is unknown
+   */
+  refused(reason: RefusalReason, peerIp: string, message: string, identity = ''): void {
+    this.#abandoned.discardOne(peerIp);
+    this.#recordRefusal(reason, peerIp, message, identity);
+  }
+
+  /** Records a node connection that ended before its first request. */
+  handshakeFailed(failure: HandshakeFailure): void {
+    if (failure.abandoned) this.#abandoned.add(failure);
+    else this.#recordRefusal(failure.reason, failure.peerIp, failure.message, '');
+  }
+
+  #recordRefusal(reason: RefusalReason, source: string, message: string, identity: string): void {
     this.metrics.reportRefused(reason);
-    this.#refusals.count(reason, originOf(peerIp), message);
+    if (routineReasons.has(reason)) return;
+    this.#refusals.count(reason, originOf(source), message);
+    this.recentRefusals.record({ reason, identity, source, message });
   }
 
   /** Records a node connection that was closed because of overload. */

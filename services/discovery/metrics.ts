@@ -1,5 +1,9 @@
 // Discovery's Prometheus metrics.
 
+import {
+  type HandshakeFailure,
+  handshakeFailureReasons,
+} from '../../shared/grpc/server/handshake-watcher.js';
 import type { Metrics } from '../../shared/telemetry/metrics.js';
 import { type RefusalReason, type ReportType, refusalReasons, reportTypes } from './model/announcement.js';
 
@@ -14,7 +18,7 @@ export type CertificateExpiry = () => number | undefined;
 
 export interface DiscoveryMetrics {
   reportAccepted(type: ReportType): void;
-  reportRefused(reason: RefusalReason): void;
+  reportRefused(reason: RefusalReason | HandshakeFailure['reason']): void;
   /** Counts a node connection that was closed because of overload. */
   connectionShed(): void;
   cycleCompleted(): void;
@@ -41,8 +45,8 @@ export function discoveryMetrics(metrics: Metrics, readings: Readings): Discover
   });
   const refused = metrics.counter({
     name: 'reports_refused_total',
-    help: 'Refused reports, by reason. OVERLOADED counts connections that were closed without being served.',
-    labels: { reason: [...refusalReasons, 'OVERLOADED'] },
+    help: 'Refused reports and failed handshakes, by reason. OVERLOADED counts connections that were closed without being served.',
+    labels: { reason: [...refusalReasons, ...handshakeFailureReasons, 'OVERLOADED'] },
   });
   const cycles = metrics.counter({
     name: 'cycles_total',

@@ -5,6 +5,7 @@ import { systemClock } from '../../shared/async/clock.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import type { App } from '../../shared/process/run-process.js';
 import { ShutdownPhases } from '../../shared/process/shutdown.js';
+import { refusalService } from '../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
@@ -90,11 +91,13 @@ export async function createApp(
           pause: provisioner.pause,
           overview: provisioner.overview,
           control: provisioner.control,
+          refusals: provisioner.refusals,
           loadHistory: createHistoryLoader({ events: eventLog, instance, log }),
           authenticator: trust.tls?.authenticator,
           log,
         }),
         events,
+        refusalService(provisioner.refusals, log),
       ],
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,

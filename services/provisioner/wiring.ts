@@ -38,6 +38,7 @@ import { createConfirmationPoller, createIncumbentCheck } from './run/probe.js';
 import { createRunner } from './run/runner.js';
 import { DiscoveryClient } from './sightings/discovery-client.js';
 import { Sightings } from './sightings/sightings.js';
+import { SiteRefusals } from './sightings/site-refusals.js';
 import type { ConnectDiscovery } from './sightings/watch.js';
 import { watchLog } from './sightings/watch-log.js';
 import { credentialStates } from './status/credentials.js';
@@ -80,6 +81,7 @@ export interface Provisioner {
   readonly pause: OperatorPause;
   readonly overview: Overview;
   readonly control: OperatorControl;
+  readonly refusals: SiteRefusals;
   readiness(): Readiness;
   /** Starts watching discovery. Restore the stored pause first. */
   start(): void;
@@ -118,6 +120,7 @@ export function createProvisioner(
     clientCertificate: tls?.files,
     clock,
     observer: meters,
+    onAddressRefused: (identity, ip, message) => refusals.addressRefused(identity, ip, message),
   };
   const dial = overrides.dial ?? createDialer(dialing);
   const fences = new Fences(clock);
@@ -247,6 +250,12 @@ export function createProvisioner(
     random,
     log,
   });
+  const refusals = new SiteRefusals({
+    clock,
+    metrics,
+    credentials: discoveryCredentials(trust, clock),
+    watches: () => sightings.statuses,
+  });
 
   // Operator commands.
   const pause = new OperatorPause({
@@ -334,6 +343,7 @@ export function createProvisioner(
     pause,
     overview,
     control,
+    refusals,
     readiness,
     start: () => sightings.start(),
     stopRuns: async (graceMs) => {
@@ -343,13 +353,19 @@ export function createProvisioner(
     },
     close: async () => {
       confirmations.close();
+      refusals.close();
       await Promise.all([sightings.stop(), helper.close()]);
     },
   };
 }
 
-function discoveryConnector({ tls }: Trust, clock: Clock): ConnectDiscovery {
-  const credentials =
-    tls === undefined ? insecureNodeCredentials(clock) : serviceCredentials(tls.files, 'discovery', clock);
+function discoveryCredentials({ tls }: Trust, clock: Clock) {
+  return tls === undefined
+    ? insecureNodeCredentials(clock)
+    : serviceCredentials(tls.files, 'discovery', clock);
+}
+
+function discoveryConnector(trust: Trust, clock: Clock): ConnectDiscovery {
+  const credentials = discoveryCredentials(trust, clock);
   return (address, discovery) => new DiscoveryClient(address, credentials, discovery);
 }

@@ -30,6 +30,7 @@ const expectedMetrics = {
     slipway_provisioner_busy_workers: 'gauge',
     'slipway_provisioner_sightings_total{type}': 'counter',
     slipway_provisioner_dropped_total: 'counter',
+    slipway_provisioner_addresses_refused_total: 'counter',
     'slipway_provisioner_runs_total{outcome,reason}': 'counter',
     slipway_provisioner_run_duration_seconds: 'histogram',
     'slipway_provisioner_rpc_duration_seconds{rpc}': 'histogram',

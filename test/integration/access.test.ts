@@ -15,6 +15,7 @@ import { eventsAccess, provisionerAccess } from '../../services/provisioner/api/
 import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import type { Access } from '../../shared/grpc/server/access.js';
+import { refusalAccess } from '../../shared/refusals/refusal-service.js';
 import { type Role, roles } from '../../shared/tls/roles.js';
 import { dayMs, makeAuthority, makeCertificate, type TestCertificate } from '../support/certificates.js';
 import { TlsFolder } from '../support/tls-folder.js';
@@ -31,6 +32,7 @@ const readers = ['viewer', 'operator'] as const;
 const operators = ['operator'] as const;
 
 const discovery = 'slipway.discovery.v1.NodeDiscoveryService';
+const refusals = 'slipway.discovery.v1.RefusalService';
 const registry = 'slipway.discovery.v1.NodeRegistryService';
 const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
@@ -40,6 +42,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${discovery}/WatchNodes`]: watchers,
   [`${discovery}/ListNodes`]: readers,
   [`${discovery}/Discover`]: ['operator', 'provisioner'],
+  [`${refusals}/ListRefusals`]: watchers,
   [`${registry}/Report`]: 'TOKEN',
   [`${agent}/Identify`]: 'OPEN',
   [`${agent}/GetJwt`]: 'PROOF',
@@ -92,6 +95,7 @@ test('the access rules of the services match the table', () => {
   const given: Record<string, Access> = {};
   for (const [service, access] of [
     [discovery, discoveryAccess],
+    [refusals, refusalAccess],
     [registry, registryAccess],
     [agent, agentAccess],
     [events, eventsAccess],

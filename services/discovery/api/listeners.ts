@@ -10,6 +10,7 @@ import {
 } from '../../../shared/grpc/server/server.js';
 import { anchoredServerCredentials } from '../../../shared/grpc/server/server-credentials.js';
 import { unmapIp } from '../../../shared/net/addresses.js';
+import { refusalService } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import { type Monitor, type Readiness, startMonitor } from '../../../shared/telemetry/monitor.js';
@@ -102,23 +103,26 @@ export class Listeners {
       intake,
       trust,
       log,
-      accepted: (type) => metrics.reportAccepted(type),
-      refused: (reason, peerIp, message) => discovery.refused(reason, peerIp, message),
+      accepted: (report, peerIp) => discovery.accepted(report, peerIp),
+      refused: (reason, peerIp, message, identity) => discovery.refused(reason, peerIp, message, identity),
     });
     const tls = this.#tls;
     await this.#serve(
       listen,
-      {
-        definition: discoveryServiceDefinition,
-        implementation: consumers,
-        access: discoveryAccess,
-        limits: consumerLimits,
-      },
+      [
+        {
+          definition: discoveryServiceDefinition,
+          implementation: consumers,
+          access: discoveryAccess,
+          limits: consumerLimits,
+        },
+        refusalService(discovery.recentRefusals, log),
+      ],
       tls && { credentials: tls.serverCredentials, authenticator: tls.authenticator },
     );
     await this.#serve(
       listen_nodes,
-      { definition: NodeRegistryServiceService, implementation: nodes, access: registryAccess },
+      [{ definition: NodeRegistryServiceService, implementation: nodes, access: registryAccess }],
       {
         ...(tls && { credentials: anchoredServerCredentials(tls.files) }),
         options: {
@@ -127,6 +131,7 @@ export class Listeners {
           'grpc.max_connection_idle_ms': idleTimeoutMs,
         },
         quotas: { anonymous: { connections: maxConnections, bytes: maxCallBytes } },
+        onHandshakeFailure: (failure) => discovery.handshakeFailed(failure),
         acceptQueue: {
           concurrency: concurrencyRange,
           sourceOf: ({ remoteAddress = '' }) => originOf(unmapIp(remoteAddress)),
@@ -171,12 +176,12 @@ export class Listeners {
 
   async #serve(
     listen: string,
-    service: ServedService,
+    services: readonly ServedService[],
     options: Partial<StartServerOptions> = {},
   ): Promise<void> {
     const server = await startServer({
       listen,
-      services: [service],
+      services,
       log: this.#log,
       serving: false,
       ...options,

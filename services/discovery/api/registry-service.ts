@@ -10,19 +10,19 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { RefusalReason, Refused, ReportType } from '../model/announcement.js';
+import type { RefusalReason, Refused, Report } from '../model/announcement.js';
 import type { Intake } from '../reports/intake.js';
 import type { ReportTrust } from '../reports/trust.js';
-import { oversizedParts, parseReport, type Violation } from './report.js';
+import { claimedIdentity, oversizedParts, parseReport, type Violation } from './report.js';
 
 export interface RegistryServiceOptions {
   readonly intake: Intake;
   readonly trust: ReportTrust;
   readonly log: Logger;
   /** Called for each accepted report. */
-  readonly accepted: (type: ReportType) => void;
-  /** Called for each refused report, with the sender's IP address and the error message sent to it. */
-  readonly refused: (reason: RefusalReason, peerIp: string, message: string) => void;
+  readonly accepted: (report: Report, peerIp: string) => void;
+  /** Called for each refused report, with the sender's IP address, the error message and the claimed identity. */
+  readonly refused: (reason: RefusalReason, peerIp: string, message: string, identity: string) => void;
 }
 
 /** Creates the Report handler. */
@@ -42,12 +42,12 @@ async function report(
   if (oversized.length > 0) throw invalid(options, peerHost, oversized);
   const authorization = metadata.get('authorization').map(String);
   const trusted = await trust.check({ authorization, ...request });
-  if (trusted.kind === 'REFUSED') throw refuse(options, peerHost, trusted);
+  if (trusted.kind === 'REFUSED') throw refuse(options, peerHost, trusted, claimedIdentity(request.report));
   const parsed = parseReport(request.report, trusted.certificateSha256);
-  if (!parsed.ok) throw invalid(options, peerHost, parsed.violations);
+  if (!parsed.ok) throw invalid(options, peerHost, parsed.violations, claimedIdentity(request.report));
   const outcome = await intake.submit(parsed.report, peerHost);
-  if (outcome.kind === 'REFUSED') throw refuse(options, peerHost, outcome);
-  options.accepted(parsed.report.type);
+  if (outcome.kind === 'REFUSED') throw refuse(options, peerHost, outcome, parsed.report.identity);
+  options.accepted(parsed.report, peerHost);
   const { leaseMs, nextReportMs } = outcome.reply;
   return { leaseTtl: toDuration(leaseMs), nextReportIn: toDuration(nextReportMs) };
 }
@@ -56,10 +56,11 @@ function invalid(
   options: RegistryServiceOptions,
   peerIp: string,
   violations: readonly Violation[],
+  identity = '',
 ): RpcError {
   const { field, description } = violations[0] ?? { field: 'report', description: 'is invalid' };
   const message = `${field}: ${description}`;
-  options.refused('ARGUMENT_INVALID', peerIp, message);
+  options.refused('ARGUMENT_INVALID', peerIp, message, identity);
   return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID', violations });
 }
 
@@ -67,8 +68,9 @@ function refuse(
   options: RegistryServiceOptions,
   peerIp: string,
   { reason, message, retryAfterMs }: Refused,
+  identity = '',
 ): RpcError {
-  options.refused(reason, peerIp, message);
+  options.refused(reason, peerIp, message, identity);
   return new RpcError(refusalCodes[reason], message, { reason, retryAfterMs });
 }
 

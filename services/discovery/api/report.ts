@@ -51,6 +51,15 @@ export function parseReport(bytes: Uint8Array, certificateSha256: string): Parse
   return { ok: true, report: { digest, ...parsed.data, certificateSha256 } };
 }
 
+/** Returns the identity in a report that may be forged or invalid, or an empty string if it has none. */
+export function claimedIdentity(bytes: Uint8Array): string {
+  try {
+    return parseIdentity(NodeReport.decode(bytes).identity) ?? '';
+  } catch {
+    return '';
+  }
+}
+
 /** Checks the size of each envelope part. Call it before verifying or decoding anything. */
 export function oversizedParts(request: ReportRequest): Violation[] {
   const violations: Violation[] = [];

@@ -18,6 +18,8 @@ export interface TargetProbesOptions {
   readonly signal: AbortSignal;
   /** Called for each failed probe. */
   readonly failed: (target: string, why: string) => void;
+  /** Also called if the probe failed because the target's address may not be dialled. */
+  readonly refused?: (target: string, why: string) => void;
 }
 
 export class TargetProbes {
@@ -54,6 +56,7 @@ export class TargetProbes {
     const found = await resolveDialable(target, nodeNetworks, lookup);
     if (!found.ok) {
       failed(target, found.message);
+      if (found.kind === 'REFUSED') this.#options.refused?.(target, found.message);
       return;
     }
     const result = await prober.identify(found.address, undefined, signal);

@@ -41,3 +41,12 @@ test('omits routine refusals', () => {
   refusals.tick();
   expect(emitted).toEqual([]);
 });
+
+test('logs a new reason at once, even if another was just logged', () => {
+  const { emitted, refusals } = setUp();
+  for (const reason of ['TOKEN_INVALID', 'PROXY_HEADER', 'TOKEN_INVALID'] as const) {
+    refusals.count(reason, '10.0.0.1', 'refused');
+    refusals.tick();
+  }
+  expect(emitted.flat().map(({ reason }) => reason)).toEqual(['TOKEN_INVALID', 'PROXY_HEADER']);
+});

@@ -1,7 +1,11 @@
-// Summarises refused reports for the log, at most once a minute, so that operators can see why nodes are missing.
+// Summarises refused reports for the log, at most once a minute for each reason, so that operators can see why
+// nodes are missing.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import type { RefusalReason } from '../model/announcement.js';
+import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.js';
+import type { RefusalReason as ReportRefusalReason } from '../model/announcement.js';
+
+export type RefusalReason = ReportRefusalReason | HandshakeFailure['reason'];
 
 /** The refusals for one reason since the last summary. */
 export interface RefusalSummary {
@@ -18,7 +22,7 @@ const intervalMs = 60_000;
 const maxSampleSources = 5;
 
 /** Rate limiting and late or repeated reports are part of normal operation, so they are not logged. */
-const routineReasons: ReadonlySet<RefusalReason> = new Set([
+export const routineReasons: ReadonlySet<RefusalReason> = new Set([
   'RATE_LIMITED',
   'SEQUENCE_STALE',
   'SEQUENCE_REUSED',
@@ -34,7 +38,8 @@ export class RefusalLog {
   readonly #clock: Clock;
   readonly #emit: (summaries: readonly RefusalSummary[]) => void;
   readonly #counted = new Map<RefusalReason, RefusalCount>();
-  #notBefore = Number.NEGATIVE_INFINITY;
+  /** The earliest monotonic time of the next summary for each reason. */
+  readonly #notBefore = new Map<RefusalReason, number>();
 
   constructor(clock: Clock, emit: (summaries: readonly RefusalSummary[]) => void) {
     this.#clock = clock;
@@ -56,15 +61,13 @@ export class RefusalLog {
   /** Call it about once a second. */
   tick(): void {
     const now = this.#clock.monotonic();
-    if (this.#counted.size === 0 || now < this.#notBefore) return;
-    this.#notBefore = now + intervalMs;
-    const summaries = [...this.#counted].map(([reason, { reports, from, message }]) => ({
-      reason,
-      reports,
-      from: [...from],
-      message,
-    }));
-    this.#counted.clear();
-    this.#emit(summaries);
+    const summaries: RefusalSummary[] = [];
+    for (const [reason, { reports, from, message }] of this.#counted) {
+      if (now < (this.#notBefore.get(reason) ?? now)) continue;
+      this.#notBefore.set(reason, now + intervalMs);
+      this.#counted.delete(reason);
+      summaries.push({ reason, reports, from: [...from], message });
+    }
+    if (summaries.length > 0) this.#emit(summaries);
   }
 }

@@ -20,6 +20,7 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
+import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { type OperatorPause, PauseNotKeptError } from '../fleet/pause.js';
 import type { OperatorControl } from '../operator/operator-control.js';
@@ -37,6 +38,7 @@ import { provisionHost } from './provision-host.js';
 import { releaseHost } from './release-host.js';
 import { reprovisionHost } from './reprovision-host.js';
 import { testHelper } from './test-helper.js';
+import { hostWithRefusals, statusWithRefusals } from './with-refusals.js';
 
 /** Maximum length of a pause or resume message, in characters. */
 const maxMessageLength = 1024;
@@ -55,6 +57,7 @@ export interface ProvisionerServiceOptions {
   readonly loadHistory: HistoryLoader;
   /** Undefined without TLS. */
   readonly authenticator?: Authenticator | undefined;
+  readonly refusals?: RefusalReader;
   readonly log: Logger;
   /** Used to time-slice ListHosts calls. */
   readonly clock?: Clock;
@@ -71,8 +74,8 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
       return { pause: toPauseStatus(pause.record) } satisfies PauseResponse & ResumeResponse;
     });
   const implementation: ProvisionerServiceServer = {
-    getStatus: unary(log, (_, context) => ({
-      ...toStatus(overview.status()),
+    getStatus: unary(log, async (_, context) => ({
+      ...(await statusWithRefusals(options.refusals, () => toStatus(overview.status()))),
       caller: describeCaller(context, options.authenticator),
     })),
     listHosts: unary(log, (request: ListHostsRequest, { signal }) =>
@@ -81,7 +84,9 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
         return listHosts(overview.hosts, request);
       }),
     ),
-    getHost: unary(log, (request: GetHostRequest) => getHost(overview, loadHistory, request)),
+    getHost: unary(log, (request: GetHostRequest) =>
+      hostWithRefusals(options.refusals, request.identity, () => getHost(overview, loadHistory, request)),
+    ),
     pause: pauseHandler((by, message) => pause.pause(by, message)),
     resume: pauseHandler((by, message) => pause.resume(by, message)),
     provisionHost: unary(log, (request: ProvisionHostRequest, context) =>

@@ -127,6 +127,8 @@ export interface NodeAgent {
 
 /** A node's address and the certificate that it must present. */
 export interface NodeAddress {
+  /** Names the node in the list of refusals. */
+  readonly identity?: string;
   /** IP address and port, IPv6 in brackets. */
   readonly address: string;
   /** Hex SHA-256 of the boot certificate (DER); empty if the node has none. */

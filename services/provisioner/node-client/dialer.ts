@@ -27,6 +27,8 @@ export interface DialerOptions extends NodeClientOptions {
   readonly tlsMode: 'required' | 'insecure';
   /** Presented to nodes that ask for it. Undefined if tls.mode is insecure. */
   readonly clientCertificate?: ClientCertificateSource | undefined;
+  /** Called if a node's IP address may not be dialled. */
+  readonly onAddressRefused?: (identity: string, ip: string, message: string) => void;
 }
 
 /** A connection's credentials, and the certificate to which its proofs are bound. */
@@ -42,7 +44,9 @@ export function createDialer(options: DialerOptions): Dial {
     certificateSha256: () => '',
   };
   return (node) => {
-    const target = dialable(node.address, options.networks);
+    const target = dialable(node.address, options.networks, (ip, message) =>
+      options.onAddressRefused?.(node.identity ?? '', ip, message),
+    );
     return open(target, trustOf(node), options);
   };
 
@@ -100,11 +104,16 @@ function open(target: string, { credentials, certificateSha256 }: Trust, options
   );
 }
 
-function dialable(address: string, networks: readonly Cidr[]): string {
+function dialable(
+  address: string,
+  networks: readonly Cidr[],
+  onRefused?: (ip: string, message: string) => void,
+): string {
   try {
     const { host, port } = parseHostPort(address);
     const refusal = port === 0 ? `${address} has port 0` : dialRefusal(host, networks);
     if (refusal === undefined) return address;
+    onRefused?.(host, refusal);
     throw notSent(refusal);
   } catch (error) {
     if (error instanceof AddressError) throw notSent(error.message, error);

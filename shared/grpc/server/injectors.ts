@@ -7,6 +7,7 @@ import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../async/clock.js';
 import type { Logger } from '../../telemetry/logger.js';
 import type { AuthorisedStreams } from './authorised-streams.js';
+import type { HandshakeWatcher } from './handshake-watcher.js';
 import { createTlsTerminator } from './tls-termination.js';
 
 type Injector = ReturnType<Server['createConnectionInjector']>;
@@ -31,16 +32,25 @@ export class Injectors {
   readonly #log: Logger;
   readonly #streams: AuthorisedStreams;
   readonly #limiter: Limiter | undefined;
+  readonly #handshakes: HandshakeWatcher | undefined;
   readonly #entries = new Map<ServerCredentials, Entry>();
   readonly #sockets = new Set<Socket>();
   readonly #graceTimers = new Set<Timer>();
 
-  constructor(server: Server, clock: Clock, log: Logger, streams: AuthorisedStreams, limiter?: Limiter) {
+  constructor(
+    server: Server,
+    clock: Clock,
+    log: Logger,
+    streams: AuthorisedStreams,
+    limiter?: Limiter,
+    handshakes?: HandshakeWatcher,
+  ) {
     this.#server = server;
     this.#clock = clock;
     this.#log = log;
     this.#streams = streams;
     this.#limiter = limiter;
+    this.#handshakes = handshakes;
   }
 
   /**
@@ -62,6 +72,10 @@ export class Injectors {
       this.#sockets.delete(socket);
     });
     this.#limiter?.add(socket);
+    if (this.#handshakes !== undefined) {
+      this.#handshakes.watch(socket, credentials._isSecure(), () => accept(socket));
+      return;
+    }
     accept(socket);
     socket.resume();
   }
@@ -123,6 +137,7 @@ export class Injectors {
           this.#log,
           { clock: this.#clock, onDistrusted },
           onAuthenticated,
+          this.#handshakes,
         )
       : inject;
   }

@@ -19,6 +19,7 @@ import { AccessByPath, type AccessTable, type Authenticator } from './access.js'
 import { AuthorisedStreams } from './authorised-streams.js';
 import { CallLimits, type LimitTable } from './call-limits.js';
 import { ConnectionLimiter, type Endpoints, type OnEvict, type Quotas } from './connection-limiter.js';
+import { type HandshakeFailure, HandshakeWatcher } from './handshake-watcher.js';
 import { Health } from './health.js';
 import { Injectors } from './injectors.js';
 import { beforeEachStream } from './library-hooks.js';
@@ -69,6 +70,8 @@ export interface StartServerOptions {
   readonly quotas?: Partial<Quotas>;
   /** Admission control for bursts of connections. Without it, every connection is admitted immediately. */
   readonly acceptQueue?: Omit<AcceptQueueOptions<Socket>, 'clock'>;
+  /** Called for each connection that sends data but ends before its first request. */
+  readonly onHandshakeFailure?: (failure: HandshakeFailure) => void;
 }
 
 export interface RunningServer {
@@ -170,7 +173,8 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
       if (hasRole(socket, authenticator)) limiter.markAuthenticated(socket);
     },
   };
-  const injectors = new Injectors(server, clock, log, streams, admission);
+  const handshakes = options.onHandshakeFailure && new HandshakeWatcher(clock, options.onHandshakeFailure);
+  const injectors = new Injectors(server, clock, log, streams, admission, handshakes);
   const defaultCredentials = options.credentials ?? ServerCredentials.createInsecure();
   const { credentialsFor = () => defaultCredentials } = options;
   // Fail at startup on unusable credentials, not on the first connection.

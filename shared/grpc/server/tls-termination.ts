@@ -6,6 +6,7 @@ import { createServer, type SecureContextOptions, type Server, type TLSSocket } 
 import type { ServerCredentials } from '@grpc/grpc-js';
 import type { Logger } from '../../telemetry/logger.js';
 import { PeerMonitor, type PeerMonitorOptions } from '../../tls/peer-monitor.js';
+import type { HandshakeWatcher } from './handshake-watcher.js';
 
 /**
  * Creates a function that performs the server handshake on an unread socket. Follows credential reloads.
@@ -21,6 +22,7 @@ export function createTlsTerminator(
   log: Logger,
   monitoring: Omit<PeerMonitorOptions, 'caPem'>,
   onAuthenticated: (socket: TLSSocket) => void = () => {},
+  handshakes?: HandshakeWatcher,
 ): (socket: Socket) => void {
   const monitor = new PeerMonitor({ ...monitoring, caPem: () => String(current.context.ca) });
   const onError = (error: Error, socket: TLSSocket) => {
@@ -28,6 +30,7 @@ export function createTlsTerminator(
       { event: 'tls_connection_failed', peer: socket.remoteAddress, why: error.message },
       'TLS connection failed',
     );
+    handshakes?.failed(socket, error);
     socket.destroy();
   };
   const onSecure = (socket: TLSSocket, { ca }: SecureContextOptions) => {
@@ -39,6 +42,7 @@ export function createTlsTerminator(
       onAuthenticated(socket);
       monitor.add(socket, String(ca));
     }
+    handshakes?.secured(socket);
     if (socket.alpnProtocol === 'h2') onConnection(socket);
     else socket.destroy();
   };

@@ -6,9 +6,9 @@ export type Reason = FailureReason | UpgradeFailureReason;
 
 export const adviceByReason: Readonly<Record<Reason, string>> = {
   UNREACHABLE:
-    'Check that the agent is running, that the provisioner can reach its port, and that node_networks allows its address',
+    'Check that the agent is running, that the provisioner can reach its port, and that node_networks allows its address. If the node is behind a NAT or a proxy, or in a swarm, set trust_advertised_host in discovery',
   IDENTITY_MISMATCH:
-    'If the address was reassigned, the next report corrects it. Otherwise, look for two machines behind one address',
+    'If the address was reassigned, the next report corrects it. Otherwise, look for two machines behind one address, which need trust_advertised_host in discovery',
   NOT_PROVISIONING: 'Nothing, if the node is configured. Otherwise, return it to provisioning mode',
   FEATURE_MISSING: 'Give the node a provisioning token, upgrade its agent, or disable the feature',
   PROOF_INVALID:

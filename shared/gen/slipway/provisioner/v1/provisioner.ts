@@ -18,7 +18,7 @@ import {
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { ClusterStatus } from "./cluster.js";
-import { HostState, Outcome, Step } from "./host.js";
+import { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
 
@@ -175,7 +175,14 @@ export interface GetStatusResponse {
     | ClusterStatus
     | undefined;
   /** The caller of this RPC. Not set by older provisioners. */
-  caller?: Caller | undefined;
+  caller?:
+    | Caller
+    | undefined;
+  /**
+   * The nodes that the provisioner and its discovery services refused in the last hour. Not set if there
+   * are none and every discovery service responded.
+   */
+  refusals?: RefusalSummary | undefined;
 }
 
 /** A caller, as the provisioner sees it. */
@@ -467,7 +474,11 @@ export interface GetHostResponse {
    */
   runs: Run[];
   /** When this provisioner started. */
-  provisionerStartedAt: Date | undefined;
+  provisionerStartedAt:
+    | Date
+    | undefined;
+  /** The latest refusals of this identity in the last hour. Not set if there are none. */
+  refusals?: HostRefusals | undefined;
 }
 
 /** A condition that a host is waiting for. */
@@ -796,6 +807,7 @@ function createBaseGetStatusResponse(): GetStatusResponse {
     credentials: [],
     cluster: undefined,
     caller: undefined,
+    refusals: undefined,
   };
 }
 
@@ -857,6 +869,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
     if (message.caller !== undefined) {
       Caller.encode(message.caller, writer.uint32(242).fork()).join();
+    }
+    if (message.refusals !== undefined) {
+      RefusalSummary.encode(message.refusals, writer.uint32(290).fork()).join();
     }
     return writer;
   },
@@ -1026,6 +1041,14 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
             message.caller = Caller.decode(reader, reader.uint32());
             continue;
           }
+          case 36: {
+            if (tag !== 290) {
+              break;
+            }
+
+            message.refusals = RefusalSummary.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1077,6 +1100,9 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
       : undefined;
     message.caller = (object.caller !== undefined && object.caller !== null)
       ? Caller.fromPartial(object.caller)
+      : undefined;
+    message.refusals = (object.refusals !== undefined && object.refusals !== null)
+      ? RefusalSummary.fromPartial(object.refusals)
       : undefined;
     return message;
   },
@@ -2873,7 +2899,7 @@ export const GetHostRequest: MessageFns<GetHostRequest> = {
 };
 
 function createBaseGetHostResponse(): GetHostResponse {
-  return { host: undefined, waits: [], runs: [], provisionerStartedAt: undefined };
+  return { host: undefined, waits: [], runs: [], provisionerStartedAt: undefined, refusals: undefined };
 }
 
 export const GetHostResponse: MessageFns<GetHostResponse> = {
@@ -2889,6 +2915,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     }
     if (message.provisionerStartedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.provisionerStartedAt), writer.uint32(34).fork()).join();
+    }
+    if (message.refusals !== undefined) {
+      HostRefusals.encode(message.refusals, writer.uint32(242).fork()).join();
     }
     return writer;
   },
@@ -2938,6 +2967,14 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
             message.provisionerStartedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 30: {
+            if (tag !== 242) {
+              break;
+            }
+
+            message.refusals = HostRefusals.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2959,6 +2996,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     message.waits = object.waits?.map((e) => Wait.fromPartial(e)) || [];
     message.runs = object.runs?.map((e) => Run.fromPartial(e)) || [];
     message.provisionerStartedAt = object.provisionerStartedAt ?? undefined;
+    message.refusals = (object.refusals !== undefined && object.refusals !== null)
+      ? HostRefusals.fromPartial(object.refusals)
+      : undefined;
     return message;
   },
 };

@@ -1,0 +1,116 @@
+// A bounded list of the nodes that a service refused in the last hour.
+
+import type { Clock } from '../async/clock.js';
+import { TtlCache } from '../async/ttl-cache.js';
+import { clip } from '../text.js';
+
+export interface RefusedNode {
+  readonly reason: string;
+  /** As claimed by the node. Empty if it is unknown. */
+  readonly identity: string;
+  /** An IP address, or the address of a static target. */
+  readonly source: string;
+  readonly message: string;
+}
+
+/** The repeated refusals of one node for one reason. Times are Unix milliseconds. */
+export interface Refusal extends RefusedNode {
+  readonly count: number;
+  readonly firstAt: number;
+  readonly lastAt: number;
+  readonly refusedBy: string;
+}
+
+export interface RefusalCount {
+  readonly reason: string;
+  readonly nodes: number;
+  readonly count: number;
+  readonly lastAt: number;
+}
+
+export interface RefusalQuery {
+  /** Empty matches all. */
+  readonly identity: string;
+  readonly limit: number;
+}
+
+export interface RefusalList {
+  /** Newest first. */
+  readonly refusals: readonly Refusal[];
+  /** Most recent first. Covers all identities. */
+  readonly reasons: readonly RefusalCount[];
+  /** One message for each service that could not be queried. */
+  readonly unavailable: readonly string[];
+}
+
+/** The limit is per reason, so that a flood of one kind does not evict the others. */
+const maxNodesPerReason = 1000;
+const retentionMs = 3_600_000;
+const maxMessageBytes = 512;
+
+export class RecentRefusals {
+  readonly #clock: Clock;
+  readonly #service: string;
+  readonly #byReason = new Map<string, TtlCache<string, Refusal>>();
+
+  constructor(clock: Clock, service: 'discovery' | 'provisioner') {
+    this.#clock = clock;
+    this.#service = service;
+  }
+
+  /** The reason must come from a fixed set. */
+  record({ reason, identity, source, message }: RefusedNode): void {
+    const nodes =
+      this.#byReason.get(reason) ??
+      new TtlCache<string, Refusal>(this.#clock, { maxEntries: maxNodesPerReason, ttlMs: retentionMs });
+    this.#byReason.set(reason, nodes);
+    const key = `${identity} ${source}`;
+    const lastAt = this.#clock.now();
+    const { count = 0, firstAt = lastAt } = nodes.get(key) ?? {};
+    nodes.set(key, {
+      reason,
+      identity,
+      source,
+      message: clip(message, maxMessageBytes),
+      count: count + 1,
+      firstAt,
+      lastAt,
+      refusedBy: this.#service,
+    });
+    // Reads drop expired entries and the size is bounded, so no timer is needed.
+    nodes.stopPurging();
+  }
+
+  list({ identity, limit }: RefusalQuery): RefusalList {
+    const all = [...this.#byReason.values()].flatMap((nodes) => [...nodes.values()].reverse());
+    const refusals = identity === '' ? all : all.filter((each) => each.identity === identity);
+    const reasons = all.map(({ reason, count, lastAt }) => ({ reason, nodes: 1, count, lastAt }));
+    return mergeRefusals([{ refusals, reasons, unavailable: [] }], limit);
+  }
+}
+
+/** Combines lists, adding up their counts and keeping the newest `limit` refusals. */
+export function mergeRefusals(lists: readonly RefusalList[], limit: number): RefusalList {
+  const totals = new Map<string, RefusalCount>();
+  for (const { reason, nodes, count, lastAt } of lists.flatMap((list) => list.reasons)) {
+    const total = totals.get(reason) ?? { nodes: 0, count: 0, lastAt };
+    totals.set(reason, {
+      reason,
+      nodes: total.nodes + nodes,
+      count: total.count + count,
+      lastAt: Math.max(total.lastAt, lastAt),
+    });
+  }
+  return {
+    refusals: lists
+      .flatMap((list) => list.refusals)
+      .sort(newestFirst)
+      .slice(0, limit),
+    reasons: [...totals.values()].sort(newestFirst),
+    unavailable: lists.flatMap((list) => list.unavailable),
+  };
+}
+
+function newestFirst(one: { readonly lastAt: number }, other: { readonly lastAt: number }): number {
+  return other.lastAt - one.lastAt;
+}

@@ -1,0 +1,87 @@
+// Implements slipway.discovery.v1.RefusalService, which both services serve, and converts its messages.
+
+import { status } from '@grpc/grpc-js';
+import {
+  type ListRefusalsRequest,
+  type ListRefusalsResponse,
+  RefusalServiceService,
+} from '../gen/slipway/discovery/v1/refusals.js';
+import { RpcError } from '../grpc/errors.js';
+import { pageSizeOf, pageSizeProblem } from '../grpc/pages.js';
+import type { AccessTable } from '../grpc/server/access.js';
+import { unary } from '../grpc/server/handler.js';
+import type { ServedService } from '../grpc/server/server.js';
+import { toTimestamp } from '../grpc/time.js';
+import { parseIdentity } from '../model/identity.js';
+import type { Logger } from '../telemetry/logger.js';
+import { refusalAdvice } from './advice.js';
+import type { RefusalList, RefusalQuery } from './recent-refusals.js';
+
+export interface RefusalReader {
+  list(query: RefusalQuery): RefusalList | Promise<RefusalList>;
+}
+
+export const refusalAccess: AccessTable = { ListRefusals: ['viewer', 'operator', 'provisioner'] };
+
+export function refusalService(reader: RefusalReader, log: Logger): ServedService {
+  const listRefusals = unary(log, async (request: ListRefusalsRequest) =>
+    toWireRefusals(await reader.list(queryOf(request))),
+  );
+  return { definition: RefusalServiceService, implementation: { listRefusals }, access: refusalAccess };
+}
+
+function queryOf(request: ListRefusalsRequest): RefusalQuery {
+  const limit = pageSizeOf(request.limit);
+  if (limit === undefined) throw invalid('limit', pageSizeProblem);
+  const identity = request.identity === '' ? '' : parseIdentity(request.identity);
+  if (identity === undefined) throw invalid('identity', 'is not a valid identity');
+  return { identity, limit };
+}
+
+function invalid(field: string, description: string): RpcError {
+  const details = { reason: 'ARGUMENT_INVALID', violations: [{ field, description }] } as const;
+  return new RpcError(status.INVALID_ARGUMENT, `${field}: ${description}`, details);
+}
+
+export function toWireRefusals({ refusals, reasons, unavailable }: RefusalList): ListRefusalsResponse {
+  return {
+    refusals: refusals.map((each) => ({
+      ...each,
+      advice: refusalAdvice(each.reason),
+      count: BigInt(each.count),
+      firstAt: toTimestamp(each.firstAt),
+      lastAt: toTimestamp(each.lastAt),
+    })),
+    summary: {
+      reasons: reasons.map((each) => ({
+        ...each,
+        count: BigInt(each.count),
+        lastAt: toTimestamp(each.lastAt),
+      })),
+      unavailable: [...unavailable],
+    },
+  };
+}
+
+/** @param refusedBy replaces the name under which the responding service lists itself */
+export function fromWireRefusals(
+  { refusals, summary }: ListRefusalsResponse,
+  refusedBy: string,
+): RefusalList {
+  const ms = (date: Date | undefined) => date?.getTime() ?? 0;
+  return {
+    refusals: refusals.map((each) => ({
+      ...each,
+      count: Number(each.count),
+      firstAt: ms(each.firstAt),
+      lastAt: ms(each.lastAt),
+      refusedBy,
+    })),
+    reasons: (summary?.reasons ?? []).map((each) => ({
+      ...each,
+      count: Number(each.count),
+      lastAt: ms(each.lastAt),
+    })),
+    unavailable: summary?.unavailable ?? [],
+  };
+}
