@@ -194,6 +194,27 @@ groups:
             provisioning stops.
           manual: docs/guides/rotate-credentials.md#rotate-credentials
 
+      - alert: SlipwayDatabaseUnavailable
+        expr: slipway_provisioner_database_unavailable == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The provisioner at {{ $labels.instance }} cannot use the cluster's database"
+          description: >-
+            It starts no runs and buffers its events until the database is back. Its /readyz endpoint gives the error.
+          manual: docs/guides/operate-the-database.md#outages
+
+      - alert: SlipwayDatabaseUnstable
+        expr: increase(slipway_provisioner_database_outages_total[30m]) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "The provisioner at {{ $labels.instance }} keeps losing the cluster's database"
+          description: >-
+            Search its log for database_unavailable, and check the database's load, disk and network.
+          manual: docs/guides/operate-the-database.md#outages
+
       - alert: SlipwayEventsLost
         expr: increase(slipway_provisioner_events_lost_total[15m]) > 0
         labels:

@@ -62,6 +62,7 @@ export async function createApp(
       tracer,
       eventLog,
       pauseStore: stores.pause,
+      database: stores.database,
       subscribers,
       onReadinessChange,
     },

@@ -3,17 +3,23 @@
 import type { Clock } from '../../shared/async/clock.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { eventEncoder } from './api/convert-event.js';
+import type { MemberConfig } from './cluster-config.js';
 import type { ProvisionerConfig } from './config.js';
 import { EventLog } from './events/log/event-log.js';
 import type { EventStore } from './events/log/event-store.js';
-import { HighWaterMarkWriter } from './store/local/high-water-mark.js';
+import { SharedEventLog } from './events/log/shared-event-log.js';
+import type { DatabaseHealth } from './store/database-health.js';
+import { HighWaterMarkWriter, readHighWaterMark } from './store/local/high-water-mark.js';
 import { openStore } from './store/local/open.js';
 import { PauseFile } from './store/local/pause-file.js';
 import type { PauseStore } from './store/pause-store.js';
+import { openPostgres } from './store/postgres/open.js';
 
 export interface Stores {
   readonly events: EventStore;
   readonly pause: PauseStore;
+  /** Undefined if the stores need no server. */
+  readonly database?: DatabaseHealth;
   /** Writes buffered events and closes all stores. */
   close(): Promise<void>;
 }
@@ -29,7 +35,9 @@ type StoreConfig = Pick<ProvisionerConfig, 'data_dir' | 'site' | 'events' | 'mem
 
 /** @throws StartError if the storage is in use by another process, or cannot be opened */
 export function openStores(config: StoreConfig, context: StoreContext): Promise<Stores> {
-  return openEmbedded(config, context);
+  return config.member === undefined
+    ? openEmbedded(config, context)
+    : openShared(config, config.member, context);
 }
 
 async function openEmbedded(config: StoreConfig, context: StoreContext): Promise<Stores> {
@@ -44,6 +52,24 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
     close: async () => {
       await events.close();
       await highWaterMark.close();
+    },
+  };
+}
+
+async function openShared(config: StoreConfig, member: MemberConfig, context: StoreContext): Promise<Stores> {
+  const { data_dir: dataDir, site } = config;
+  const { clock, log } = context;
+  const postgres = await openPostgres({ ...member, site, log, seen: await readHighWaterMark(dataDir) });
+  const events = new SharedEventLog({ store: postgres.log, ...eventLogOptions(config, context) });
+  const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock);
+  return {
+    events,
+    pause: postgres.pause,
+    database: events.health,
+    close: async () => {
+      await events.close();
+      await highWaterMark.close();
+      await postgres.close();
     },
   };
 }

@@ -13,6 +13,7 @@ import type { Metrics } from '../../shared/telemetry/metrics.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import type { ProvisionerConfig } from './config.js';
+import { registerDatabaseMetrics } from './database-metrics.js';
 import { FanOut } from './events/fan-out.js';
 import type { EventStore } from './events/log/event-store.js';
 import { PastRuns } from './events/log/past-runs.js';
@@ -44,6 +45,7 @@ import { watchLog } from './sightings/watch-log.js';
 import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
 import { readinessOf } from './status/readiness.js';
+import type { DatabaseHealth } from './store/database-health.js';
 import type { PauseStore } from './store/pause-store.js';
 import { secondsToExpiry, type Trust } from './trust.js';
 
@@ -59,6 +61,7 @@ export interface Dependencies {
   readonly tracer?: Tracer | undefined;
   readonly eventLog: Pick<EventStore, 'publish' | 'status' | 'newest'>;
   readonly pauseStore: PauseStore;
+  readonly database?: DatabaseHealth | undefined;
   /** Returns the number of open WatchEvents streams. */
   readonly subscribers: () => number;
   /** Called when readiness may have changed. */
@@ -298,8 +301,17 @@ export function createProvisioner(
 
   // Status and metrics.
   let stopping = false;
+  const { database } = dependencies;
   const readiness = () =>
-    readinessOf({ stopping, certificate: tls?.files, signer: signing, sightings, eventLog, breaker });
+    readinessOf({
+      stopping,
+      certificate: tls?.files,
+      signer: signing,
+      sightings,
+      eventLog,
+      database,
+      breaker,
+    });
   const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
   const hasSigningToken = config.jwt_signing_token !== undefined;
   const overview: Overview = new Overview({
@@ -331,6 +343,8 @@ export function createProvisioner(
     credentialExpiry: () => secondsToExpiry(trust, clock.now()),
   });
   tls?.files.onExpiryChange(onReadinessChange);
+  registerDatabaseMetrics(metrics, database);
+  database?.onOutageChange(onReadinessChange);
 
   for (const sink of [logLines(log), meters, eventLog, overview]) events.add(sink);
   events.add({
@@ -354,6 +368,7 @@ export function createProvisioner(
     close: async () => {
       confirmations.close();
       refusals.close();
+      pause.close();
       await Promise.all([sightings.stop(), helper.close()]);
     },
   };

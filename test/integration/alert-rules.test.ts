@@ -37,6 +37,8 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('confirmations_missed_total')]: '0x300',
   [provisionerSeries('activation_failures_total')]: '0x300',
   [provisionerSeries('events_lost_total')]: '0x300',
+  [provisionerSeries('database_unavailable')]: '0x300',
+  [provisionerSeries('database_outages_total')]: '0x300',
   [provisionerSeries('credential_expiry_seconds', 'name="tls"')]: '5000000-60x300',
   [provisionerSeries('credential_expiry_seconds', 'name="signing_token"')]: '1e12x300',
   [discoverySeries('credential_expiry_seconds', 'name="tls"')]: '5000000-60x300',
@@ -64,6 +66,16 @@ const cases: readonly Case[] = [
   },
   { title: 'there is no provisioner', overrides: { [provisionerSeries('paused')]: '' }, fires: ['Absent'] },
   { title: 'there is no discovery', overrides: { [discoverySeries('watchers')]: '' }, fires: ['Absent'] },
+  {
+    title: 'the database is unavailable',
+    overrides: { [provisionerSeries('database_unavailable')]: '0x290 1x10' },
+    fires: ['DatabaseUnavailable'],
+  },
+  {
+    title: 'the database is lost every minute',
+    overrides: { [provisionerSeries('database_outages_total')]: '0+1x300' },
+    fires: ['DatabaseUnstable'],
+  },
   {
     title: 'discovery has no watchers',
     overrides: { [discoverySeries('watchers')]: '0x300' },

@@ -22,7 +22,7 @@ import { type CallContext, unary } from '../../../shared/grpc/server/handler.js'
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import { type OperatorPause, PauseNotKeptError } from '../fleet/pause.js';
+import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../fleet/pause.js';
 import type { OperatorControl } from '../operator/operator-control.js';
 import type { Overview } from '../status/overview.js';
 import { provisionerAccess } from './access.js';
@@ -107,6 +107,9 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
 }
 
 function rethrowAsRpcError(error: unknown): never {
+  if (error instanceof PauseNotSharedError) {
+    throw new RpcError(status.UNAVAILABLE, error.message, { reason: 'DATABASE_UNAVAILABLE', cause: error });
+  }
   if (!(error instanceof PauseNotKeptError)) throw error;
   throw new RpcError(status.DATA_LOSS, error.message, { reason: 'PAUSE_NOT_KEPT', cause: error });
 }

@@ -4,19 +4,25 @@ import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { EventStore } from '../events/log/event-store.js';
 import type { Breaker } from '../fleet/breaker.js';
 import type { Sightings } from '../sightings/sightings.js';
+import type { DatabaseHealth } from '../store/database-health.js';
 import type { CredentialSources } from './credentials.js';
 
 export interface ReadinessSources extends Pick<CredentialSources, 'certificate' | 'signer'> {
   readonly stopping: boolean;
   readonly sightings: Pick<Sightings, 'disconnectedReason'>;
   readonly eventLog: Pick<EventStore, 'status'>;
+  readonly database?: Pick<DatabaseHealth, 'outage'> | undefined;
   readonly breaker: Pick<Breaker, 'status'>;
 }
 
 /** A failing event log, helper or signing key leaves the provisioner ready, with a warning in `but`. */
 export function readinessOf(sources: ReadinessSources): Readiness {
   const { stopping, certificate, signer, sightings, eventLog, breaker } = sources;
-  const why = stopping ? 'stopping' : (certificate?.expiryMessage ?? sightings.disconnectedReason);
+  const outage = sources.database?.outage;
+  const unavailable = outage === undefined ? undefined : `the database is unavailable: ${outage}`;
+  const why = stopping
+    ? 'stopping'
+    : (certificate?.expiryMessage ?? unavailable ?? sightings.disconnectedReason);
   if (why !== undefined) return { ready: false, why };
   const { failing, error } = eventLog.status;
   const { open, reason } = breaker.status;

@@ -9,6 +9,8 @@ export interface PauseRecord {
 }
 
 export interface PauseStore {
+  /** Set if other processes can change the pause: how often to load it. */
+  readonly pollMs?: number;
   /** Returns undefined if no pause is stored. */
   load(): Promise<PauseRecord | undefined>;
   save(record: PauseRecord): Promise<void>;

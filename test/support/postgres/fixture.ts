@@ -1,6 +1,7 @@
 // Ties temporary PostgreSQL servers and connection pools to the lifetime of a test or a test file.
 
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import type { MemberConfig } from '../../../services/provisioner/cluster-config.js';
 import type { Database } from '../../../services/provisioner/store/postgres/database.js';
 import { openDatabase } from '../../../services/provisioner/store/postgres/open-database.js';
 import { Secret } from '../../../shared/trust/secret.js';
@@ -21,4 +22,9 @@ export async function openTestDatabase(url: string, site = 'default'): Promise<D
   const database = await openDatabase(new Secret(url), site);
   onTestFinished(() => database.close());
   return database;
+}
+
+/** Returns the settings of a member that uses the database at `url`. */
+export function memberAt(url: string, over: Partial<MemberConfig> = {}): MemberConfig {
+  return { url: new Secret(url), name: 'test', advertise: undefined, synchronousFailover: false, ...over };
 }

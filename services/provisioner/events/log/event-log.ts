@@ -42,11 +42,11 @@ export interface EventLogOptions {
   readonly lingerMs?: number;
 }
 
-const defaultMaxPendingBytes = 64 * 1024 * 1024;
+export const defaultMaxPendingBytes = 64 * 1024 * 1024;
 /** The number of records added, and the number removed, per write. It shrinks when a write fails. */
 const batch = { max: 1_000, min: 16 } as const;
 /** A write of fifty events costs about as much as a write of one, and each write may wake subscribers. */
-const defaultLingerMs = 50;
+export const defaultLingerMs = 50;
 const retryMs = 1_000;
 /** How long events stay buffered while writes fail. A shorter outage loses nothing. */
 const writeRetryTimeoutMs = 5_000;

@@ -34,7 +34,7 @@ export interface PoolLimits {
   readonly timeoutMs: number;
 }
 
-const defaultLimits: PoolLimits = { connections: 6, timeoutMs: 5_000 };
+const defaultLimits: PoolLimits = { connections: 8, timeoutMs: 5_000 };
 const int8 = 20;
 
 /** Returns the name of a site's schema. It needs no quoting, and differs for sites that differ only in case. */

@@ -1,5 +1,6 @@
 // The PostgreSQL schema, as a list of migrations. A site's schema version is the number of migrations applied to it.
 
+import { logSchema } from './log-schema.js';
 import { ownershipSchema } from './ownership-schema.js';
 
 /**
@@ -8,6 +9,7 @@ import { ownershipSchema } from './ownership-schema.js';
  */
 export const migrations: readonly (readonly string[])[] = [
   [
+    ...logSchema,
     `create table pause (
        singleton boolean primary key default true check (singleton),
        since double precision not null,

@@ -1,0 +1,10 @@
+// Describes the state of a store that depends on a database server.
+
+export interface DatabaseHealth {
+  /** Why the database cannot be used; undefined if it can. */
+  readonly outage: string | undefined;
+  /** The number of outages since this process started. */
+  readonly outages: number;
+  /** Calls `listener` when an outage begins or ends. */
+  onOutageChange(listener: () => void): void;
+}

@@ -1,0 +1,46 @@
+// Opens a cluster member's connection pools, its event log storage and its pause store.
+
+import { StartError } from '../../../../shared/process/start-error.js';
+import type { Secret } from '../../../../shared/trust/secret.js';
+import type { PauseStore } from '../pause-store.js';
+import type { SharedLogStore } from '../shared-log-store.js';
+import { type Database, DatabaseError } from './database.js';
+import { openDatabase } from './open-database.js';
+import { PostgresLogStore } from './postgres-log-store.js';
+import { PostgresPauseStore } from './postgres-pause.js';
+import type { SeenHead, VerifyOptions } from './verify-head.js';
+
+export interface PostgresOptions extends VerifyOptions {
+  readonly url: Secret;
+  readonly site: string;
+  /** The high-water mark of this member's previous process. */
+  readonly seen: SeenHead | undefined;
+}
+
+export interface PostgresStores {
+  readonly database: Database;
+  readonly log: SharedLogStore;
+  readonly pause: PauseStore;
+  close(): Promise<void>;
+}
+
+/** One connection each for appending, for polling the head and for the pause. */
+const writerLimits = { connections: 3, timeoutMs: 5_000 };
+
+/** @throws StartError */
+export async function openPostgres(options: PostgresOptions): Promise<PostgresStores> {
+  const database = await openDatabase(options.url, options.site);
+  const writer = await database.separatePool(writerLimits);
+  const close = async () => {
+    await Promise.all([database.close(), writer.close()]);
+  };
+  try {
+    const log = await PostgresLogStore.open({ ...options, reader: database, writer }, options.seen);
+    return { database, log, pause: new PostgresPauseStore(writer), close };
+  } catch (error) {
+    await close();
+    throw error instanceof DatabaseError
+      ? new StartError(`cannot open the event log: ${error.message}`)
+      : error;
+  }
+}
