@@ -2,6 +2,7 @@
 
 import { logSchema } from './log-schema.js';
 import { ownershipSchema } from './ownership-schema.js';
+import { recordsSchema } from './records-schema.js';
 
 /**
  * Each migration is a list of statements that run in one transaction, with the site's schema as the search path.
@@ -17,5 +18,6 @@ export const migrations: readonly (readonly string[])[] = [
        message bytea not null
      )`,
     ...ownershipSchema,
+    ...recordsSchema,
   ],
 ];

@@ -1,18 +1,22 @@
-// Opens a cluster member's connection pools, its event log storage and its pause store.
+// Opens a cluster member's connection pools and the stores that use them.
 
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
+import type { NodeRecordStore } from '../node-record-store.js';
 import type { PauseStore } from '../pause-store.js';
 import type { SharedLogStore } from '../shared-log-store.js';
 import { type Database, DatabaseError } from './database.js';
 import { openDatabase } from './open-database.js';
 import { PostgresLogStore } from './postgres-log-store.js';
 import { PostgresPauseStore } from './postgres-pause.js';
+import { PostgresRecordStore } from './postgres-records.js';
 import type { SeenHead, VerifyOptions } from './verify-head.js';
 
 export interface PostgresOptions extends VerifyOptions {
   readonly url: Secret;
   readonly site: string;
+  /** This member's name. */
+  readonly name: string;
   /** The high-water mark of this member's previous process. */
   readonly seen: SeenHead | undefined;
 }
@@ -21,6 +25,7 @@ export interface PostgresStores {
   readonly database: Database;
   readonly log: SharedLogStore;
   readonly pause: PauseStore;
+  readonly records: NodeRecordStore;
   close(): Promise<void>;
 }
 
@@ -36,7 +41,8 @@ export async function openPostgres(options: PostgresOptions): Promise<PostgresSt
   };
   try {
     const log = await PostgresLogStore.open({ ...options, reader: database, writer }, options.seen);
-    return { database, log, pause: new PostgresPauseStore(writer), close };
+    const records = new PostgresRecordStore(database, options.name);
+    return { database, log, pause: new PostgresPauseStore(writer), records, close };
   } catch (error) {
     await close();
     throw error instanceof DatabaseError
