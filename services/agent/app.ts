@@ -2,13 +2,9 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { newCsr } from '../../shared/agent/core/own-keys.js';
-import type { BootCertificate } from '../../shared/agent/reports/boot-certificate.js';
-import { RegistryClient } from '../../shared/agent/reports/registry-client.js';
-import { ReportFailureLog } from '../../shared/agent/reports/report-failure-log.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { systemRandom } from '../../shared/async/random.js';
 import { errorCode } from '../../shared/errors.js';
-import { registryCredentials } from '../../shared/grpc/client/service-credentials.js';
 import type { RunningServer } from '../../shared/grpc/server/server.js';
 import { ListenError } from '../../shared/net/listen-error.js';
 import type { App } from '../../shared/process/run-process.js';
@@ -19,13 +15,13 @@ import { checkFiles } from './check.js';
 import { type AgentConfig, defaultListen } from './config.js';
 import { ControlSocket } from './control/socket.js';
 import { newStore, readState, resetState } from './control/state-dir.js';
-import { type LastReport, statusOf } from './control/status.js';
+import { statusOf } from './control/status.js';
 import type { Credentials } from './credentials.js';
-import { FailoverRegistry } from './failover-registry.js';
 import { defaultIdentity, readMachineNames } from './identity.js';
 import { Lifecycle } from './lifecycle.js';
 import { readJournal } from './platform/journal.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
+import { Reporting } from './reporting.js';
 import { SiteCa } from './site-ca.js';
 
 export interface AgentDependencies {
@@ -82,7 +78,7 @@ async function start(
 
   let lifecycle: Lifecycle | undefined;
   const server = await listen({
-    listen: config.listen,
+    listen: config.call_home ? undefined : config.listen,
     currentBoot: () => lifecycle?.current,
     caPem: () => ca.pem,
     provisionerNames: config.provisioner_names,
@@ -90,26 +86,7 @@ async function start(
     log,
   });
 
-  const clients = config.discovery.map((address) => {
-    const failures = new ReportFailureLog(clock, (message) =>
-      log.warn({ event: 'report_failed', discovery: address }, message),
-    );
-    const credentials = registryCredentials(ca.anchor, clock);
-    const onFailure = failures.record.bind(failures);
-    return { address, client: new RegistryClient({ address, credentials, lingerMs: 0, clock, onFailure }) };
-  });
-  let lastReport: LastReport | undefined;
-  const registryFor = (certificate: BootCertificate) =>
-    new FailoverRegistry(
-      clients.map(({ address, client }) => ({ address, registry: client.forBoot({ certificate, token }) })),
-      (attempt) => {
-        const isFirstSuccess =
-          attempt.error === undefined && (lastReport === undefined || lastReport.error !== undefined);
-        if (isFirstSuccess)
-          log.info({ event: 'discovery_reached', discovery: attempt.discovery }, 'reported to discovery');
-        lastReport = attempt;
-      },
-    );
+  const reporting = new Reporting({ config, anchor: ca.anchor, token, accept: server.accept, clock, log });
 
   const running = new Lifecycle({
     boot: {
@@ -133,7 +110,7 @@ async function start(
       token,
       secret: claims.secret,
       provisioningByDefault: claims.provisioningByDefault ?? false,
-      registry: registryFor(certificate),
+      registry: reporting.forBoot(certificate),
     }),
     exitAfterUpgrade: config.exit_after_upgrade,
     signal,
@@ -145,7 +122,8 @@ async function start(
       statusOf(await readState(stateDir), {
         identity,
         listen: server.address,
-        lastReport,
+        lastReport: reporting.lastReport,
+        streamOpen: reporting.isStreamOpen,
         error: running.startError,
       }),
     reset: async () => {
@@ -161,7 +139,7 @@ async function start(
     if (cause === 'UPGRADED') exitCode = upgradedExitCode;
   });
   return {
-    addresses: { agent: server.address },
+    addresses: config.call_home ? {} : { agent: server.address },
     done,
     get exitCode() {
       return exitCode;
@@ -169,7 +147,7 @@ async function start(
     stop: async () => {
       stopping.abort();
       await done;
-      for (const { client } of clients) client.close();
+      reporting.close();
       await server.stop(listenerGraceMs);
       control.close();
     },

@@ -70,6 +70,10 @@ export const agentSchema = z
     /** The node's name. Default: the machine's FQDN. */
     identity: identity.optional(),
     listen: listenAddress().default(defaultListen),
+    /** Hold a stream to discovery instead of listening, so that the node needs only outbound connections. */
+    call_home: flag().default(false),
+    /** Keep the stream after the node is configured, so that operator commands can reach it. */
+    call_home_keep_open: flag().default(false),
     /** The host that the provisioner should dial, if discovery has trust_advertised_host set. */
     advertise_host: text('a host name or an IP address', /^[\w.:-]{1,253}$/).optional(),
     labels: labels.default({}),

@@ -42,6 +42,10 @@ test('uses the documented defaults', () => {
     targets: [],
     probe_timeout: 2000,
     probe_concurrency: 64,
+    max_streams: 2000,
+    max_keep_open_streams: 5000,
+    stream_idle_timeout: 300_000,
+    heartbeat_interval: 15_000,
     trust_advertised_host: false,
     node_networks: [],
   });

@@ -40,6 +40,14 @@ export const discoverySchema = z.object({
   probe_timeout: duration({ min: '10ms', max: '1m' }).prefault('2s'),
   /** Concurrent probes of static targets. Probes that resolve identity conflicts have eight times this limit. */
   probe_concurrency: wholeNumber(1, 10_000).default(64),
+  /** The most streams held for call-home nodes in provisioning mode. The others wait for their turn. */
+  max_streams: wholeNumber(1, 200_000).default(2000),
+  /** The most streams held for configured nodes with call_home_keep_open. 0 holds none. */
+  max_keep_open_streams: wholeNumber(0, 200_000).default(5000),
+  /** A stream that no provisioner has used for this long gives way to a waiting node. */
+  stream_idle_timeout: duration({ min: '1s', max: '1d' }).prefault('5m'),
+  /** The time between heartbeats on a call-home stream. Keep it below the idle timeout of every proxy. */
+  heartbeat_interval: duration({ min: '1s', max: '10m' }).prefault('15s'),
   /** Whether to dial the host named in a report instead of the address that the report came from. */
   trust_advertised_host: flag().default(false),
   /** The networks in which nodes may be dialled. An empty list allows any network except loopback. */

@@ -10,6 +10,8 @@ import { RecentRefusals } from '../../shared/refusals/recent-refusals.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import type { Metrics } from '../../shared/telemetry/metrics.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
+import { routingProber } from './call-home/incumbent-probe.js';
+import { Switchboard } from './call-home/switchboard.js';
 import type { DiscoveryConfig } from './config.js';
 import { type DiscoveryMetrics, discoveryMetrics } from './metrics.js';
 import type { Report } from './model/announcement.js';
@@ -45,6 +47,9 @@ export interface Dependencies {
 /** Conflict probes get this multiple of probe_concurrency, because nodes are waiting for their results. */
 const conflictProbeFactor = 8;
 
+/** The share of the report rate that nodes may use while they wait for a call-home stream. */
+const waitingShare = 0.5;
+
 /** The interval is divided into slots of about this length. */
 const slotMs = 100;
 const maxSlots = 1000;
@@ -54,6 +59,7 @@ const secondMs = 1000;
 export class Discovery {
   readonly registry: Registry;
   readonly events: EventLog;
+  readonly switchboard: Switchboard;
   readonly trust: ReportTrust;
   readonly intake: Intake;
   readonly cycles: Cycles;
@@ -75,20 +81,38 @@ export class Discovery {
     const nodeNetworks = config.node_networks.map(parseCidr);
     const slots = new SightingSlots(Math.min(Math.ceil(config.interval / slotMs), maxSlots));
     this.events = new EventLog(v4(), config.event_ring);
+    this.switchboard = new Switchboard({
+      clock,
+      registry: {
+        leaseOf: (identity) => this.registry.leaseOf(identity),
+        keepAlive: (lease) => this.registry.keepAlive(lease),
+      },
+      maxStreams: config.max_streams,
+      maxKeepOpenStreams: config.max_keep_open_streams,
+      idleTimeoutMs: config.stream_idle_timeout,
+      attemptsPerSecond: config.max_reports_per_second * waitingShare,
+      emit: (event) => {
+        this.events.append(event);
+        logEvent(log, event);
+      },
+      metrics,
+    });
     this.registry = new Registry({
       clock,
       maxNodes: config.max_nodes,
       maxNodesPerSource: config.max_nodes_per_source,
       provisionedRetentionMs: config.provisioned_retention,
       slots,
-      prober,
+      prober: routingProber({
+        direct: prober,
+        switchboard: this.switchboard,
+        timeoutMs: config.probe_timeout,
+        clock,
+      }),
       limiter: new Semaphore(config.probe_concurrency * conflictProbeFactor),
       conflictIntervalMs: config.interval,
       signal,
-      emit: (event) => {
-        this.events.append(event);
-        logEvent(log, event);
-      },
+      emit: (event) => this.switchboard.publish(event),
       onTakeover: ({ identity, address, bootId }, newcomer) =>
         log.info(
           {
@@ -155,6 +179,7 @@ export class Discovery {
       this.#estimator.tick();
       this.registry.tick(this.#estimator.overloaded);
       this.#abandoned.tick(this.#estimator.overloaded);
+      this.switchboard.tick();
       this.#refusals.tick();
     });
   }

@@ -10,6 +10,7 @@ import { type Monitor, type Readiness, startMonitor } from '../../shared/telemet
 import { type Listeners, startListeners } from './api/listeners.js';
 import { RefusedProofs } from './api/refused-proofs.js';
 import { bootCredentials } from './boot/boot-credentials.js';
+import { SwarmCallHome } from './boot/call-home.js';
 import { readCa, readNodeSecrets } from './boot/credential-files.js';
 import { Registries } from './boot/registries.js';
 import type { MockNodeConfig } from './config.js';
@@ -80,8 +81,18 @@ export async function createApp(
       onHit: metrics.countFault,
     });
     const { faults, injector } = faultConfig;
+    const callHome =
+      config.callHome &&
+      new SwarmCallHome({
+        ...config.callHome,
+        identities: config.identities,
+        accept: (index, socket) => listeners?.accept(index, socket),
+        clock,
+        random,
+      });
     listeners = await startListeners({
-      addressing: config.addressing,
+      addressing: callHome ? 'LOOPBACK' : config.addressing,
+      callHome,
       listen: config.listen,
       nodes: config.identities.length,
       agentOf: (index) => swarm?.node(index)?.served,
@@ -101,7 +112,7 @@ export async function createApp(
     });
     const { release } = listeners;
     const registries =
-      discovery === undefined ? undefined : createRegistries(config, discovery, caPem, clock, log);
+      discovery === undefined ? undefined : createRegistries(config, discovery, caPem, callHome, clock, log);
     const { tls, shareCertificate } = config;
     const newCredentials = bootCredentials({ ...secrets, tls, shareCertificate, registries, release, clock });
     swarm = createSwarm(config, { newCredentials, root, personas, listeners, metrics, clock, random, log });
@@ -119,6 +130,7 @@ function createRegistries(
   config: MockNodeConfig,
   discovery: string,
   caPem: string | undefined,
+  callHome: SwarmCallHome | undefined,
   clock: Clock,
   log: Logger,
 ): Registries {
@@ -126,6 +138,7 @@ function createRegistries(
     address: discovery,
     tls: config.tls,
     caPem,
+    callHome,
     lingerMs: config.identities.length === 1 ? 0 : swarmLingerMs,
     clock,
     warn: (message) => log.warn({ event: 'report_failed' }, message),
@@ -155,8 +168,11 @@ function asApp(parts: {
   readonly log: Logger;
 }): MockNodeApp {
   const { swarm, personas, listeners, faultConfig, registries, monitor, booting, log } = parts;
+  // Without a port, nothing else keeps the process alive while no node has a stream.
+  const keepAlive = listeners.address === '' ? setInterval(() => {}, 3_600_000) : undefined;
   const stopping = new ShutdownPhases()
     .add('nodes', async () => {
+      clearInterval(keepAlive);
       faultConfig.close();
       await swarm.end(shutdownReportGraceMs);
       await booting;
@@ -170,7 +186,7 @@ function asApp(parts: {
     faults: faultConfig.faults,
     readFaults: () => faultConfig.readFile(),
     addresses: {
-      nodes: listeners.address,
+      ...(listeners.address !== '' && { nodes: listeners.address }),
       ...(monitor !== undefined && { monitor: monitor.address }),
     },
     done: swarm.allShutDown,

@@ -30,6 +30,8 @@ export interface MockNodeConfig {
    * The host that all nodes report. If empty, they use their loopback address or the report's source address.
    */
   readonly advertiseHost: string;
+  /** Set if the nodes call home instead of listening. */
+  readonly callHome?: { readonly keepOpen: boolean; readonly streamsPerConnection: number };
   /** Absolute path. If undefined, state is kept in memory. */
   readonly directory: string | undefined;
   readonly tls: boolean;
@@ -64,6 +66,7 @@ export class FlagError extends Error {
 }
 
 const maxNodes = 200_000;
+const maxStreamsPerConnection = 100;
 const logLevels = ['debug', 'info', 'warn', 'error'] as const satisfies LogLevel[];
 
 /**
@@ -124,6 +127,12 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
   if (addressing === 'PORTS' && listenAt.port !== 0 && listenAt.port + nodes - 1 > 65_535) {
     refuse('nodes', `${nodes}: not enough ports from ${listenAt.port} to 65535`);
   }
+  const keepOpen = values['call-home-keep-open'] ?? false;
+  const callsHome = keepOpen || values['call-home'] === true;
+  if (callsHome && discovery === undefined) refuse('call-home', 'needs --discovery, which holds the streams');
+  const streamsPerConnection = read('streams-per-connection', 1, () =>
+    parseCount(values['streams-per-connection'], maxStreamsPerConnection),
+  );
   const tls = read('tls-mode', true, () => parseTlsMode(values['tls-mode']));
   const pathOf = (flag: 'dir' | 'jwt-file' | 'secret-file' | 'ca' | 'fault-file') => {
     const path = values[flag];
@@ -148,6 +157,7 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     personas,
     addressing,
     advertiseHost,
+    ...(callsHome && { callHome: { keepOpen, streamsPerConnection } }),
     directory,
     tls,
     shareCertificate: values['share-certificate'] ?? false,

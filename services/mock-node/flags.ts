@@ -15,6 +15,10 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
   --addresses loopback      give each node its own loopback address, from 127.1.0.1 (default)
               ports         give each node its own port, from the --listen port
   --advertise-host HOST     host that nodes report; discovery must trust advertised hosts
+  --call-home               open no port; each node holds a stream to discovery, which needs --discovery
+  --call-home-keep-open     like --call-home, and keep the stream after the node is configured
+  --streams-per-connection N
+                            how many nodes that call home share a connection; a real node has its own (50)
   --dir PATH                store state in PATH/IDENTITY; without it, state is kept in memory
   --jwt-file PATH           provisioning token, reloaded at each boot; its cht claim is the secret
   --secret-file PATH        provisioning secret for nodes without a token; with neither, any proof is accepted
@@ -47,6 +51,9 @@ const options = {
   nodes: { type: 'string', default: '1' },
   addresses: { type: 'string', default: 'loopback' },
   'advertise-host': { type: 'string', default: '' },
+  'call-home': { type: 'boolean' },
+  'call-home-keep-open': { type: 'boolean' },
+  'streams-per-connection': { type: 'string', default: '50' },
   dir: { type: 'string' },
   'jwt-file': { type: 'string' },
   'secret-file': { type: 'string' },
@@ -109,7 +116,7 @@ export function readFlags(args: readonly string[]): RawFlags {
 }
 
 function isSwitch(name: string): boolean {
-  return name === 'help' || name === 'share-certificate';
+  return ['help', 'share-certificate', 'call-home', 'call-home-keep-open'].includes(name);
 }
 
 function suggestFlag(name: string): string {

@@ -35,7 +35,7 @@ const maxConcurrentBoots = 32;
 const maxConcurrentKeyGenerations = 2;
 
 export interface SwarmParts {
-  readonly newCredentials: (identity: Identity) => Promise<MockBootCredentials>;
+  readonly newCredentials: (identity: Identity, index: number) => Promise<MockBootCredentials>;
   readonly root: StateRoot;
   readonly personas: SwarmPersonas;
   readonly listeners: Listeners;
@@ -78,7 +78,7 @@ export function createSwarm(config: MockNodeConfig, parts: SwarmParts): Swarm {
         }),
         boots,
         downMs: config.downMs,
-        newCredentials: () => nextIteration().then(() => parts.newCredentials(identity)),
+        newCredentials: () => nextIteration().then(() => parts.newCredentials(identity, index)),
         newCsr: (subject, signal) => keyGenerations.use(() => newCsr(subject), signal),
         newStore: () => new NodeStore({ identity, directory, files, disk }),
         randomBytes,

@@ -12,6 +12,8 @@ import type { Logger } from '../../shared/telemetry/logger.js';
 import type { Metrics } from '../../shared/telemetry/metrics.js';
 import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { productVersion } from '../../shared/telemetry/version.js';
+import { IdleStreams } from './call-home/idle-streams.js';
+import { Tunnels } from './call-home/tunnels.js';
 import type { ProvisionerConfig } from './config.js';
 import { registerDatabaseMetrics } from './database-metrics.js';
 import { FanOut } from './events/fan-out.js';
@@ -114,7 +116,21 @@ export function createProvisioner(
   );
 
   // Node connections and confirmations.
+  const tunnels = new Tunnels({
+    instances: () => sightings.statuses,
+    credentials: discoveryCredentials(trust, clock),
+    // Shorter than the timeout, so that the error names the cause.
+    reconnectWaitMs: config.identify_timeout * 0.75,
+    clock,
+  });
+  const idleStreams = new IdleStreams({
+    tunnels,
+    hostOf: (identity) => fleet.hostReader.get(identity),
+    intervalMs: () => staleness.intervalMs,
+    clock,
+  });
   const dialing: DialerOptions = {
+    openTunnel: (node, signal) => tunnels.open(node, signal),
     site: config.site,
     provisioner: instance,
     maxInventoryBytes: config.max_inventory,
@@ -209,6 +225,7 @@ export function createProvisioner(
         : undefined,
     (event) => {
       fleet.handle(event);
+      idleStreams.sighted(event);
       // The fleet withholds `onProvisioned` while another machine may own the identity. A matching run ID and
       // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
       if (event.type === 'PROVISIONED') confirm(event, false);
@@ -218,7 +235,7 @@ export function createProvisioner(
 
   // Discovery watches.
   const discoveryLog = watchLog(log, clock);
-  const sightings = new Sightings({
+  const sightings: Sightings = new Sightings({
     discoveries: config.discovery,
     components: config.lifecycle_component,
     connect: overrides.connectDiscovery ?? discoveryConnector(trust, clock),
@@ -346,7 +363,7 @@ export function createProvisioner(
   registerDatabaseMetrics(metrics, database);
   database?.onOutageChange(onReadinessChange);
 
-  for (const sink of [logLines(log), meters, eventLog, overview]) events.add(sink);
+  for (const sink of [logLines(log), meters, eventLog, overview, idleStreams]) events.add(sink);
   events.add({
     publish: (event) => {
       if (event.type === 'NODE_CONFIRMED') fleet.confirmed(event.identity);
@@ -369,6 +386,7 @@ export function createProvisioner(
       confirmations.close();
       refusals.close();
       pause.close();
+      tunnels.close();
       await Promise.all([sightings.stop(), helper.close()]);
     },
   };

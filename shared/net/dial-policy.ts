@@ -45,6 +45,18 @@ export function dialRefusal(ip: string, networks: readonly Cidr[]): string | und
   return undefined;
 }
 
+/**
+ * Checks the source address of a node that calls home. Nothing dials it, so an empty list allows any address.
+ *
+ * @returns a human-readable reason for refusing, or undefined if the address is allowed
+ */
+export function sourceRefusal(ip: string, networks: readonly Cidr[]): string | undefined {
+  const address = parseIp(ip);
+  if (address === undefined) return `${JSON.stringify(ip)} is not an IP address`;
+  if (networks.length === 0 || networks.some((network) => contains(network, address))) return undefined;
+  return `${address} is outside node_networks`;
+}
+
 const refusedKinds: Readonly<Record<string, string | undefined>> = {
   unspecified: 'an unspecified address',
   linkLocal: 'a link-local address',

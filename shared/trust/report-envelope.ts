@@ -5,6 +5,7 @@ import type { BootKeyCache } from './boot-keys.js';
 import { TrustError } from './trust-error.js';
 
 const signaturePrefix = Buffer.from('slipway/v1/report\n');
+const streamPrefix = Buffer.from('slipway/v1/call-home\n');
 
 /** Far above realistic sizes. Larger input is rejected without parsing. */
 const maxCertificateBytes = 16 * 1024;
@@ -29,6 +30,30 @@ export function certificateSha256(der: Uint8Array): string {
  */
 export function signReport(report: Uint8Array, bootKey: KeyObject): Buffer {
   return sign(digestFor(bootKey), signedBytes(report), bootKey);
+}
+
+/** A signature that binds a report to one call-home stream, so that a replayed report cannot start another. */
+export interface StreamProof {
+  /** Chosen by discovery. It has a fixed length. */
+  readonly nonce: Uint8Array;
+  readonly signature: Uint8Array;
+}
+
+/** Signs "slipway/v1/call-home\n", the nonce and the report, with the same algorithm as {@link signReport}. */
+export function signStreamNonce(nonce: Uint8Array, report: Uint8Array, bootKey: KeyObject): Buffer {
+  return sign(digestFor(bootKey), Buffer.concat([streamPrefix, nonce, report]), bootKey);
+}
+
+/** @throws TrustError SIGNATURE */
+export function verifyStreamProof(
+  { nonce, signature }: StreamProof,
+  report: Uint8Array,
+  key: KeyObject,
+): void {
+  const signed = Buffer.concat([streamPrefix, nonce, report]);
+  if (signature.length > maxSignatureBytes || !verify(digestFor(key), signed, key, signature)) {
+    throw new TrustError('SIGNATURE', "the stream's nonce is not signed by the certificate's key");
+  }
 }
 
 /** The verified sender of a report. */

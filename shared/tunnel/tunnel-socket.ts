@@ -42,6 +42,11 @@ export class TunnelSocket extends Duplex {
     return this;
   }
 
+  /** Closes the tunnel. It has no TCP reset, but servers call this on any connection. */
+  resetAndDestroy(): this {
+    return this.destroy();
+  }
+
   /** Handles a frame from the other end. Destroys the socket if the other end exceeds the window. */
   receive({ type, data, consumed }: Frame): void {
     if (this.#remoteClosed || this.destroyed) return;

@@ -31,7 +31,8 @@ export interface ServedBoot {
 }
 
 export interface ListenerOptions {
-  readonly listen: string;
+  /** Undefined if the node calls home, in which case the server receives only tunnels. */
+  readonly listen: string | undefined;
   /** Returns undefined between boots and during activation. */
   readonly currentBoot: () => ServedBoot | undefined;
   /** Returns undefined while the CA is unknown. Until then only Identify can be called. */

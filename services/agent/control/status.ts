@@ -17,7 +17,10 @@ export interface LastReport {
 /** The part of the status that only a running agent knows. */
 export interface ProcessStatus {
   readonly identity: string;
+  /** Empty if the node calls home. */
   readonly listen: string;
+  /** Whether discovery holds the node's stream. Undefined unless the node calls home. */
+  readonly streamOpen?: boolean | undefined;
   readonly lastReport: LastReport | undefined;
   /** Why the node cannot start, if it cannot. */
   readonly error: string | undefined;
@@ -35,6 +38,7 @@ export interface AgentStatus {
   readonly files: readonly string[];
   readonly activationFailure: { readonly runId: string; readonly message: string } | undefined;
   readonly listen?: string;
+  readonly streamOpen?: boolean | undefined;
   readonly lastReport?: LastReport | undefined;
   readonly error?: string | undefined;
 }
@@ -65,7 +69,7 @@ export function formatStatus(status: AgentStatus): string {
   const rows = [
     ['Identity', status.identity],
     ['Mode', status.mode],
-    ['Agent', status.running ? `running, listening on ${status.listen}` : 'not running'],
+    ['Agent', status.running ? `running, ${describeRoute(status)}` : 'not running'],
     ['Error', status.error],
     ['Version', status.version],
     ['Run', status.runId],
@@ -80,4 +84,9 @@ export function formatStatus(status: AgentStatus): string {
     lines.push(...failure.message.split(/\r?\n/).map((line) => `  ${line.replaceAll('\t', '  ')}`));
   }
   return lines.map((line) => `${printable(line)}\n`).join('');
+}
+
+function describeRoute({ listen, streamOpen }: AgentStatus): string {
+  if (streamOpen === undefined) return `listening on ${listen}`;
+  return `calling home (stream ${streamOpen ? 'open' : 'closed'})`;
 }

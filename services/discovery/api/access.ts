@@ -11,3 +11,9 @@ export const discoveryAccess: AccessTable = {
 
 /** NodeRegistryService is open: nodes have no site certificate, so each report is authenticated on its own. */
 export const registryAccess: AccessTable = { Report: 'OPEN' };
+
+/** CallHomeService is open for the same reason. A stream is authenticated by its first report and a nonce. */
+export const callHomeAccess: AccessTable = { CallHome: 'OPEN' };
+
+/** Access rules for slipway.discovery.v1.NodeTunnelService. */
+export const tunnelAccess: AccessTable = { OpenTunnel: ['provisioner'], ReleaseStream: ['provisioner'] };

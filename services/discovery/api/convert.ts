@@ -10,6 +10,7 @@ import {
   type Position as WirePosition,
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import type { Node } from '../model/node.js';
 import type { NodeEvent } from '../model/node-event.js';
 import type { Position } from '../watch/event-log.js';
@@ -31,6 +32,7 @@ export function wireNode(node: Node): WireNode {
     lastSeen: toTimestamp(node.lastSeen),
     source: NodeSource[node.source],
     activationFailure: node.activationFailure,
+    ...(isCallHome(node.address) && { callHome: true }),
   };
 }
 

@@ -26,7 +26,7 @@ import { type Lease, nodeOf } from '../registry/lease.js';
 import type { Registry } from '../registry/registry.js';
 import type { EventLog } from '../watch/event-log.js';
 import { matches, type NodeFilter } from '../watch/filter.js';
-import { OvertakenError, watch } from '../watch/watch.js';
+import { OvertakenError, type SnapshotSource, watch } from '../watch/watch.js';
 import { filterArgument, invalid, positionArgument } from './arguments.js';
 import { encodeEvent, encodeSynced, wireNode } from './convert.js';
 import { EncodedEvents } from './encoded-events.js';
@@ -36,6 +36,8 @@ export interface DiscoveryServiceOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
+  /** The nodes that watchers may see. Default: all nodes in the registry. */
+  readonly snapshotSource?: SnapshotSource;
   readonly events: EventLog;
   readonly cycles: Cycles;
   readonly intervalMs: number;
@@ -76,7 +78,7 @@ export function discoveryService(options: DiscoveryServiceOptions) {
 }
 
 function watchNodes(
-  { clock, registry, events, intervalMs }: DiscoveryServiceOptions,
+  { clock, registry, snapshotSource = registry, events, intervalMs }: DiscoveryServiceOptions,
   encoded: EncodedEvents,
   request: WatchNodesRequest,
   signal: AbortSignal,
@@ -86,7 +88,7 @@ function watchNodes(
   return watch({
     clock,
     log: events,
-    snapshotSource: registry,
+    snapshotSource,
     filter: filterArgument(request.filter),
     resume: positionArgument(request.resume),
     signal,

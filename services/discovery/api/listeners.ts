@@ -1,5 +1,9 @@
 // Discovery's three listeners: the gRPC port for nodes, the gRPC port for consumers, and the monitor port.
 
+import {
+  CallHomeServiceService,
+  NodeTunnelServiceService,
+} from '../../../shared/gen/slipway/discovery/v1/call_home.js';
 import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import type { Tls } from '../../../shared/grpc/server/load-tls.js';
 import {
@@ -17,9 +21,11 @@ import { type Monitor, type Readiness, startMonitor } from '../../../shared/tele
 import type { DiscoveryConfig } from '../config.js';
 import type { Dependencies, Discovery } from '../discovery.js';
 import { originOf } from '../reports/source-rates.js';
-import { discoveryAccess, registryAccess } from './access.js';
+import { callHomeAccess, discoveryAccess, registryAccess, tunnelAccess } from './access.js';
+import { callHomeService } from './call-home-service.js';
 import { discoveryService, discoveryServiceDefinition } from './discovery-service.js';
-import { registryService } from './registry-service.js';
+import { type RegistryServiceOptions, registryService } from './registry-service.js';
+import { tunnelService } from './tunnel-service.js';
 
 export type Addresses = Readonly<Record<'nodes' | 'consumers' | 'monitor', string>>;
 
@@ -78,7 +84,7 @@ export class Listeners {
   /** @throws ListenError; listeners that were already open stay open */
   async open(discovery: Discovery, { clock }: Pick<Dependencies, 'clock'>): Promise<void> {
     const log = this.#log;
-    const { metrics, registry, events, cycles, intake, trust } = discovery;
+    const { metrics, registry, events, cycles, intake, trust, switchboard } = discovery;
     const { listen, listen_nodes, interval, monitor_host, monitor_port } = this.#config;
     if (monitor_port !== 0) {
       const ready = () => this.#readiness();
@@ -94,17 +100,28 @@ export class Listeners {
       clock,
       log,
       registry,
+      snapshotSource: {
+        live: () => switchboard.offered(registry.live()),
+        provisionedEvents: () => registry.provisionedEvents(),
+      },
       events,
       cycles,
       intervalMs: interval,
       onWatcherChange: (change) => metrics.onWatcherChange(change),
     });
-    const nodes = registryService({
+    const reports: RegistryServiceOptions = {
       intake,
       trust,
       log,
       accepted: (report, peerIp) => discovery.accepted(report, peerIp),
       refused: (reason, peerIp, message, identity) => discovery.refused(reason, peerIp, message, identity),
+    };
+    const streams = callHomeService({
+      ...reports,
+      switchboard,
+      heartbeatMs: this.#config.heartbeat_interval,
+      clock,
+      markAuthenticated: (connection) => this.#servers[1]?.markAuthenticated(connection),
     });
     const tls = this.#tls;
     await this.#serve(
@@ -117,12 +134,28 @@ export class Listeners {
           limits: consumerLimits,
         },
         refusalService(discovery.recentRefusals, log),
+        {
+          definition: NodeTunnelServiceService,
+          implementation: tunnelService(switchboard, log),
+          access: tunnelAccess,
+          limits: {
+            OpenTunnel: { maxRequestBytes: maxMessageBytes },
+            ReleaseStream: { maxRequestBytes: maxMessageBytes },
+          },
+        },
       ],
       tls && { credentials: tls.serverCredentials, authenticator: tls.authenticator },
     );
     await this.#serve(
       listen_nodes,
-      [{ definition: NodeRegistryServiceService, implementation: nodes, access: registryAccess }],
+      [
+        {
+          definition: NodeRegistryServiceService,
+          implementation: registryService(reports),
+          access: registryAccess,
+        },
+        { definition: CallHomeServiceService, implementation: streams, access: callHomeAccess },
+      ],
       {
         ...(tls && { credentials: anchoredServerCredentials(tls.files) }),
         options: {
@@ -130,7 +163,10 @@ export class Listeners {
           'grpc.max_concurrent_streams': maxStreamsPerConnection,
           'grpc.max_connection_idle_ms': idleTimeoutMs,
         },
-        quotas: { anonymous: { connections: maxConnections, bytes: maxCallBytes } },
+        quotas: {
+          anonymous: { connections: maxConnections, bytes: maxCallBytes },
+          authenticated: streamQuota(this.#config),
+        },
         onHandshakeFailure: (failure) => discovery.handshakeFailed(failure),
         acceptQueue: {
           concurrency: concurrencyRange,
@@ -188,4 +224,10 @@ export class Listeners {
     });
     this.#servers.push(server);
   }
+}
+
+/** Has room for every held stream with a message in transit, and for connections whose stream has just ended. */
+function streamQuota({ max_streams, max_keep_open_streams }: DiscoveryConfig) {
+  const connections = max_streams + max_keep_open_streams + maxConnections;
+  return { connections, bytes: maxCallBytes + connections * maxMessageBytes };
 }

@@ -10,7 +10,8 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import { toDuration } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { RefusalReason, Refused, Report } from '../model/announcement.js';
+import type { StreamProof } from '../../../shared/trust/report-envelope.js';
+import type { RefusalReason, Refused, Reply, Report } from '../model/announcement.js';
 import type { Intake } from '../reports/intake.js';
 import type { ReportTrust } from '../reports/trust.js';
 import { claimedIdentity, oversizedParts, parseReport, type Violation } from './report.js';
@@ -27,29 +28,47 @@ export interface RegistryServiceOptions {
 
 /** Creates the Report handler. */
 export function registryService(options: RegistryServiceOptions): NodeRegistryServiceServer {
-  return { report: unary(options.log, (request, context) => report(options, request, context)) };
+  return {
+    report: unary(options.log, async (request: ReportRequest, context): Promise<ReportResponse> => {
+      const { leaseMs, nextReportMs } = (await acceptReport(options, request, context)).reply;
+      return { leaseTtl: toDuration(leaseMs), nextReportIn: toDuration(nextReportMs) };
+    }),
+  };
 }
 
-async function report(
+/** The additional checks for a report that arrives on a call-home stream. */
+export interface StreamChecks {
+  readonly proof?: StreamProof;
+  /** Receives the verified report before it is submitted, and may throw an RpcError to refuse it. */
+  readonly screen: (report: Report) => void;
+}
+
+/**
+ * Verifies a report and submits it to the registry.
+ *
+ * @throws RpcError if the report is refused
+ */
+export async function acceptReport(
   options: RegistryServiceOptions,
   request: ReportRequest,
   { metadata, peerHost }: CallContext,
-): Promise<ReportResponse> {
+  stream?: StreamChecks,
+): Promise<{ readonly report: Report; readonly reply: Reply }> {
   const { intake, trust } = options;
   const rateLimited = intake.checkSourceRate(peerHost);
   if (rateLimited !== undefined) throw refuse(options, peerHost, rateLimited);
   const oversized = oversizedParts(request);
   if (oversized.length > 0) throw invalid(options, peerHost, oversized);
   const authorization = metadata.get('authorization').map(String);
-  const trusted = await trust.check({ authorization, ...request });
+  const trusted = await trust.check({ authorization, ...request, proof: stream?.proof });
   if (trusted.kind === 'REFUSED') throw refuse(options, peerHost, trusted, claimedIdentity(request.report));
-  const parsed = parseReport(request.report, trusted.certificateSha256);
+  const parsed = parseReport(request.report, trusted.certificateSha256, stream ? 'call-home' : 'direct');
   if (!parsed.ok) throw invalid(options, peerHost, parsed.violations, claimedIdentity(request.report));
+  stream?.screen(parsed.report);
   const outcome = await intake.submit(parsed.report, peerHost);
   if (outcome.kind === 'REFUSED') throw refuse(options, peerHost, outcome, parsed.report.identity);
   options.accepted(parsed.report, peerHost);
-  const { leaseMs, nextReportMs } = outcome.reply;
-  return { leaseTtl: toDuration(leaseMs), nextReportIn: toDuration(nextReportMs) };
+  return { report: parsed.report, reply: outcome.reply };
 }
 
 function invalid(

@@ -9,6 +9,7 @@ import {
 } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
+import { callHomePort, type Route } from '../../../shared/model/route.js';
 import type { Report, ReportType } from '../model/announcement.js';
 import { defaultComponent, type Labels } from '../model/node.js';
 
@@ -38,14 +39,18 @@ const noLabels: Labels = {};
  * @param bytes the report exactly as it was signed
  * @param certificateSha256 hex hash of the signer's certificate; empty if the report is unsigned
  */
-export function parseReport(bytes: Uint8Array, certificateSha256: string): ParsedReport {
+export function parseReport(
+  bytes: Uint8Array,
+  certificateSha256: string,
+  route: Route = 'direct',
+): ParsedReport {
   let message: NodeReport;
   try {
     message = NodeReport.decode(bytes);
   } catch {
     return refused('report', 'is not a serialised slipway.discovery.v1.NodeReport');
   }
-  const parsed = reportSchema.safeParse(message);
+  const parsed = (route === 'direct' ? reportSchema : callHomeSchema).safeParse(message);
   if (!parsed.success) return { ok: false, violations: parsed.error.issues.map(violationOf) };
   const digest = hash('sha256', bytes, 'base64');
   return { ok: true, report: { digest, ...parsed.data, certificateSha256 } };
@@ -145,6 +150,11 @@ const reportSchema = z.object({
     })
     .transform((digest) => Buffer.from(digest).toString('hex')),
   activationFailure: activationFailureSchema.optional(),
+});
+
+/** The port is signed, so a report that was made for one route cannot be replayed on the other. */
+const callHomeSchema = reportSchema.extend({
+  port: z.literal(callHomePort, 'expected 0 from a node that calls home'),
 });
 
 /** Stands for an empty run ID, which is valid. `parsedBy` would treat undefined as a failure. */

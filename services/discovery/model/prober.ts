@@ -1,6 +1,6 @@
 // The interface for probing: calling Identify on the agent at an address.
 
-import type { Identity } from '../../../shared/model/identity.js';
+import type { BootId, Identity } from '../../../shared/model/identity.js';
 import type { Boot } from './boot.js';
 
 /** A probe response. The certificate hash is from the TLS handshake, and is empty without TLS. */
@@ -17,6 +17,12 @@ export type ProbeResult =
   /** The probe timed out, the response was invalid, or the certificate was not the expected one. */
   | { readonly kind: 'SILENT'; readonly why: string };
 
+/** The boot that holds a contested lease. */
+export interface Incumbent {
+  readonly identity: Identity;
+  readonly bootId: BootId;
+}
+
 export interface Prober {
   /**
    * Calls Identify once, within the probe timeout.
@@ -24,7 +30,13 @@ export interface Prober {
    * @param address IP address and port, IPv6 in brackets
    * @param certificateSha256 hex hash of the certificate to pin; empty for plaintext; undefined if the agent is
    * unknown
+   * @param incumbent names the node if it is known. A node that calls home cannot be found by its address.
    * @throws only the signal's reason, if it is aborted
    */
-  identify(address: string, certificateSha256: string | undefined, signal: AbortSignal): Promise<ProbeResult>;
+  identify(
+    address: string,
+    certificateSha256: string | undefined,
+    signal: AbortSignal,
+    incumbent?: Incumbent,
+  ): Promise<ProbeResult>;
 }

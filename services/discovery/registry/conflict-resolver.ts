@@ -138,7 +138,7 @@ export class ConflictResolver {
     // The signal is not passed to the semaphore: adding a listener is O(n), and all probes share one signal.
     const answers = limiter.use(() => {
       signal.throwIfAborted();
-      return prober.identify(address, certificateSha256, signal);
+      return prober.identify(address, certificateSha256, signal, { identity: contest.identity, bootId });
     });
     answers.then(
       (result) => {

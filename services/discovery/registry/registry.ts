@@ -142,6 +142,15 @@ export class Registry {
     this.#remove(lease, isSameBoot(lease, boot) ? 'SHUTDOWN' : 'EXPIRED');
   }
 
+  leaseOf(identity: Identity): Lease | undefined {
+    return this.#leases.get(identity);
+  }
+
+  /** Renews a lease without a report, because the node has shown in another way that it is alive. */
+  keepAlive(lease: Lease): void {
+    this.#expiry.extend(lease, lease.reply.leaseMs);
+  }
+
   /** Sights the live nodes in one slot and returns their number. */
   sightSlot(index: number): number {
     let sighted = 0;

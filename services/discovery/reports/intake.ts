@@ -1,8 +1,10 @@
 // The report pipeline. In order: the per-source rate limit, the sequence and node limit checks, the global rate
 // limit, address resolution, and the registry.
 
+import { callHomePort } from '../../../shared/model/route.js';
 import { formatHostPort } from '../../../shared/net/addresses.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
+import { callHomeAddress } from '../call-home/address.js';
 import type { Outcome, Refused, Report } from '../model/announcement.js';
 import type { Registry } from '../registry/registry.js';
 import type { CapacityEstimator } from './capacity-estimator.js';
@@ -59,7 +61,10 @@ export class Intake {
     }
     const { trustAdvertisedHost, nodeNetworks, lookup } = this.#options;
     const host = trustAdvertisedHost && report.host !== '' ? report.host : peerIp;
-    const target = await resolveDialable(formatHostPort(host, report.port), nodeNetworks, lookup);
+    const target =
+      report.port === callHomePort
+        ? callHomeAddress(report, peerIp, registry.leaseOf(report.identity), nodeNetworks)
+        : await resolveDialable(formatHostPort(host, report.port), nodeNetworks, lookup);
     if (!target.ok) {
       const refused = { kind: 'REFUSED', reason: 'ADDRESS_REFUSED', message: target.message } as const;
       return target.kind === 'UNRESOLVED' ? { ...refused, retryAfterMs: defaultReply.nextReportMs } : refused;

@@ -2,7 +2,12 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { BootKeyCache } from '../../../shared/trust/boot-keys.js';
-import { type Sender, verifyReport } from '../../../shared/trust/report-envelope.js';
+import {
+  type Sender,
+  type StreamProof,
+  verifyReport,
+  verifyStreamProof,
+} from '../../../shared/trust/report-envelope.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { Refused } from '../model/announcement.js';
@@ -14,6 +19,8 @@ export interface Envelope {
   readonly certificate: Uint8Array;
   readonly signature: Uint8Array;
   readonly authorization: readonly string[];
+  /** Set for the first report of a call-home stream. */
+  readonly proof?: StreamProof | undefined;
 }
 
 export type Trusted =
@@ -59,13 +66,15 @@ export class ReportTrust {
   }
 
   /** Returns undefined if the report is unsigned and that is allowed. */
-  #signedBy({ report, certificate, signature }: Envelope): Sender | undefined {
+  #signedBy({ report, certificate, signature, proof }: Envelope): Sender | undefined {
     if (certificate.length === 0 && signature.length === 0) {
       if (!this.#options.certificateNeeded) return undefined;
       throw new RefusedError('SIGNATURE_INVALID', unsigned);
     }
     try {
-      return verifyReport({ report, certificate, signature }, this.#keys);
+      const sender = verifyReport({ report, certificate, signature }, this.#keys);
+      if (proof !== undefined) verifyStreamProof(proof, report, sender.key);
+      return sender;
     } catch (error) {
       if (error instanceof TrustError) throw new RefusedError('SIGNATURE_INVALID', error.message);
       throw error;

@@ -11,11 +11,12 @@ import type { Quota } from '../../../shared/grpc/server/connection-limiter.js';
 import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { SwarmCallHome } from '../boot/call-home.js';
 import type { Effect, FaultedRpc } from '../faults/fault.js';
 import type { FaultInjector, FaultTarget } from '../faults/injection.js';
 import { DeadConnections } from '../personas/dead-connections.js';
 import type { ConnectionHandling } from '../personas/persona.js';
-import { loopbackIndex } from '../swarm/names.js';
+import { loopbackHost, loopbackIndex } from '../swarm/names.js';
 import { agentAccess } from './access.js';
 import { createDispatcher, type DispatcherOptions } from './dispatcher.js';
 import { GarbledReplies } from './garbled.js';
@@ -28,6 +29,8 @@ export interface ListenersOptions {
   /** A host:port. With PORTS, the port is the first of a consecutive range, or 0 to pick free ports. */
   readonly listen: string;
   readonly nodes: number;
+  /** If set, no port is opened. Tunnels select their node as with LOOPBACK addressing, which must be set. */
+  readonly callHome?: SwarmCallHome | undefined;
   /** Returns a node's agent, or undefined if the node is down. */
   readonly agentOf: (index: number) => ServedAgent | undefined;
   readonly tls: boolean;
@@ -49,6 +52,8 @@ export interface Listeners {
   /** The address of the first listener. */
   readonly address: string;
   portOf(index: number): number;
+  /** Serves a node's tunnel. */
+  accept(index: number, socket: Socket): void;
   /** Closes a node's currently open connections after `graceMs`. */
   disconnect(index: number, graceMs: number): void;
   /** Closes the connections that use these credentials, after a grace period for running calls. */
@@ -77,6 +82,8 @@ export async function startListeners(options: ListenersOptions): Promise<Listene
   return {
     address: first.address,
     portOf: (index) => (servers[index] ?? first).port,
+    // The server selects the node by this address, as it does for a dialled connection.
+    accept: (index, socket) => first.accept(Object.assign(socket, { localAddress: loopbackHost(index) })),
     disconnect: (index, graceMs) => {
       const isOpenTo = (socket: Socket) => nodeAt === undefined || nodeAt(localHostOf(socket)) === index;
       (servers[index] ?? first).disconnect(isOpenTo, graceMs);
@@ -96,7 +103,7 @@ type NodeAt = (host: string) => number | undefined;
 
 function listenOnOne(options: ListenersOptions, dead: DeadConnections): Promise<RunningServer> {
   const nodeAt: NodeAt = options.addressing === 'SINGLE' ? () => 0 : loopbackIndex;
-  return serve(options, dead, options.listen, nodeAt, options.log);
+  return serve(options, dead, options.callHome ? undefined : options.listen, nodeAt, options.log);
 }
 
 async function listenOnPorts(options: ListenersOptions, dead: DeadConnections): Promise<RunningServer[]> {
@@ -127,11 +134,16 @@ async function listenOnPorts(options: ListenersOptions, dead: DeadConnections): 
 async function serve(
   options: ListenersOptions,
   dead: DeadConnections,
-  listen: string,
+  listen: string | undefined,
   nodeAt: NodeAt,
   log: Logger,
 ): Promise<RunningServer> {
-  const { agentOf, credentialsOf, tls } = options;
+  const { agentOf, credentialsOf, tls, callHome } = options;
+  const hostOf = (authority: string) => {
+    if (callHome === undefined) return authority.slice(0, authority.lastIndexOf(':'));
+    const index = callHome.nodeOf(authority);
+    return index === undefined ? '' : loopbackHost(index);
+  };
   const agentAt = (authority: string) => forHost(hostOf(authority), agentOf);
   const credentialsFor = (socket: Socket) => forHost(localHostOf(socket), credentialsOf);
   const garbled = new GarbledReplies();
@@ -165,7 +177,7 @@ async function serve(
       peerOf(socket) === peer && nodeAt(localHostOf(socket)) === nodeAt(host);
     return {
       selectEffects: (rpc) => forHost(host, (index) => options.selectEffects(index, rpc)) ?? [],
-      reset: () => server.reset(isCallSocket),
+      reset: () => (callHome ? forHost(host, (index) => callHome.cut(index)) : server.reset(isCallSocket)),
       crash: (graceMs) => forHost(host, (index) => options.crash(index, graceMs)),
     };
   }
@@ -179,10 +191,6 @@ async function serve(
 /** Allows a few connections for each node of a listener, and up to 64 requests of the largest size. */
 function quotaFor(nodes: number): Quota {
   return { connections: 256 + 4 * nodes, bytes: Math.min(3 + nodes, 64) * maxRequestBytes };
-}
-
-function hostOf(authority: string): string {
-  return authority.slice(0, authority.lastIndexOf(':'));
 }
 
 /** Returns the local IP address of a connection. */

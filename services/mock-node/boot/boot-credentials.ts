@@ -40,7 +40,7 @@ export interface BootCredentialsOptions {
 /** Returns a function that creates the credentials for a boot of the given node. */
 export function bootCredentials(
   options: BootCredentialsOptions,
-): (identity: Identity) => Promise<MockBootCredentials> {
+): (identity: Identity, index?: number) => Promise<MockBootCredentials> {
   const { tokenFile, tls, shareCertificate, registries, release, clock } = options;
   let shared: Promise<ServedCertificate> | undefined;
 
@@ -51,7 +51,7 @@ export function bootCredentials(
     return await shared;
   }
 
-  return async (identity) => {
+  return async (identity, index = 0) => {
     const { certificate, serverCredentials } = (await certificateOf(identity)) ?? {};
     const token = tokenFile?.current();
     const pin = { caSha256: token?.caSha256 ?? '', caKeySha256: token?.caKeySha256 };
@@ -61,7 +61,7 @@ export function bootCredentials(
       token: token?.text,
       secret: token === undefined ? options.secret : token.secret,
       provisioningByDefault: token?.provisioningByDefault ?? false,
-      registry: registries?.open({ certificate, token: token?.text, ...pin }),
+      registry: registries?.open({ certificate, token: token?.text, index, ...pin }),
       release: () => {
         if (serverCredentials !== undefined && !shareCertificate) release(serverCredentials);
       },

@@ -1,13 +1,16 @@
 // Pools the clients that report to discovery, with one client for each trust anchor. With TLS, a node that
 // cannot verify discovery does not report, so its token never goes to an unverified peer.
 
+import { CallHomeClient } from '../../../shared/agent/call-home/call-home-client.js';
 import { RegistryClient, type ReportCredentials } from '../../../shared/agent/reports/registry-client.js';
 import type { Registry } from '../../../shared/agent/reports/report.js';
 import { ReportFailureLog } from '../../../shared/agent/reports/report-failure-log.js';
 import type { Clock } from '../../../shared/async/clock.js';
 import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
 import { type RegistryAnchor, registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
+import type { RpcError } from '../../../shared/grpc/errors.js';
 import { type CaPin, hasPin } from '../../../shared/trust/ca-pin.js';
+import type { SwarmCallHome } from './call-home.js';
 
 export interface RegistriesOptions {
   /** The host:port of discovery's node listener. */
@@ -15,6 +18,8 @@ export interface RegistriesOptions {
   readonly tls: boolean;
   /** PEM from --ca. Undefined if the token identifies the CA. */
   readonly caPem: string | undefined;
+  /** Set if the nodes call home. */
+  readonly callHome?: SwarmCallHome | undefined;
   /** How long an idle channel stays open. */
   readonly lingerMs: number;
   readonly clock: Clock;
@@ -22,11 +27,19 @@ export interface RegistriesOptions {
   readonly warn: (message: string) => void;
 }
 
-export type BootReportCredentials = ReportCredentials & CaPin;
+export interface BootReportCredentials extends ReportCredentials, CaPin {
+  /** The node's index in the swarm. Default 0. */
+  readonly index?: number;
+}
+
+interface Client {
+  forBoot(boot: BootReportCredentials): Registry;
+  close(): void;
+}
 
 export class Registries {
   readonly #options: RegistriesOptions;
-  readonly #clients = new Map<string, RegistryClient>();
+  readonly #clients = new Map<string, Client>();
   readonly #failureLog: ReportFailureLog;
   #warned = false;
 
@@ -53,20 +66,28 @@ export class Registries {
     for (const client of this.#clients.values()) client.close();
   }
 
-  #clientOf(name: string, credentials: () => ReturnType<typeof registryCredentials>): RegistryClient {
+  #clientOf(name: string, credentials: () => ReturnType<typeof registryCredentials>): Client {
     let client = this.#clients.get(name);
     if (client === undefined) {
-      const { address, lingerMs, clock } = this.#options;
-      client = new RegistryClient({
-        address,
-        credentials: credentials(),
-        lingerMs,
-        clock,
-        onFailure: (error) => this.#failureLog.record(error),
-      });
+      client = this.#newClient(credentials());
       this.#clients.set(name, client);
     }
     return client;
+  }
+
+  #newClient(credentials: ReturnType<typeof registryCredentials>): Client {
+    const { address, lingerMs, callHome, clock } = this.#options;
+    const onFailure = (error: RpcError) => this.#failureLog.record(error);
+    const options = { address, credentials, lingerMs, clock, onFailure };
+    if (callHome === undefined) return new RegistryClient(options);
+    const { streamsPerConnection } = callHome;
+    // Like a real node, a node with its own connection never reuses one.
+    const client = new CallHomeClient({
+      ...options,
+      streamsPerConnection,
+      ...(streamsPerConnection === 1 && { lingerMs: 0 }),
+    });
+    return { forBoot: (boot) => callHome.open(boot.index ?? 0, client, boot), close: () => client.close() };
   }
 
   #warnOnce(): void {

@@ -9,6 +9,7 @@ import {
   WaitCause,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import type { StepName } from '../model/event.js';
 import type { OutcomeKind } from '../model/outcome.js';
 import type { HostSummary, RunDetails } from '../status/host-queries.js';
@@ -25,6 +26,7 @@ export function toHost(host: HostSummary): Host {
     stateSince: optionalTimestamp(host.since),
     stateUntil: optionalTimestamp(host.until),
     address: host.address,
+    ...(isCallHome(host.address) && { callHome: true }),
     bootId: host.bootId ?? '',
     version: host.version,
     certificateSha256: certificateSha256 === '' ? none : Buffer.from(certificateSha256, 'hex'),

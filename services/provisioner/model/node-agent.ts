@@ -127,8 +127,6 @@ export interface NodeAgent {
 
 /** A node's address and the certificate that it must present. */
 export interface NodeAddress {
-  /** Names the node in the list of refusals. */
-  readonly identity?: string;
   /** IP address and port, IPv6 in brackets. */
   readonly address: string;
   /** Hex SHA-256 of the boot certificate (DER); empty if the node has none. */
@@ -138,6 +136,12 @@ export interface NodeAddress {
    * presented. Default false.
    */
   readonly anyBoot?: boolean;
+  /** Required for a node that calls home, whose address does not identify it. */
+  readonly identity?: string | undefined;
+  /** Selects the boot of a node that calls home. Without it, the boot that holds the lease is dialled. */
+  readonly bootId?: string | undefined;
+  /** The discovery instance that is asked first for the stream of a node that calls home. */
+  readonly discoveryAddress?: string | undefined;
 }
 
 /**
@@ -192,6 +196,8 @@ export type CallFailure =
        * True if the certificate did not match the pinned one: the node rebooted, or another machine answered.
        */
       readonly anotherCertificate?: boolean;
+      /** True if the node calls home, is alive, and waits for a place in discovery's pool of streams. */
+      readonly awaitsStream?: boolean;
     }
   /** The node or a proxy returned an error status, or the deadline expired. */
   | {

@@ -165,12 +165,13 @@ export function configurationDigestOf(configuration: Configuration): string {
 export function toCallFailure(error: RpcError): CallFailure {
   const code = toCallCode(error.code);
   if (error.neverConnected) {
-    const anotherCertificate = error.message.includes(pinMismatch);
+    const anotherCertificate = error.message.includes(pinMismatch) || error.reason === 'NODE_REBOOTED';
     return {
       kind: 'NOT_SENT',
       code,
       message: describeCallFailure(error.message),
       ...(anotherCertificate && { anotherCertificate }),
+      ...(error.reason === 'NODE_WAITING' && { awaitsStream: true }),
     };
   }
   const violations = error.violations

@@ -1,16 +1,20 @@
 // Opens connections to nodes, enforcing the allowed networks and certificate pinning.
 
+import type { Socket } from 'node:net';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { DirectConnection } from '../../../shared/grpc/client/direct/connection.js';
+import type { OpenSocket } from '../../../shared/grpc/client/direct/transports.js';
 import {
   type ClientCertificateSource,
   insecureNodeCredentials,
   learningNodeCredentials,
   pinnedNodeCredentials,
 } from '../../../shared/grpc/client/node-credentials.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import { AddressError, parseHostPort } from '../../../shared/net/addresses.js';
-import { type Cidr, dialRefusal } from '../../../shared/net/dial-policy.js';
+import { type Cidr, dialRefusal, sourceRefusal } from '../../../shared/net/dial-policy.js';
+import { tunnelAuthority } from '../../../shared/tunnel/protocol.js';
 import {
   type Dial,
   type FirstContact,
@@ -29,6 +33,8 @@ export interface DialerOptions extends NodeClientOptions {
   readonly clientCertificate?: ClientCertificateSource | undefined;
   /** Called if a node's IP address may not be dialled. */
   readonly onAddressRefused?: (identity: string, ip: string, message: string) => void;
+  /** Opens a tunnel to a node that calls home. Without it, such nodes cannot be dialled. */
+  readonly openTunnel?: (node: NodeAddress, signal: AbortSignal) => Promise<Socket>;
 }
 
 /** A connection's credentials, and the certificate to which its proofs are bound. */
@@ -44,6 +50,18 @@ export function createDialer(options: DialerOptions): Dial {
     certificateSha256: () => '',
   };
   return (node) => {
+    const { openTunnel } = options;
+    if (openTunnel !== undefined && node.identity !== undefined && isCallHome(node.address)) {
+      const { host } = parseHostPort(node.address);
+      const refusal = sourceRefusal(host, options.networks);
+      if (refusal !== undefined) {
+        options.onAddressRefused?.(node.identity, host, refusal);
+        throw notSent(refusal);
+      }
+      return open(tunnelAuthority(node.identity), trustOf(node), options, (signal) =>
+        openTunnel(node, signal),
+      );
+    }
     const target = dialable(node.address, options.networks, (ip, message) =>
       options.onAddressRefused?.(node.identity ?? '', ip, message),
     );
@@ -92,13 +110,18 @@ function trustOnFirstUse({ clock, clientCertificate }: DialerOptions): Trust {
   };
 }
 
-function open(target: string, { credentials, certificateSha256 }: Trust, options: DialerOptions): NodeAgent {
+function open(
+  target: string,
+  { credentials, certificateSha256 }: Trust,
+  options: DialerOptions,
+  openSocket?: OpenSocket,
+): NodeAgent {
   const channelOptions: ChannelOptions = {
     ...nodeChannelOptions,
     'grpc.max_receive_message_length': Math.max(options.maxInventoryBytes, maxReplyBytes),
   };
   return new NodeClient(
-    new DirectConnection(target, credentials, channelOptions),
+    new DirectConnection(target, credentials, channelOptions, openSocket),
     certificateSha256,
     options,
   );

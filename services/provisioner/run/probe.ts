@@ -4,9 +4,10 @@ import { backoffMs } from '../../../shared/async/backoff.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import type { Dial, NodeAddress, NodeAgent } from '../model/node-agent.js';
+import { type Dial, type NodeAddress, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import type { SightedNode } from '../model/node-event.js';
 import type { PendingConfirmation, PollConfirmation } from './confirmations.js';
+import { awaitsStream } from './retry/retry-policy.js';
 import { getRunStatus } from './retry/run-status.js';
 import { Session } from './session.js';
 
@@ -25,8 +26,12 @@ export function createIncumbentCheck({
 }: ProbeOptions): (node: SightedNode) => Promise<boolean> {
   return async (node) => {
     const limits = { timeoutMs: identifyTimeoutMs, signal: new AbortController().signal };
-    const found = await withNode(dial, node, (agent) => agent.identify(limits));
-    return found?.identity === node.identity && found.bootId === node.bootId;
+    const isAlive = (agent: NodeAgent) =>
+      agent.identify(limits).then(
+        (found) => found.identity === node.identity && found.bootId === node.bootId,
+        (error: unknown) => error instanceof NodeCallError && awaitsStream(error.failure),
+      );
+    return (await withNode(dial, node, isAlive)) ?? false;
   };
 }
 

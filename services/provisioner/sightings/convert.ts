@@ -7,6 +7,7 @@ import {
 } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
 import { maxActivationMessageBytes } from '../../../shared/model/activation-failure.js';
 import { parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
+import { callHomePort } from '../../../shared/model/route.js';
 import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import { clip } from '../../../shared/text.js';
 import type { NodeEvent, SightedNode, Sighting } from '../model/node-event.js';
@@ -67,7 +68,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
   if (identity === undefined) throw new InvalidEventError(`${quote(node.identity)} is not a valid identity`);
   const bootId = parseBootId(node.bootId);
   if (bootId === undefined) throw new InvalidEventError(`${quote(node.bootId)} is not a valid boot ID`);
-  if (!isIpAndPort(node.address)) {
+  if (!isIpAndPort(node.address, node.callHome === true)) {
     throw new InvalidEventError(`${quote(node.address)} is not an IP address and port`);
   }
   const hash = node.certificateSha256;
@@ -86,10 +87,10 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
   };
 }
 
-function isIpAndPort(address: string): boolean {
+function isIpAndPort(address: string, callsHome: boolean): boolean {
   try {
     const { host, port } = parseHostPort(address);
-    return port > 0 && parseIp(host) !== undefined;
+    return (port === callHomePort) === callsHome && parseIp(host) !== undefined;
   } catch {
     return false;
   }

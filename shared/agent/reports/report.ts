@@ -41,4 +41,6 @@ export interface Registry {
    * @throws RpcError; the signal's reason if it is aborted
    */
   report(report: Report, signal: AbortSignal): Promise<number>;
+  /** Ends the boot's call-home stream, and waits at most `graceMs` for that. */
+  close?(graceMs: number): Promise<void>;
 }

@@ -91,11 +91,13 @@ export class Reporter {
   async close(graceMs: number): Promise<void> {
     const { clock } = this.#options;
     const loopAbort = this.#loopAbort;
+    const end = clock.monotonic() + graceMs;
     this.#closing = true;
     if (this.#inFlight === undefined) loopAbort?.abort(abortReason);
     const timer = clock.setTimer(graceMs, () => loopAbort?.abort(abortReason));
     await this.#loopDone;
     timer.cancel();
+    await this.#options.registry.close?.(Math.max(end - clock.monotonic(), 0));
   }
 
   /** Aborts the current report loop and starts another. */

@@ -49,14 +49,14 @@ interface StreamAccount extends MemoryAccount {
 }
 
 export class CallLimits {
-  readonly #limiter: ConnectionLimiter;
+  readonly #limiter: Pick<ConnectionLimiter, 'accountOf'>;
   readonly #maxRequestBytes: number;
   readonly #clock: Clock;
   readonly #methods = new Map<string, MethodLimits & { readonly counter: CallCounter | undefined }>();
   readonly #sessions = new WeakMap<Http2Session, MemoryAccount>();
   readonly #streams = new WeakMap<ServerHttp2Stream, StreamAccount>();
 
-  constructor(limiter: ConnectionLimiter, maxRequestBytes: number, clock: Clock) {
+  constructor(limiter: Pick<ConnectionLimiter, 'accountOf'>, maxRequestBytes: number, clock: Clock) {
     this.#limiter = limiter;
     this.#maxRequestBytes = maxRequestBytes;
     this.#clock = clock;

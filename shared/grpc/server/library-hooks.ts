@@ -3,6 +3,7 @@
 
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, ServerInterceptingCallInterface } from '@grpc/grpc-js';
+import type { Endpoints } from './connection-limiter.js';
 
 /** Splits a stream's bytes into length-prefixed messages. */
 export interface Decoder {
@@ -29,4 +30,14 @@ export function beforeEachStream(
     http2.on('stream', listener);
     setUpHandlers.call(server, http2, ...rest);
   };
+}
+
+/** Returns the addresses of the connection that carries a handler's call. */
+export function connectionOf(call: object): Endpoints {
+  const {
+    remoteAddress,
+    remotePort,
+    localAddress = '',
+  } = (call as { call: BaseCall }).call.getConnectionInfo();
+  return { remoteAddress, remotePort, localAddress };
 }

@@ -38,8 +38,8 @@ export interface ServedService {
 }
 
 export interface StartServerOptions {
-  /** `host:port`, with IPv6 in brackets. Port 0 selects a free port. */
-  readonly listen: string;
+  /** `host:port`, with IPv6 in brackets. Port 0 selects a free port. Undefined opens no port. */
+  readonly listen: string | undefined;
   readonly services: readonly ServedService[];
   /** Defaults to plaintext. */
   readonly credentials?: ServerCredentials;
@@ -75,9 +75,11 @@ export interface StartServerOptions {
 }
 
 export interface RunningServer {
-  /** The configured host and the bound port. */
+  /** The configured host and the bound port. Empty, with port 0, if the server opened none. */
   readonly address: string;
   readonly port: number;
+  /** Serves a connection that did not arrive at the server's port, such as a tunnel. */
+  accept(socket: Socket): void;
   /** Sets the health status of the server and all of its services. */
   setServing(serving: boolean): void;
   /**
@@ -108,6 +110,13 @@ const defaultServerOptions: Readonly<ServerOptions> = Object.freeze({
   'grpc.enable_channelz': 1,
 });
 
+/** Quotas identify connections by their addresses, which tunnels lack. A stream limits its own tunnels. */
+const noQuotas: Pick<ConnectionLimiter, 'add' | 'markAuthenticated' | 'accountOf'> = {
+  add: () => {},
+  markAuthenticated: () => {},
+  accountOf: () => ({ charge: () => true }),
+};
+
 const defaultQuotas: Quotas = {
   anonymous: { connections: 256, bytes: 16 << 20 },
   authenticated: { connections: 4096, bytes: 128 << 20 },
@@ -123,16 +132,19 @@ const nameRequestLimits = { maxRequestBytes: 1024, maxRequests: 1000 } as const;
  *   has no access rule
  */
 export async function startServer(options: StartServerOptions): Promise<RunningServer> {
-  const { host } = parseHostPort(options.listen);
+  const listenAt = options.listen === undefined ? undefined : parseHostPort(options.listen);
   const { services, log, clock = systemClock } = options;
   const { authenticator } = options;
   const access = new AccessByPath();
   const streams = new AuthorisedStreams(clock, log);
   const anonymous = authenticator === undefined ? defaultQuotas.authenticated : defaultQuotas.anonymous;
-  const limiter = new ConnectionLimiter(
-    { ...defaultQuotas, anonymous, ...options.quotas },
-    evictionWarning(clock, log),
-  );
+  const limiter =
+    listenAt === undefined
+      ? noQuotas
+      : new ConnectionLimiter(
+          { ...defaultQuotas, anonymous, ...options.quotas },
+          evictionWarning(clock, log),
+        );
   const serverOptions = { ...defaultServerOptions, ...options.options };
   const limits = new CallLimits(limiter, Number(serverOptions['grpc.max_receive_message_length']), clock);
   const server = new Server({
@@ -188,18 +200,21 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const acceptQueue =
     options.acceptQueue && new AcceptQueue<Socket>({ clock, ...options.acceptQueue }, admit);
   const onConnection = acceptQueue === undefined ? admit : (socket: Socket) => acceptQueue.enter(socket);
-  const listener = await openListener(parseHostPort(options.listen), onConnection, log).catch((error) => {
-    server.forceShutdown();
-    throw error;
-  });
-  const { port } = listener;
-  const address = formatHostPort(host, port);
-  log.info({ event: 'listening', address }, 'listening');
+  const listener =
+    listenAt &&
+    (await openListener(listenAt, onConnection, log).catch((error) => {
+      server.forceShutdown();
+      throw error;
+    }));
+  const port = listener?.port ?? 0;
+  const address = listenAt === undefined ? '' : formatHostPort(listenAt.host, port);
+  if (listener !== undefined) log.info({ event: 'listening', address }, 'listening');
 
   let stopped: Promise<void> | undefined;
   return {
     address,
     port,
+    accept: (socket) => (stopped === undefined ? admit(socket) : void socket.destroy()),
     setServing: (serving) => health.setServing(serving && stopped === undefined),
     release: (credentials, graceMs) => injectors.release(credentials, graceMs),
     markAuthenticated: (connection) => limiter.markAuthenticated(connection),
@@ -220,7 +235,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     await waitAtMost(clock, remainingMs(), calls.unaryDone());
     calls.abortUnary();
     await waitAtMost(clock, Math.min(remainingMs(), streamGraceMs), calls.streamsDone());
-    const closed = listener.close();
+    const closed = listener?.close() ?? Promise.resolve();
     acceptQueue?.close();
     server.tryShutdown(() => {});
     await waitAtMost(clock, Math.min(Math.max(remainingMs(), minCloseMs), maxCloseMs), closed);

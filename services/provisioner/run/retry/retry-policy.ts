@@ -80,6 +80,11 @@ export function showsAnotherCertificate(failure: CallFailure): boolean {
   return failure.kind === 'NOT_SENT' && failure.anotherCertificate === true;
 }
 
+/** Returns true if the node is alive, but waits for a place in discovery's pool of call-home streams. */
+export function awaitsStream(failure: CallFailure): boolean {
+  return failure.kind === 'NOT_SENT' && failure.awaitsStream === true;
+}
+
 /** Returns true if the failure may invalidate the cached node data. */
 export function invalidatesCache(failure: CallFailure): boolean {
   return failure.kind === 'STATUS' && ['KEY_CHANGED', 'STALE_FENCE', 'LOCKED'].includes(failure.reason);
@@ -110,6 +115,10 @@ export function classifyFailure(failure: CallFailure, context: RetryContext): Re
   const { step, hasNextToken, lockedForMs } = context;
   const failed: RetryDecision = { kind: 'END', outcome: failedBy(failure, step) };
   if (showsAnotherCertificate(failure)) return { kind: 'REBOOTED' };
+  // The node has done nothing wrong, and is sighted again when it gets its stream back.
+  if (step === 'IDENTIFY' && awaitsStream(failure)) {
+    return { kind: 'END', outcome: { kind: 'SKIPPED_STALE', message: failure.message } };
+  }
   if (failure.kind !== 'STATUS') return isTransient(failure) ? { kind: 'RETRY', waitMs: 0 } : failed;
   switch (failure.reason) {
     case 'REBOOTED':

@@ -9,7 +9,7 @@ import { RpcError } from '../../errors.js';
 import type { CallUnaryOptions } from '../call.js';
 import { describeCallFailure, timeoutMessage } from '../describe-failure.js';
 import { type Exchange, exchange, type Request } from './exchange.js';
-import { Transports } from './transports.js';
+import { type OpenSocket, Transports } from './transports.js';
 
 /** Connects on demand and reconnects after a disconnect. Never sends a call twice. */
 export class DirectConnection {
@@ -18,10 +18,11 @@ export class DirectConnection {
   /**
    * @param address IP address and port, with IPv6 in brackets
    * @param options only connection-level options apply: keepalive, flow control and maximum reply size
+   * @param open replaces TCP, in which case the address is only the calls' authority
    * @throws AddressError if the address is invalid
    */
-  constructor(address: string, credentials: ChannelCredentials, options: ChannelOptions) {
-    this.#transports = new Transports(address, credentials, options);
+  constructor(address: string, credentials: ChannelCredentials, options: ChannelOptions, open?: OpenSocket) {
+    this.#transports = new Transports(address, credentials, options, open);
   }
 
   /**
@@ -83,5 +84,7 @@ export class DirectConnection {
 
 function notSent(cause: unknown): RpcError {
   const message = cause instanceof Error ? cause.message : String(cause);
-  return new RpcError(status.UNAVAILABLE, message, { neverConnected: true, cause });
+  // Keeps the reason for which a tunnel was refused.
+  const reason = cause instanceof Error && cause.cause instanceof RpcError ? cause.cause.reason : '';
+  return new RpcError(status.UNAVAILABLE, message, { neverConnected: true, reason, cause });
 }

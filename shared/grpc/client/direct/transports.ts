@@ -1,8 +1,12 @@
 // Manages the grpc-js transport to one address, and replaces it after a disconnect.
 
+import type { Socket } from 'node:net';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { Http2SubchannelConnector, type Transport } from '@grpc/grpc-js/build/src/transport.js';
 import { type HostPort, parseHostPort } from '../../../net/addresses.js';
+
+/** Replaces the TCP connection with another byte stream. The signal is aborted when the transport is closed. */
+export type OpenSocket = (signal: AbortSignal) => Promise<Socket>;
 
 export class Transports {
   readonly #address: HostPort;
@@ -14,14 +18,19 @@ export class Transports {
   #closeCurrent: () => void = () => {};
   #failure = '';
   #closed = false;
+  #cancelOpen: AbortController | undefined;
 
   /** @throws AddressError if the address is not host:port */
-  constructor(address: string, credentials: ChannelCredentials, options: ChannelOptions) {
+  constructor(address: string, credentials: ChannelCredentials, options: ChannelOptions, open?: OpenSocket) {
     const target = { scheme: 'dns', path: address };
     this.#address = parseHostPort(address);
     this.#options = options;
     this.#secureConnector = credentials._createSecureConnector(target, options);
     this.#connector = new Http2SubchannelConnector(target);
+    if (open === undefined) return;
+    this.#cancelOpen = new AbortController();
+    const { signal } = this.#cancelOpen;
+    Object.assign(this.#connector, { tcpConnect: () => open(signal) });
   }
 
   /** The error message of the last finished connection attempt. Empty if it succeeded. */
@@ -48,6 +57,7 @@ export class Transports {
   close(): void {
     this.#closed = true;
     this.#closeCurrent();
+    this.#cancelOpen?.abort(closedError());
     this.#connector.shutdown();
     this.#secureConnector.destroy();
   }

@@ -118,8 +118,8 @@ export interface Hello {
   /** Asks discovery to hold the stream although the node is configured. */
   keepOpen: boolean;
   /**
-   * True if the report was accepted on an earlier stream. Discovery ignores such a PROVISIONED report unless it
-   * can hold the stream.
+   * True if the report was accepted on an earlier stream. If discovery cannot hold the stream of such a
+   * PROVISIONED report, it refuses it with RESOURCE_EXHAUSTED, the reason STREAMS_LIMIT and a retry delay.
    */
   repeated: boolean;
 }

@@ -1,0 +1,107 @@
+// Connects the agent's boots to discovery: by single reports, or by a stream if the node calls home.
+
+import type { Socket } from 'node:net';
+import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js';
+import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.js';
+import type { BootCertificate } from '../../shared/agent/reports/boot-certificate.js';
+import { RegistryClient } from '../../shared/agent/reports/registry-client.js';
+import type { Registry } from '../../shared/agent/reports/report.js';
+import { ReportFailureLog } from '../../shared/agent/reports/report-failure-log.js';
+import type { Clock } from '../../shared/async/clock.js';
+import { systemRandom } from '../../shared/async/random.js';
+import { messageOf } from '../../shared/errors.js';
+import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
+import { type RegistryAnchor, registryCredentials } from '../../shared/grpc/client/service-credentials.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import type { Secret } from '../../shared/trust/secret.js';
+import type { AgentConfig } from './config.js';
+import type { LastReport } from './control/status.js';
+import { FailoverRegistry } from './failover-registry.js';
+
+export interface ReportingOptions {
+  readonly config: AgentConfig;
+  readonly anchor: RegistryAnchor;
+  readonly token: Secret;
+  /** Passes a tunnel to the agent's gRPC server. A tunnel has no other destination. */
+  readonly accept: (socket: Socket) => void;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export class Reporting {
+  readonly #options: ReportingOptions;
+  readonly #direct: { readonly address: string; readonly client: RegistryClient }[] = [];
+  readonly #callHome: CallHomeClient[] = [];
+  #lastReport: LastReport | undefined;
+  #stream: CallHomeRegistry | undefined;
+
+  constructor(options: ReportingOptions) {
+    this.#options = options;
+    const { config, anchor, clock, log } = options;
+    for (const address of config.discovery) {
+      const failures = new ReportFailureLog(clock, (message) =>
+        log.warn({ event: 'report_failed', discovery: address }, message),
+      );
+      const credentials = registryCredentials(anchor, clock);
+      const common = { address, credentials, lingerMs: 0, clock, onFailure: failures.record.bind(failures) };
+      if (config.call_home) this.#callHome.push(new CallHomeClient({ ...common, streamsPerConnection: 1 }));
+      else this.#direct.push({ address, client: new RegistryClient(common) });
+    }
+  }
+
+  get lastReport(): LastReport | undefined {
+    return this.#lastReport;
+  }
+
+  /** Whether discovery holds the node's stream. Undefined if the node does not call home. */
+  get isStreamOpen(): boolean | undefined {
+    return this.#options.config.call_home ? (this.#stream?.isConnected ?? false) : undefined;
+  }
+
+  /** Returns the registry for a new boot. */
+  forBoot(certificate: BootCertificate): Registry {
+    const { config, token, accept, clock } = this.#options;
+    if (!config.call_home) {
+      return new FailoverRegistry(
+        this.#direct.map(({ address, client }) => ({
+          address,
+          registry: client.forBoot({ certificate, token }),
+        })),
+        (attempt) => this.#record(attempt),
+      );
+    }
+    this.#stream = new CallHomeRegistry({
+      clients: this.#callHome,
+      certificate,
+      token,
+      keepOpen: config.call_home_keep_open,
+      onTunnel: (socket) => accept(socket.asSocket()),
+      onAttempt: ({ discovery, type, error }) =>
+        this.#record({
+          discovery,
+          type,
+          time: new Date(clock.now()).toISOString(),
+          ...(error !== undefined && { error: describeCallFailure(messageOf(error)) }),
+        }),
+      clock,
+      random: systemRandom,
+    });
+    return this.#stream;
+  }
+
+  close(): void {
+    for (const { client } of this.#direct) client.close();
+    for (const client of this.#callHome) client.close();
+  }
+
+  #record(attempt: LastReport): void {
+    const last = this.#lastReport;
+    if (attempt.error === undefined && (last === undefined || last.error !== undefined)) {
+      this.#options.log.info(
+        { event: 'discovery_reached', discovery: attempt.discovery },
+        'reported to discovery',
+      );
+    }
+    this.#lastReport = attempt;
+  }
+}

@@ -1,0 +1,178 @@
+// Implements slipway.discovery.v1.CallHomeService, which receives the streams of nodes that call home.
+
+import { randomBytes } from 'node:crypto';
+import { status } from '@grpc/grpc-js';
+import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type {
+  CallHomeRequest,
+  CallHomeResponse,
+  CallHomeServiceServer,
+  Hello,
+} from '../../../shared/gen/slipway/discovery/v1/call_home.js';
+import type { ReportRequest } from '../../../shared/gen/slipway/discovery/v1/registry.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import type { Endpoints } from '../../../shared/grpc/server/connection-limiter.js';
+import {
+  type DuplexCall,
+  type DuplexHandler,
+  duplexStream,
+} from '../../../shared/grpc/server/duplex-call.js';
+import { toDuration } from '../../../shared/grpc/time.js';
+import { maxFrameBytes, maxTunnelsPerStream, windowBytes } from '../../../shared/tunnel/protocol.js';
+import { NodeStream } from '../call-home/node-stream.js';
+import type { Admission, Switchboard } from '../call-home/switchboard.js';
+import type { Report } from '../model/announcement.js';
+import { isSameBoot } from '../model/boot.js';
+import { acceptReport, type RegistryServiceOptions, type StreamChecks } from './registry-service.js';
+
+export interface CallHomeServiceOptions extends RegistryServiceOptions {
+  readonly switchboard: Switchboard;
+  readonly heartbeatMs: number;
+  readonly clock: Clock;
+  /** Moves a connection out of the quota for anonymous peers, which would evict long-lived streams. */
+  readonly markAuthenticated: (connection: Endpoints) => void;
+}
+
+const helloTimeoutMs = 10_000;
+const nonceBytes = 32;
+const keepOpenRetryMs = 200_000;
+
+/** Flow control keeps a correct node below this. */
+const maxBacklogBytes = (maxTunnelsPerStream + 1) * windowBytes;
+
+/** Creates the CallHome handler. */
+export function callHomeService(options: CallHomeServiceOptions): CallHomeServiceServer {
+  return { callHome: duplexStream(options.log, maxBacklogBytes, (call) => new CallHomeCall(options, call)) };
+}
+
+class CallHomeCall implements DuplexHandler<CallHomeRequest> {
+  readonly #options: CallHomeServiceOptions;
+  readonly #call: DuplexCall<CallHomeResponse>;
+  readonly #nonce = randomBytes(nonceBytes);
+  readonly #stream: NodeStream;
+  readonly #helloTimer: Timer;
+  /** The boot that signed the nonce. Undefined until the stream is held. */
+  #boot: Pick<Report, 'identity' | 'bootId' | 'certificateSha256'> | undefined;
+  #keepOpen = false;
+  #isOpen = true;
+
+  constructor(options: CallHomeServiceOptions, call: DuplexCall<CallHomeResponse>) {
+    const { clock, heartbeatMs } = options;
+    this.#options = options;
+    this.#call = call;
+    this.#stream = new NodeStream(
+      {
+        sendFrame: (value) => call.send({ message: { $case: 'frame', value } }, value.data.length),
+        sendHeartbeat: (number) => call.send({ message: { $case: 'heartbeat', value: { number } } }),
+        dismiss: () => call.end(),
+        abort: (why) => call.end(new RpcError(status.UNAVAILABLE, why)),
+      },
+      clock,
+      heartbeatMs,
+    );
+    this.#helloTimer = clock.setTimer(helloTimeoutMs, () =>
+      call.end(new RpcError(status.DEADLINE_EXCEEDED, `no Hello within ${helloTimeoutMs / 1000} s`)),
+    );
+    const challenge = { nonce: this.#nonce, heartbeatInterval: toDuration(heartbeatMs) };
+    call.send({ message: { $case: 'challenge', value: challenge } });
+  }
+
+  message({ message }: CallHomeRequest): void | Promise<void> {
+    if (this.#boot === undefined) {
+      if (message?.$case !== 'hello') throw invalid('the first message must be a Hello');
+      return this.#onHello(message.value);
+    }
+    switch (message?.$case) {
+      case 'hello':
+        throw invalid('a stream has only one Hello');
+      case 'report':
+        return this.#onReport(message.value);
+      case 'heartbeat':
+        return this.#stream.receiveEcho(message.value.number);
+      case 'frame':
+        if (message.value.data.length > maxFrameBytes)
+          throw invalid(`a frame exceeds ${maxFrameBytes} bytes`);
+        return this.#stream.receive(message.value);
+      case undefined:
+        // A later version of the agent may send other messages.
+        return;
+    }
+  }
+
+  ended(error: RpcError | undefined): void {
+    this.#isOpen = false;
+    this.#helloTimer.cancel();
+    if (this.#boot === undefined) return;
+    this.#options.switchboard.streamEnded(this.#boot, this.#stream, error === undefined ? 'CLOSED' : 'LOST');
+  }
+
+  async #onHello({ report: request, nonceSignature, keepOpen, repeated }: Hello): Promise<void> {
+    if (request === undefined) throw invalid('the Hello has no report');
+    const { switchboard, markAuthenticated } = this.#options;
+    this.#keepOpen = keepOpen;
+    const admission = await this.#submit(request, {
+      proof: { nonce: this.#nonce, signature: nonceSignature },
+      screen: (report) => {
+        // Otherwise each attempt of a node that finds no place would announce its old configuration again.
+        if (repeated && report.type === 'PROVISIONED' && !switchboard.mayKeepOpen(report))
+          throw keepOpenLimit();
+      },
+    });
+    this.#helloTimer.cancel();
+    if (admission.held && this.#isOpen) markAuthenticated(this.#call.connection());
+    this.#answer(admission);
+  }
+
+  async #onReport(request: ReportRequest): Promise<void> {
+    const screen = (report: Report) => {
+      if (report.identity === this.#boot?.identity && isSameBoot(report, this.#boot)) return;
+      throw invalid('the report is not from the boot that started the stream');
+    };
+    this.#answer(await this.#submit(request, { screen }));
+  }
+
+  async #submit(request: ReportRequest, checks: StreamChecks): Promise<Admission> {
+    const { switchboard } = this.#options;
+    let verified: Report | undefined;
+    const screen = (report: Report) => {
+      checks.screen(report);
+      verified = report;
+    };
+    try {
+      const { report, reply } = await acceptReport(this.#options, request, this.#call.context, {
+        ...checks,
+        screen,
+      });
+      if (!this.#isOpen) return { held: false, nextReportMs: 0 };
+      const admission = switchboard.admit(this.#stream, report, reply, this.#keepOpen);
+      const { identity, bootId, certificateSha256 } = report;
+      if (admission.held) this.#boot ??= { identity, bootId, certificateSha256 };
+      return admission;
+    } catch (error) {
+      if (!(error instanceof RpcError) || error.retryAfterMs === undefined) throw error;
+      // A rate limit must not break the tunnels of a stream that is already held.
+      if (this.#boot !== undefined) return { held: true, nextReportMs: error.retryAfterMs };
+      // Nodes add up to 100% jitter to a retry delay.
+      if (verified !== undefined) switchboard.postpone(verified, 2 * error.retryAfterMs);
+      throw error;
+    }
+  }
+
+  #answer({ held, nextReportMs }: Admission): void {
+    const value = { held, nextReportIn: toDuration(nextReportMs) };
+    this.#call.send({ message: { $case: 'accepted', value } });
+    if (!held) this.#call.end();
+  }
+}
+
+function invalid(message: string): RpcError {
+  return new RpcError(status.INVALID_ARGUMENT, message, { reason: 'ARGUMENT_INVALID' });
+}
+
+function keepOpenLimit(): RpcError {
+  const message = 'discovery holds its maximum of streams from configured nodes (max_keep_open_streams)';
+  return new RpcError(status.RESOURCE_EXHAUSTED, message, {
+    reason: 'STREAMS_LIMIT',
+    retryAfterMs: keepOpenRetryMs,
+  });
+}

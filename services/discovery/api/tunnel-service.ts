@@ -1,0 +1,97 @@
+// Implements slipway.discovery.v1.NodeTunnelService, through which provisioners reach the nodes that call home.
+
+import { status } from '@grpc/grpc-js';
+import type {
+  NodeTunnelServiceServer,
+  OpenTunnelRequest,
+  OpenTunnelResponse,
+  ReleaseStreamRequest,
+  TunnelTarget,
+} from '../../../shared/gen/slipway/discovery/v1/call_home.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import {
+  type DuplexCall,
+  type DuplexHandler,
+  duplexStream,
+} from '../../../shared/grpc/server/duplex-call.js';
+import { unary } from '../../../shared/grpc/server/handler.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
+import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import {
+  maxFrameBytes,
+  maxTunnelsPerStream,
+  type TunnelRefusal,
+  windowBytes,
+} from '../../../shared/tunnel/protocol.js';
+import type { Tunnel } from '../call-home/node-stream.js';
+import type { Switchboard, Target } from '../call-home/switchboard.js';
+import { invalid } from './arguments.js';
+
+/** Flow control keeps a correct node below this. */
+const maxBacklogBytes = 2 * windowBytes;
+
+const maxIdleMs = 86_400_000;
+
+const refusals: Readonly<Record<TunnelRefusal, readonly [code: status, explanation: string]>> = {
+  NO_STREAM: [status.UNAVAILABLE, 'holds no stream to discovery'],
+  NODE_WAITING: [status.UNAVAILABLE, "is waiting for a place in discovery's pool of streams (max_streams)"],
+  NODE_CLOSED: [status.FAILED_PRECONDITION, 'has closed its stream to discovery'],
+  NODE_REBOOTED: [status.FAILED_PRECONDITION, 'has rebooted'],
+  TUNNELS_LIMIT: [status.RESOURCE_EXHAUSTED, `already has ${maxTunnelsPerStream} tunnels`],
+};
+
+/** Creates the OpenTunnel and ReleaseStream handlers. */
+export function tunnelService(switchboard: Switchboard, log: Logger): NodeTunnelServiceServer {
+  return {
+    openTunnel: duplexStream(log, maxBacklogBytes, (call) => relay(switchboard, call)),
+    releaseStream: unary(log, ({ target, idleFor }: ReleaseStreamRequest) => {
+      const idleMs = fromDuration(idleFor);
+      if (idleMs < 0) throw invalid('idle_for', 'must not be negative');
+      switchboard.release(targetArgument(target), Math.min(idleMs, maxIdleMs));
+      return {};
+    }),
+  };
+}
+
+function relay(
+  switchboard: Switchboard,
+  call: DuplexCall<OpenTunnelResponse>,
+): DuplexHandler<OpenTunnelRequest> {
+  let tunnel: Tunnel | undefined;
+  return {
+    message: ({ message }) => {
+      if (tunnel === undefined) {
+        tunnel = open(
+          switchboard,
+          targetArgument(message?.$case === 'target' ? message.value : undefined),
+          call,
+        );
+      } else if (message?.$case === 'frame' && message.value.data.length <= maxFrameBytes) {
+        tunnel.send(message.value);
+      } else {
+        throw invalid('frame', `expected a frame of at most ${maxFrameBytes} bytes`);
+      }
+    },
+    ended: () => tunnel?.close(),
+  };
+}
+
+function open(switchboard: Switchboard, target: Target, call: DuplexCall<OpenTunnelResponse>): Tunnel {
+  const opened = switchboard.openTunnel(target, {
+    send: (frame) => call.send({ frame }, frame.data.length),
+    close: () => call.end(),
+  });
+  if (typeof opened !== 'string') return opened;
+  const [code, explanation] = refusals[opened];
+  throw new RpcError(code, `${target.identity} ${explanation}`, { reason: opened });
+}
+
+function targetArgument(target: TunnelTarget | undefined): Target {
+  if (target === undefined) throw invalid('target', 'is required in the first request');
+  const identity = parseIdentity(target.identity);
+  if (identity === undefined) throw invalid('target.identity', 'is not a valid identity');
+  const bootId = parseBootId(target.bootId);
+  if (bootId === undefined && target.bootId !== '') throw invalid('target.boot_id', 'is not a UUID');
+  return { identity, bootId };
+}

@@ -1,0 +1,46 @@
+// The call-home state of the boot that holds an identity's lease.
+
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Boot } from '../model/boot.js';
+import type { Sighting } from '../model/node-event.js';
+import type { NodeStream } from './node-stream.js';
+
+/** Times are monotonic milliseconds. */
+export interface Caller extends Boot {
+  readonly identity: Identity;
+  /** Undefined if the node holds no stream. It may still have a place in a pool. */
+  stream: NodeStream | undefined;
+  /** Counts accepted reports, each of which proves that the boot is alive. */
+  reports: number;
+  /** If the node holds no stream: the latest time at which a live node calls again. */
+  dueAt: number;
+  /** When the node got its place, or last had a tunnel. */
+  usedAt: number;
+  /** A provisioner has declared that it does not need the node before this time. */
+  idleUntil: number;
+  /** The sighting to emit when the node next holds a stream. */
+  withheld: Sighting['type'] | undefined;
+  /** True if watchers have received a sighting of this boot. */
+  offered: boolean;
+  /** True if the boot has reported SHUTDOWN. */
+  stopping: boolean;
+}
+
+export function newCaller(
+  { identity, bootId, certificateSha256 }: Boot & { readonly identity: Identity },
+  dueAt: number,
+): Caller {
+  return {
+    identity,
+    bootId,
+    certificateSha256,
+    stream: undefined,
+    reports: 0,
+    dueAt,
+    usedAt: 0,
+    idleUntil: 0,
+    withheld: undefined,
+    offered: false,
+    stopping: false,
+  };
+}

@@ -1,0 +1,84 @@
+// Adapts an event-driven handler to a bidirectional grpc-js stream, with a bound on unsent messages.
+
+import { type handleBidiStreamingCall, type ServerDuplexStream, status } from '@grpc/grpc-js';
+import type { Logger } from '../../telemetry/logger.js';
+import { RpcError, toStatus } from '../errors.js';
+import type { Endpoints } from './connection-limiter.js';
+import { type CallContext, ServerCallContext } from './context.js';
+import { connectionOf } from './library-hooks.js';
+
+/** The server's side of a stream. Its methods do nothing after the stream has ended. */
+export interface DuplexCall<Res> {
+  readonly context: CallContext;
+  connection(): Endpoints;
+  /**
+   * Queues a message. Fails the call if the peer has left too many bytes unread.
+   *
+   * @param bytes the size of the message's payload
+   */
+  send(message: Res, bytes?: number): void;
+  /** Ends the call with OK after the queued messages, or with the error. */
+  end(error?: RpcError): void;
+}
+
+export interface DuplexHandler<Req> {
+  /** An exception ends the call. If it returns a promise, no message is read until that has settled. */
+  message(message: Req): void | Promise<void>;
+  /** Called exactly once. `error` is undefined if either side ended the stream normally. */
+  ended(error: RpcError | undefined): void;
+}
+
+/** The memory that a queued message takes besides its payload, so that tiny messages are bounded too. */
+const messageOverheadBytes = 256;
+
+/** Creates a bidirectional-streaming handler. */
+export function duplexStream<Req, Res>(
+  log: Logger,
+  maxBacklogBytes: number,
+  start: (call: DuplexCall<Res>) => DuplexHandler<Req>,
+): handleBidiStreamingCall<Req, Res> {
+  return (call: ServerDuplexStream<Req, Res>) => {
+    const context = new ServerCallContext(call, log);
+    context.stopWithServer();
+    let isOpen = true;
+    let backlogBytes = 0;
+    const end = (error?: RpcError) => {
+      if (!isOpen) return;
+      isOpen = false;
+      context.finish();
+      if (error === undefined) call.end();
+      else call.emit('error', toStatus(error));
+      handler.ended(error);
+    };
+    const fail = (error: unknown) => {
+      if (error instanceof RpcError) return end(error);
+      context.log.error({ event: 'handler_failed', err: error }, 'handler failed');
+      end(new RpcError(status.INTERNAL, 'internal error'));
+    };
+    const send = (message: Res, bytes = 0) => {
+      if (!isOpen) return;
+      backlogBytes += bytes + messageOverheadBytes;
+      if (backlogBytes > maxBacklogBytes) {
+        return end(new RpcError(status.RESOURCE_EXHAUSTED, 'the peer does not read its messages'));
+      }
+      call.write(message, () => {
+        backlogBytes -= bytes + messageOverheadBytes;
+      });
+    };
+    const handler = start({ context, connection: () => connectionOf(call), send, end });
+    context.signal.addEventListener('abort', () => fail(context.signal.reason));
+    // A broken connection also ends the readable side. grpc-js reports the cancellation just after that.
+    call.once('end', () => setImmediate(end));
+    call.on('data', (message: Req) => {
+      if (!isOpen) return;
+      try {
+        const work = handler.message(message);
+        if (work === undefined) return;
+        call.pause();
+        work.then(() => call.resume(), fail);
+      } catch (error) {
+        fail(error);
+      }
+    });
+  };
+}
