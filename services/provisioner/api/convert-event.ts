@@ -53,8 +53,9 @@ export function eventEncoder({ site, provisioner }: EventOrigin): EncodeEvent {
 function detailsOf(event: ProvisioningEvent, at: number): Details {
   switch (event.type) {
     case 'HOST_QUEUED': {
-      const { address, bootId } = event;
-      return { $case: 'hostQueued', value: { cause: QueueCause[event.cause], address, bootId } };
+      const { address, bootId, unexpectedReturn } = event;
+      const value = { cause: QueueCause[event.cause], address, bootId, unexpectedReturn };
+      return { $case: 'hostQueued', value };
     }
     case 'HOST_DROPPED': {
       const { count, examples } = event;
@@ -140,6 +141,8 @@ function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>
     nextStateUntil: nextStateMs === undefined ? undefined : toTimestamp(at + nextStateMs),
     unsettled,
     failuresInARow: failuresInRow,
+    credentialExpiresAt:
+      event.credentialExpiresAt === undefined ? undefined : toTimestamp(event.credentialExpiresAt),
   };
 }
 

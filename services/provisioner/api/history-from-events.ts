@@ -130,7 +130,7 @@ function timeOf({ time }: Event): number | undefined {
 type Name<Enum> = Exclude<keyof Enum, 'UNSPECIFIED' | 'UNRECOGNIZED'>;
 
 /** @returns undefined if the value is unset or was written by a later version */
-function nameOf<Enum extends Readonly<Record<string, number>>>(
+export function nameOf<Enum extends Readonly<Record<string, number>>>(
   names: Enum,
   value: number,
 ): Name<Enum> | undefined {

@@ -128,6 +128,7 @@ export class RunCompletionHandler {
       configurationDigest: result.configurationDigest ?? '',
       unsettled: outcome.kind === 'PROVISIONED' && outcome.unsettled,
       failuresInRow: history.failuresInRow,
+      credentialExpiresAt: result.credentialExpiresAt,
     });
     if (history.loopCount >= loopThreshold) {
       const backoffMs = 'ms' in next ? next.ms : 0;

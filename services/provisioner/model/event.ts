@@ -55,6 +55,8 @@ export type ProvisioningEvent =
       readonly cause: QueueCause;
       readonly address: string;
       readonly bootId: BootId;
+      /** Set if the node was confirmed and has returned to provisioning mode without an operator's request. */
+      readonly unexpectedReturn?: true | undefined;
     }
   | { readonly type: 'HOST_DROPPED'; readonly count: number; readonly examples: readonly Identity[] }
   | {
@@ -108,6 +110,8 @@ export type ProvisioningEvent =
       readonly configurationDigest: string;
       /** Consecutive failed runs of this node, including this run. */
       readonly failuresInRow: number;
+      /** When the first credential in the configuration expires, in Unix milliseconds; undefined if it has none. */
+      readonly credentialExpiresAt?: number | undefined;
     }
   | {
       readonly type: 'NODE_CONFIRMED';

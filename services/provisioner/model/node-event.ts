@@ -21,6 +21,8 @@ export interface SightedNode {
   readonly discoveryAddress?: string;
   /** Identifies the discovery process, which loses its leases when it restarts. Empty for `operator`. */
   readonly epoch: string;
+  /** The release and labels that the node reported. Absent if discovery is not the source. */
+  readonly reported?: { readonly version: string; readonly labels: Readonly<Record<string, string>> };
 }
 
 /** The node is in provisioning mode. */

@@ -1,6 +1,7 @@
 // Defines the persistent record of a node, and the filter that selects records.
 
-import type { Identity } from '../../../shared/model/identity.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { ReleaseCause, StepName } from './event.js';
 import type { NodeSource } from './node-event.js';
 import type { OutcomeKind } from './outcome.js';
 
@@ -16,6 +17,32 @@ export const nodeStates = [
 
 export type NodeState = (typeof nodeStates)[number];
 
+/** Failure reasons that records have in addition to those of runs. */
+export type RecordReason = 'CONFIRMATION_MISSED' | 'ACTIVATION_FAILED' | 'NODE_GONE';
+
+/** A run as a record keeps it. The properties from `outcome` to `configurationDigest` are set when it ends. */
+export interface RecordedRun {
+  readonly runId: RunId;
+  /** Decimal. */
+  readonly fence: string;
+  readonly bootId: BootId;
+  readonly startedAt: number;
+  readonly outcome?: OutcomeKind | undefined;
+  readonly endedAt?: number | undefined;
+  readonly durationMs?: number | undefined;
+  readonly reason?: string | undefined;
+  readonly message?: string | undefined;
+  readonly lastStep?: StepName | undefined;
+  readonly unsettled?: boolean | undefined;
+  /** Hex SHA-256; empty if the run built no configuration. */
+  readonly configurationDigest?: string | undefined;
+  readonly confirmation?: 'CONFIRMED' | 'MISSED' | 'ACTIVATION_FAILED' | undefined;
+  readonly confirmationAt?: number | undefined;
+  readonly activationMessage?: string | undefined;
+  /** Set if another process started the run. */
+  readonly earlier?: true | undefined;
+}
+
 /**
  * The record of one identity. It is plain JSON data, and stores keep it whole, so property names are a stored format.
  * Times are Unix milliseconds. Text is empty if it is unknown, is well-formed Unicode and contains no NUL.
@@ -29,32 +56,50 @@ export interface NodeRecord {
   /** Why the last attempt failed; empty if it did not. It stays set while the node is retried. */
   readonly reason: string;
   readonly message: string;
-  /** The run in progress, or else the last run. */
-  readonly runId: string;
-  readonly lastOutcome?: OutcomeKind | undefined;
-  /** When the last run ended. */
-  readonly lastRunAt?: number | undefined;
-  /** Hex SHA-256 of the configuration that `runId` sent. */
-  readonly configurationDigest: string;
-  /** The last confirmation. */
-  readonly confirmed?: { readonly at: number; readonly runId: string } | undefined;
+  /** The latest run. */
+  readonly run?: RecordedRun | undefined;
+  /** The last finished run. Kept only while `run` has no outcome. */
+  readonly previousRun?: RecordedRun | undefined;
+  /** The last confirmation. `bootId` is the boot that its run configured, if that is known. */
+  readonly confirmed?:
+    | { readonly at: number; readonly runId: RunId; readonly bootId?: BootId | undefined }
+    | undefined;
+  /** True from a confirmation until the node returns to provisioning mode. */
+  readonly expectConfigured: boolean;
+  /** True if an operator has asked the node to return to provisioning mode since its last confirmation. */
+  readonly returnRequested?: boolean | undefined;
+  readonly unexpectedReturnAt?: number | undefined;
   /** Consecutive runs that failed or whose activation failed. */
   readonly failures: number;
   /** The activation failures since the last confirmation, and the run that was rolled back last. */
-  readonly rollbacks?: { readonly count: number; readonly runId: string } | undefined;
+  readonly rollbacks?: { readonly count: number; readonly runId: RunId } | undefined;
   /** The end of the backoff or deferral. */
   readonly nextRetryAt?: number | undefined;
   readonly address: string;
-  readonly bootId: string;
+  readonly bootId: BootId | '';
   /** Hex SHA-256 of the certificate of `bootId`. */
   readonly certificateSha256: string;
   readonly source?: NodeSource | undefined;
+  readonly discovery?: string | undefined;
   readonly version: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly credentialExpiresAt?: number | undefined;
-  /** True from a confirmation until an operator requests a return to provisioning mode, or the node returns. */
-  readonly expectConfigured: boolean;
-  readonly unexpectedReturnAt?: number | undefined;
+  readonly admittedAt?: number | undefined;
+  /** Updated when the host is queued or released, not at every sighting. */
+  readonly lastSightedAt?: number | undefined;
+  /** Set while the fleet has released the host. */
+  readonly released?: { readonly cause: ReleaseCause; readonly at: number } | undefined;
+  /** Set if a provisioning loop was detected since the last run started. */
+  readonly loop?: { readonly times: number; readonly withinMs: number } | undefined;
+  /** The last identity conflict. */
+  readonly conflict?:
+    | { readonly at: number; readonly address: string; readonly newcomerAddress: string }
+    | undefined;
+}
+
+/** Returns the record's last run that has an outcome. */
+export function lastFinishedRun({ run, previousRun }: NodeRecord): RecordedRun | undefined {
+  return run?.outcome === undefined ? previousRun : run;
 }
 
 /** A record must match every property that is present. An empty list matches nothing. */

@@ -8,6 +8,8 @@ import type { HelperReply } from '../model/helper.js';
 export interface IssuedCredentials {
   /** Empty if no token is issued. */
   readonly serverJwt: string;
+  /** When the token expires, in Unix seconds. */
+  readonly tokenExpiresAt?: number | undefined;
   /** Undefined if the helper returned no key. */
   readonly key: EncryptedKey | undefined;
 }

@@ -61,6 +61,8 @@ export interface RunResult {
   readonly lastStep?: StepName | undefined;
   /** Hex SHA-256 of the configuration built for the node; undefined if none was built. */
   readonly configurationDigest?: string | undefined;
+  /** When the first credential in that configuration expires, in Unix milliseconds. */
+  readonly credentialExpiresAt?: number | undefined;
   readonly durationMs: number;
 }
 

@@ -7,6 +7,7 @@ import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js
 import type { Outcome } from '../model/outcome.js';
 import type { Span, Tracer } from '../model/trace.js';
 import { RunCancellation } from './cancellation.js';
+import { credentialExpiry } from './credential-expiry.js';
 import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
@@ -122,7 +123,9 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   const lastStep = progress.step;
   const configurationDigest = run?.configurationDigest;
   const annotated = annotateIncomplete(outcome, incomplete);
-  return { runId, outcome: annotated, fetched, incomplete, configurationDigest, durationMs, lastStep };
+  const credentialExpiresAt =
+    configurationDigest === undefined ? undefined : credentialExpiry(run?.credentials, run?.reply);
+  return { runId, outcome: annotated, fetched, incomplete, configurationDigest, credentialExpiresAt, durationMs, lastStep };
 }
 
 function warnOfIncompleteRun(

@@ -84,6 +84,7 @@ function toNode({ node, epoch }: WireEvent, discovery: string, discoveryAddress?
     discovery,
     ...(discoveryAddress !== undefined && { discoveryAddress }),
     epoch,
+    reported: { version: node.version, labels: node.labels },
   };
 }
 

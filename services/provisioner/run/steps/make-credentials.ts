@@ -39,7 +39,7 @@ export async function makeCredentials(run: RunContext): Promise<StepResult> {
       return fail('SIGNING_FAILED', error instanceof Error ? error.message : String(error));
     }
   }
-  run.credentials = { serverJwt, key: decided.key };
+  run.credentials = { serverJwt, tokenExpiresAt: decided.server?.claims.expiresAt, key: decided.key };
   return { kind: 'COMPLETED', tries: 1 };
 }
 

@@ -413,6 +413,11 @@ export interface HostQueued {
   address: string;
   /** The ID of the boot that was sighted (UUID). */
   bootId: string;
+  /**
+   * True if the node was confirmed and has returned to provisioning mode without an operator's request. It may
+   * have been wiped, or another machine may be using its identity.
+   */
+  unexpectedReturn?: boolean | undefined;
 }
 
 /** Sighted hosts were dropped because the queue was full. A later sighting admits them if there is room. */
@@ -505,6 +510,11 @@ export interface RunFinished {
    * does not depend on the node, such as CANCELLED, leaves it unchanged.
    */
   failuresInARow: number;
+  /**
+   * When the first of the server token and the certificate in the configuration expires. Not set if the run
+   * sent neither.
+   */
+  credentialExpiresAt?: Date | undefined;
 }
 
 /** A node reported that it started with the configuration of a run. Emitted once per run. */
@@ -1985,7 +1995,7 @@ export const Event: MessageFns<Event> = {
 };
 
 function createBaseHostQueued(): HostQueued {
-  return { cause: 0, address: "", bootId: "" };
+  return { cause: 0, address: "", bootId: "", unexpectedReturn: undefined };
 }
 
 export const HostQueued: MessageFns<HostQueued> = {
@@ -1998,6 +2008,9 @@ export const HostQueued: MessageFns<HostQueued> = {
     }
     if (message.bootId !== "") {
       writer.uint32(26).string(message.bootId);
+    }
+    if (message.unexpectedReturn !== undefined) {
+      writer.uint32(32).bool(message.unexpectedReturn);
     }
     return writer;
   },
@@ -2039,6 +2052,14 @@ export const HostQueued: MessageFns<HostQueued> = {
             message.bootId = reader.string();
             continue;
           }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.unexpectedReturn = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2059,6 +2080,7 @@ export const HostQueued: MessageFns<HostQueued> = {
     message.cause = object.cause ?? 0;
     message.address = object.address ?? "";
     message.bootId = object.bootId ?? "";
+    message.unexpectedReturn = object.unexpectedReturn ?? undefined;
     return message;
   },
 };
@@ -2514,6 +2536,7 @@ function createBaseRunFinished(): RunFinished {
     nextStateUntil: undefined,
     unsettled: false,
     failuresInARow: 0,
+    credentialExpiresAt: undefined,
   };
 }
 
@@ -2542,6 +2565,9 @@ export const RunFinished: MessageFns<RunFinished> = {
     }
     if (message.failuresInARow !== 0) {
       writer.uint32(64).int32(message.failuresInARow);
+    }
+    if (message.credentialExpiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.credentialExpiresAt), writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -2623,6 +2649,14 @@ export const RunFinished: MessageFns<RunFinished> = {
             message.failuresInARow = reader.int32();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.credentialExpiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2650,6 +2684,7 @@ export const RunFinished: MessageFns<RunFinished> = {
     message.nextStateUntil = object.nextStateUntil ?? undefined;
     message.unsettled = object.unsettled ?? false;
     message.failuresInARow = object.failuresInARow ?? 0;
+    message.credentialExpiresAt = object.credentialExpiresAt ?? undefined;
     return message;
   },
 };

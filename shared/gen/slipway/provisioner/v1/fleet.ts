@@ -100,7 +100,7 @@ export interface NodeRecord {
    */
   reason: string;
   /**
-   * A human-readable message about the last attempt, at most 512 characters. It may come from the node or the
+   * A human-readable message about the last attempt, at most 1000 characters. It may come from the node or the
    * helper, and may contain control characters.
    */
   message: string;

@@ -1,0 +1,70 @@
+// Computes the changes to a record that no provisioning event describes: sightings, operator actions and restarts
+// of the provisioner. All functions are pure.
+
+import type { BootId } from '../../../shared/model/identity.js';
+import type { ProvisionedEvent, SightedNode } from '../model/node-event.js';
+import type { NodeRecord, RecordedRun } from '../model/node-record.js';
+import { type Change, idleState, withChange } from './apply-event.js';
+import { storableText } from './storable-text.js';
+
+/** Discovery enforces the same limits. They are applied again because it is a separate service. */
+const limits = { labels: 16, name: 63, value: 255, version: 255 } as const;
+
+/** Stores the address, certificate, version and labels of a sighting that the fleet has accepted. */
+export function sighted(record: NodeRecord, node: SightedNode): Change {
+  const { address, bootId, certificateSha256, source, discovery, reported } = node;
+  const isSameBoot = record.bootId === bootId && record.certificateSha256 === certificateSha256;
+  // A boot's version and labels are fixed, so most sightings change nothing.
+  if (isSameBoot && record.address === address && record.source === source && record.discovery === discovery) {
+    return undefined;
+  }
+  const change = { address, bootId, certificateSha256, source, discovery };
+  if (reported === undefined) return change;
+  const labels = Object.entries(reported.labels)
+    .slice(0, limits.labels)
+    .map(([name, value]) => [storableText(name, limits.name), storableText(value, limits.value)]);
+  const version = storableText(reported.version, limits.version) || record.version;
+  return { ...change, version, labels: Object.fromEntries(labels) };
+}
+
+/** Follows a confirmed node through later boots. A report that names another run proves nothing and is ignored. */
+export function reportedConfigured(record: NodeRecord, { node, runId }: ProvisionedEvent): Change {
+  if (!record.expectConfigured || record.confirmed?.runId !== runId) return undefined;
+  const change = sighted(record, node);
+  const hasStartedAgain = record.state === 'SHUT_DOWN' && record.bootId !== node.bootId;
+  return hasStartedAgain ? { ...change, state: 'CONFIRMED', message: '' } : change;
+}
+
+/** The boot that accepted an operator's call. */
+export interface ContactedBoot {
+  readonly address: string;
+  readonly bootId: BootId;
+  readonly certificateSha256: string;
+}
+
+/** @param before the record when the call began, because the node may be sighted before its reply arrives */
+export function reprovisioned(record: NodeRecord, before: NodeRecord | undefined): Change {
+  const change = { unexpectedReturnAt: undefined };
+  if (record.run?.runId !== before?.run?.runId) return change;
+  const message = 'an operator returned the node to provisioning mode';
+  return { ...change, state: 'WAITING', reason: '', message, expectConfigured: false };
+}
+
+export function shutDown(boot: ContactedBoot): Change {
+  const message = 'an operator shut the node down';
+  return { ...boot, state: 'SHUT_DOWN', reason: '', message, nextRetryAt: undefined };
+}
+
+/** Returns a record that another process wrote, as this process takes it over. Its run cannot be in progress. */
+export function takenOver(record: NodeRecord, at: number): NodeRecord {
+  const inherited = { ...record, run: earlier(record.run), previousRun: earlier(record.previousRun) };
+  if (record.state !== 'RUNNING' && record.state !== 'WAITING') return inherited;
+  const state = idleState(record);
+  if (state === record.state) return inherited;
+  const message = state === 'WAITING' ? 'the provisioner stopped during the last run' : record.message;
+  return withChange(inherited, { state, message }, at);
+}
+
+function earlier(run: RecordedRun | undefined): RecordedRun | undefined {
+  return run === undefined || run.earlier ? run : { ...run, earlier: true };
+}

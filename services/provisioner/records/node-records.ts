@@ -1,0 +1,246 @@
+// Keeps the records of the nodes that this process owns in memory, updates them from events, and writes them to the
+// store in batches. Changes that a crash loses are recovered by replaying the event log.
+
+import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Identity } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { EventSink, ProvisioningEvent } from '../model/event.js';
+import type { NodeRecord } from '../model/node-record.js';
+import { partitionCount, partitionOf } from '../model/partition.js';
+import type { LoadedRecords, LogPosition, NodeRecordStore } from '../store/node-record-store.js';
+import { applyEvent, type Change, newRecord, type RecordedEvent, recordedTypes, withChange } from './apply-event.js';
+import { takenOver } from './changes.js';
+
+/** The committed events that records are built from. */
+export interface RecordedEventSource {
+  /** The position of the last committed event. */
+  position(): LogPosition;
+  /** Yields batches of the events after a sequence number, oldest first. */
+  after(
+    sequence: number,
+    isWanted: (identity: string) => boolean,
+  ): AsyncIterable<readonly { readonly event: RecordedEvent; readonly at: number }[]>;
+}
+
+export interface NodeRecordsOptions {
+  readonly store: NodeRecordStore;
+  readonly events: RecordedEventSource;
+  /** The limit for all partitions together. */
+  readonly maxCount: number;
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
+}
+
+/** Long enough that most of a run's changes are written together. */
+const lingerMs = 500;
+const retryMs = 5_000;
+/** How long a caller waits for a write. Provisioning and reads go on while the store is slow. */
+const maxFlushWaitMs = 1_000;
+/** Pruning sorts all records, so it removes more than the excess. */
+const prunedShare = 0.99;
+
+const isRecordedType: ReadonlySet<string> = new Set(recordedTypes);
+
+export class NodeRecords implements EventSink {
+  readonly #options: NodeRecordsOptions;
+  readonly #records = new Map<Identity, NodeRecord>();
+  readonly #partitions = new Set<number>();
+  #unwritten = new Set<Identity>();
+  #writing: Promise<void> = Promise.resolve();
+  #timer: Timer | undefined;
+  #isFailing = false;
+  #isClosed = false;
+
+  constructor(options: NodeRecordsOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined if the node has no record or this process does not own it. */
+  get(identity: Identity): NodeRecord | undefined {
+    return this.#records.get(identity);
+  }
+
+  publish(event: ProvisioningEvent): void {
+    if (!isRecorded(event)) return;
+    const before = this.#records.get(event.identity);
+    if (before === undefined && !this.#owns(event.identity)) return;
+    this.#store(before, applyEvent(before, event, this.#options.clock.now()));
+  }
+
+  /** Changes a node's record, if it has one. */
+  update(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
+    const before = this.#records.get(identity);
+    if (before !== undefined) this.#store(before, withChange(before, changeOf(before), this.#options.clock.now()));
+  }
+
+  /** Like {@link update}, but creates the record if necessary. */
+  upsert(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
+    if (!this.#records.has(identity) && this.#owns(identity)) {
+      this.#store(undefined, newRecord(identity, this.#options.clock.now()));
+    }
+    this.update(identity, changeOf);
+  }
+
+  /**
+   * Takes ownership of partitions: loads their records and applies the events that were logged after them. Events
+   * for a partition are ignored until this resolves.
+   *
+   * @returns the records of the partitions
+   * @throws the store's error
+   */
+  async restore(partitions: readonly number[]): Promise<NodeRecord[]> {
+    this.forget(partitions);
+    const loaded = await this.#options.store.load(partitions);
+    const stored = new Map(loaded.records.map((record) => [record.identity, record]));
+    const replayed = await this.#replay(partitions, loaded.positions, stored);
+    const now = this.#options.clock.now();
+    const restored: NodeRecord[] = [];
+    for (const record of new Map([...stored, ...replayed]).values()) {
+      const current = takenOver(record, now);
+      this.#records.set(record.identity, current);
+      if (replayed.has(record.identity) || current.state !== record.state) this.#unwritten.add(record.identity);
+      restored.push(current);
+    }
+    for (const partition of partitions) this.#partitions.add(partition);
+    this.#schedule(0);
+    return restored;
+  }
+
+  /** Gives up partitions, and discards their unwritten changes. Call {@link flush} first to keep those. */
+  forget(partitions: readonly number[]): void {
+    const dropped = new Set(partitions.filter((partition) => this.#partitions.delete(partition)));
+    if (dropped.size === 0) return;
+    for (const identity of this.#records.keys()) {
+      if (!dropped.has(partitionOf(identity))) continue;
+      this.#records.delete(identity);
+      this.#unwritten.delete(identity);
+    }
+  }
+
+  /** Writes all changes so far. Never rejects: a failed write is logged and retried. */
+  flush(): Promise<void> {
+    this.#writing = this.#writing.then(() => this.#write());
+    return this.#writing;
+  }
+
+  /** Like {@link flush}, but waits for at most a second. */
+  async flushBriefly(): Promise<void> {
+    let timer: Timer | undefined;
+    const late = new Promise<void>((resolve) => {
+      timer = this.#options.clock.setTimer(maxFlushWaitMs, resolve);
+    });
+    await Promise.race([this.flush(), late]);
+    timer?.cancel();
+  }
+
+  /** Writes the remaining changes. The caller closes the store. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    await this.flush();
+  }
+
+  #owns(identity: Identity): boolean {
+    return this.#partitions.size === partitionCount || this.#partitions.has(partitionOf(identity));
+  }
+
+  #store(before: NodeRecord | undefined, record: NodeRecord | undefined): void {
+    if (record === undefined || record === before) return;
+    this.#records.set(record.identity, record);
+    this.#unwritten.add(record.identity);
+    this.#schedule(lingerMs);
+  }
+
+  #schedule(ms: number): void {
+    if (this.#timer !== undefined || this.#isClosed) return;
+    this.#timer = this.#options.clock.setTimer(ms, () => {
+      this.#timer = undefined;
+      void this.flush();
+    });
+  }
+
+  /** Returns the records that the events change. */
+  async #replay(
+    partitions: readonly number[],
+    positions: LoadedRecords['positions'],
+    stored: ReadonlyMap<Identity, NodeRecord>,
+  ): Promise<Map<Identity, NodeRecord>> {
+    const { events, log } = this.#options;
+    const changed = new Map<Identity, NodeRecord>();
+    if (partitions.length === 0) return changed;
+    const { logId } = events.position();
+    const sequences = partitions.map((partition) => {
+      const position = positions.get(partition);
+      return position?.logId === logId ? position.sequence : 0;
+    });
+    const wanted = new Set(partitions);
+    const isWanted = (identity: string) => wanted.size === partitionCount || wanted.has(partitionOf(identity));
+    try {
+      for await (const batch of events.after(Math.min(...sequences), isWanted)) {
+        for (const { event, at } of batch) {
+          const base = stored.get(event.identity);
+          // Records are updated before their events are committed, so they can be ahead of their position.
+          if (base !== undefined && at < base.updatedAt) continue;
+          const record = applyEvent(changed.get(event.identity) ?? base, event, at);
+          if (record !== undefined) changed.set(event.identity, record);
+        }
+      }
+    } catch (err) {
+      log.warn(
+        { event: 'node_records_replay_failed', err },
+        'cannot read the event log to update the node records; some records may be out of date',
+      );
+    }
+    return changed;
+  }
+
+  async #write(): Promise<void> {
+    const { store, events, log } = this.#options;
+    const identities = this.#unwritten;
+    this.#unwritten = new Set();
+    try {
+      if (identities.size > 0) {
+        const records = [...identities].flatMap((identity) => this.#records.get(identity) ?? []);
+        await store.write({ records, position: events.position(), partitions: [...this.#partitions] });
+        if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
+        this.#isFailing = false;
+      }
+    } catch (error) {
+      for (const identity of identities) this.#unwritten.add(identity);
+      this.#failed(error);
+    }
+    // Also prune while writes fail, because the limit bounds memory too.
+    await this.#prune().catch((error: unknown) => this.#failed(error));
+  }
+
+  #failed(error: unknown): void {
+    if (!this.#isFailing) {
+      this.#options.log.error(
+        { event: 'node_records_write_failed', why: error instanceof Error ? error.message : String(error) },
+        'cannot write node records; provisioning continues and the write is retried',
+      );
+    }
+    this.#isFailing = true;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#schedule(retryMs);
+  }
+
+  async #prune(): Promise<void> {
+    const { store, maxCount, log } = this.#options;
+    const limit = Math.ceil((maxCount * this.#partitions.size) / partitionCount);
+    if (this.#records.size <= limit) return;
+    const deleted = await store.prune([...this.#partitions], Math.ceil(limit * prunedShare));
+    if (deleted.length === 0) return;
+    // A record that changed during the call is written again.
+    for (const identity of deleted) if (!this.#unwritten.has(identity)) this.#records.delete(identity);
+    log.warn(
+      { event: 'node_records_pruned', count: deleted.length, max_count: maxCount },
+      'deleted the oldest node records because records.max_count was reached',
+    );
+  }
+}
+
+function isRecorded(event: ProvisioningEvent): event is RecordedEvent {
+  return isRecordedType.has(event.type);
+}

@@ -1,0 +1,165 @@
+// The conformance suite that every NodeRecordStore must pass.
+
+import { describe, expect, it } from 'vitest';
+import type { NodeFilter, NodeRecord } from '../../services/provisioner/model/node-record.js';
+import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
+import type { NodeRecordStore } from '../../services/provisioner/store/node-record-store.js';
+import { newRunId } from '../../shared/model/identity.js';
+import { boot } from './node-events.js';
+import { nodeRecord } from './node-records.js';
+
+/** Creates empty storage for one test, and returns a function that opens a store on it. The suite closes the stores. */
+export type NodeRecordStorage = () => Promise<() => Promise<NodeRecordStore>>;
+
+const position = { logId: '0b1f6c1e-7c53-4b0a-9d55-3f2f0c6d8a11', sequence: 7 };
+
+const fleet = [
+  nodeRecord('db-1', { state: 'CONFIRMED', labels: { role: 'db', rack: 'r1' } }),
+  nodeRecord('db-10', { state: 'FAILED', reason: 'HELPER_EXIT', labels: { role: 'db', rack: 'r2' } }),
+  nodeRecord('db.1', { state: 'FAILED', reason: 'UNREACHABLE' }),
+  nodeRecord('db0', { state: 'RUNNING', reason: 'UNREACHABLE', labels: { "it's": '%"\\' } }),
+  nodeRecord('db_1', { state: 'FAILED', reason: 'UNREACHABLE', labels: { role: '' } }),
+  nodeRecord('web', { state: 'CONFIRMED', labels: { role: 'web', rack: 'r1' } }),
+];
+
+const filters: readonly (readonly [NodeFilter, readonly string[]])[] = [
+  [{}, ['db-1', 'db-10', 'db.1', 'db0', 'db_1', 'web']],
+  [{ states: ['CONFIRMED', 'RUNNING'] }, ['db-1', 'db0', 'web']],
+  [{ states: [] }, []],
+  [{ reasons: ['UNREACHABLE'] }, ['db.1', 'db0', 'db_1']],
+  [{ match: 'db?1' }, ['db-1', 'db.1', 'db_1']],
+  [{ match: 'db_1' }, ['db_1']],
+  [{ match: 'db.1' }, ['db.1']],
+  [{ match: '*b*0' }, ['db-10', 'db0']],
+  [{ match: 'web**' }, ['web']],
+  [{ match: 'db' }, []],
+  [{ match: 'db%' }, []],
+  [{ match: 'db\\' }, []],
+  [{ labels: { rack: 'r1' } }, ['db-1', 'web']],
+  [{ labels: { rack: 'r1', role: 'db' } }, ['db-1']],
+  [{ labels: { role: '' } }, ['db_1']],
+  [{ labels: { "it's": '%"\\' } }, ['db0']],
+  [{ identities: ['web', 'absent', 'db0', 'web'] }, ['db0', 'web']],
+  [{ identities: [] }, []],
+  [{ states: ['FAILED'], reasons: ['UNREACHABLE'], match: '*1', labels: { role: '' } }, ['db_1']],
+];
+
+/** Defines the suite for one implementation. */
+export function describeNodeRecordStore(name: string, createStorage: NodeRecordStorage): void {
+  /** Writes the records, runs `change`, and runs `check` on a newly opened store. */
+  async function afterReopening(
+    records: readonly NodeRecord[],
+    check: (store: NodeRecordStore) => Promise<void>,
+    change: (store: NodeRecordStore) => Promise<unknown> = async () => {},
+  ): Promise<void> {
+    const open = await createStorage();
+    const first = await open();
+    try {
+      if (records.length > 0) await first.write({ records, position, partitions: allPartitions });
+      await change(first);
+    } finally {
+      await first.close();
+    }
+    const second = await open();
+    await check(second).finally(() => second.close());
+  }
+
+  describe(`${name} as a NodeRecordStore`, () => {
+    it('starts without records or positions', () =>
+      afterReopening([], async (store) => {
+        expect(await store.load(allPartitions)).toEqual({ records: [], positions: new Map() });
+        expect(await store.list({}, '', 10)).toEqual([]);
+        expect(await store.count({})).toEqual([]);
+      }));
+
+    it('keeps every property of a record', () => {
+      const runId = newRunId();
+      const record = nodeRecord('a', {
+        message: 'line 1\nline 2 \u001b[31m \'"\\ \u{1F600}',
+        run: { runId, fence: '9223372036854775807', bootId: boot(1), startedAt: 1_900_000_000_123 },
+        confirmed: { at: 5, runId },
+        labels: { é: '<b>', constructor: 'x' },
+      });
+      return afterReopening([record], async (store) => {
+        expect((await store.load(allPartitions)).records).toEqual([record]);
+        expect(await store.list({}, '', 1)).toEqual([record]);
+      });
+    });
+
+    it('replaces a record, and moves the position of the given partitions only', () => {
+      const changed = nodeRecord('db-10', { state: 'CONFIRMED', updatedAt: Date.UTC(2031, 0, 1) });
+      const [own, other] = [partitionOf('db-10'), partitionOf('web')];
+      const later = { ...position, sequence: 2 ** 40 };
+      return afterReopening(
+        fleet,
+        async (store) => {
+          expect(await store.load([own])).toEqual({ records: [changed], positions: new Map([[own, later]]) });
+          expect((await store.load([other])).positions).toEqual(new Map([[other, position]]));
+          expect(await store.list({ reasons: ['HELPER_EXIT'] }, '', 10)).toEqual([]);
+          expect(await store.list({ labels: { rack: 'r2' } }, '', 10)).toEqual([]);
+        },
+        (store) => store.write({ records: [changed], position: later, partitions: [own] }),
+      );
+    });
+
+    it('lists and counts the records that match a filter', () =>
+      afterReopening(fleet.toReversed(), async (store) => {
+        for (const [filter, expected] of filters) {
+          const listed = (await store.list(filter, '', 10)).map(({ identity }) => identity);
+          const total = (await store.count(filter)).reduce((sum, { count }) => sum + count, 0);
+          expect({ filter, listed, total }).toEqual({ filter, listed: expected, total: expected.length });
+        }
+      }));
+
+    it('pages in byte order', () =>
+      afterReopening(fleet, async (store) => {
+        const page = async (filter: NodeFilter, after: string) =>
+          (await store.list(filter, after, 2)).map(({ identity }) => identity);
+        expect(await page({}, 'db-10')).toEqual(['db.1', 'db0']);
+        expect(await page({}, 'db1')).toEqual(['db_1', 'web']);
+        expect(await page({}, 'web')).toEqual([]);
+        expect(await page({ identities: ['web', 'db0', 'db-1'] }, 'db-1')).toEqual(['db0', 'web']);
+      }));
+
+    it('counts by state and reason', () =>
+      afterReopening(fleet, async (store) => {
+        const counts = (await store.count({})).map(({ state, reason, count }) => `${state} ${reason} ${count}`);
+        expect(counts.sort()).toEqual([
+          'CONFIRMED  2',
+          'FAILED HELPER_EXIT 1',
+          'FAILED UNREACHABLE 2',
+          'RUNNING UNREACHABLE 1',
+        ]);
+      }));
+
+    it('prunes unconfirmed records first, oldest first, in the given partitions only', () => {
+      const confirmed = { at: 1, runId: newRunId() };
+      const records = [
+        nodeRecord('a', { updatedAt: 2, confirmed }),
+        nodeRecord('b', { updatedAt: 1, confirmed }),
+        nodeRecord('c', { updatedAt: 4 }),
+        nodeRecord('d', { updatedAt: 3 }),
+        nodeRecord('other', { updatedAt: 0 }),
+      ];
+      const partitions = ['a', 'b', 'c', 'd'].map(partitionOf);
+      return afterReopening(
+        records,
+        async (store) => {
+          expect((await store.list({}, '', 10)).map(({ identity }) => identity)).toEqual(['a', 'other']);
+        },
+        async (store) => {
+          expect(await store.prune(partitions, 4)).toEqual([]);
+          expect(await store.prune(partitions, 3)).toEqual(['d']);
+          expect((await store.prune(partitions, 1)).sort()).toEqual(['b', 'c']);
+        },
+      );
+    });
+
+    it('stores a large batch', () => {
+      const records = Array.from({ length: 3_000 }, (_, index) => nodeRecord(`n${index}`));
+      return afterReopening(records, async (store) => {
+        expect(await store.count({})).toEqual([{ state: 'WAITING', reason: '', count: 3_000 }]);
+      });
+    });
+  });
+}
