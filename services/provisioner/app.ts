@@ -10,9 +10,12 @@ import type { Logger } from '../../shared/telemetry/logger.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { provisioningEventService } from './api/events-service.js';
+import { fleetService } from './api/fleet-service.js';
 import { createHistoryLoader } from './api/load-history.js';
 import { provisionerService } from './api/provisioner-service.js';
+import { recordedEvents } from './api/recorded-events.js';
 import type { ProvisionerConfig } from './config.js';
+import { allPartitions } from './model/partition.js';
 import { openStores } from './open-stores.js';
 import { prepareDataDir } from './store/local/data-dir.js';
 import { openTracer } from './tracing/open-tracer.js';
@@ -63,6 +66,8 @@ export async function createApp(
       eventLog,
       pauseStore: stores.pause,
       database: stores.database,
+      recordStore: stores.records,
+      recordedEvents: recordedEvents(eventLog),
       subscribers,
       onReadinessChange,
     },
@@ -76,6 +81,7 @@ export async function createApp(
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
     .add('credentials', () => trust.close())
+    .add('node records', () => provisioner.records.close())
     .add('event log', () => stores.close())
     .add('traces', () => tracer?.close());
   const stop = async () => {
@@ -85,6 +91,7 @@ export async function createApp(
   try {
     // Restore the pause before the API can change it.
     await provisioner.pause.restore();
+    await provisioner.restore(allPartitions);
     server = await startServer({
       listen: config.listen,
       services: [
@@ -97,6 +104,7 @@ export async function createApp(
           authenticator: trust.tls?.authenticator,
           log,
         }),
+        fleetService({ records: provisioner.records, control: provisioner.control, log }),
         events,
         refusalService(provisioner.refusals, log),
       ],

@@ -126,6 +126,12 @@ const fields = {
       max_age: duration({ min: '1m' }).prefault('7d'),
     })
     .prefault({}),
+  records: z
+    .object({
+      /** The maximum number of node records. */
+      max_count: wholeNumber(1_000).default(200_000),
+    })
+    .prefault({}),
 };
 
 type Features = Readonly<{ features: { jwt: boolean; ed25519: boolean; pki: boolean } }>;

@@ -12,6 +12,8 @@ import type { DatabaseHealth } from './store/database-health.js';
 import { HighWaterMarkWriter, readHighWaterMark } from './store/local/high-water-mark.js';
 import { openStore } from './store/local/open.js';
 import { PauseFile } from './store/local/pause-file.js';
+import { openRecordJournal } from './store/local/record-journal.js';
+import type { NodeRecordStore } from './store/node-record-store.js';
 import type { PauseStore } from './store/pause-store.js';
 import { openPostgres } from './store/postgres/open.js';
 
@@ -20,6 +22,7 @@ export interface Stores {
   readonly pause: PauseStore;
   /** Undefined if the stores need no server. */
   readonly database?: DatabaseHealth;
+  readonly records: NodeRecordStore;
   /** Writes buffered events and closes all stores. */
   close(): Promise<void>;
 }
@@ -44,14 +47,20 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
   const { data_dir: dataDir, site } = config;
   const { clock, log } = context;
   const store = await openStore({ dataDir, site, clock, log });
+  const records = await openRecordJournal(dataDir, log).catch(async (error: unknown) => {
+    await store.close();
+    throw error;
+  });
   const events = new EventLog({ store, ...eventLogOptions(config, context) });
   const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock);
   return {
     events,
     pause: new PauseFile(dataDir),
+    records,
     close: async () => {
       await events.close();
       await highWaterMark.close();
+      await records.close();
     },
   };
 }
@@ -65,6 +74,7 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
   return {
     events,
     pause: postgres.pause,
+    records: postgres.records,
     database: events.health,
     close: async () => {
       await events.close();

@@ -29,11 +29,16 @@ import type { ProgramRunner } from './helper/spawner/client.js';
 import { createMeters, registerGauges } from './metrics.js';
 import type { Dial } from './model/node-agent.js';
 import type { ProvisionedEvent } from './model/node-event.js';
+import { isSettled } from './model/node-record.js';
 import type { Tracer } from './model/trace.js';
 import { createDialer, createFirstContact, type DialerOptions } from './node-client/dialer.js';
 import { ByteBudget } from './operator/dry-run/byte-budget.js';
 import { LastInputs } from './operator/dry-run/last-inputs.js';
 import { OperatorControl } from './operator/operator-control.js';
+import { NodeRecords, type RecordedEventSource } from './records/node-records.js';
+import { RecordFeed } from './records/record-feed.js';
+import { restorePartitions } from './records/restore.js';
+import { markUnexpectedReturns } from './records/unexpected-returns.js';
 import { Confirmations, confirmTimeoutMs } from './run/confirmations.js';
 import { Fences } from './run/fences.js';
 import { orderedDelivery } from './run/ordered-delivery.js';
@@ -48,6 +53,7 @@ import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
 import { readinessOf } from './status/readiness.js';
 import type { DatabaseHealth } from './store/database-health.js';
+import type { NodeRecordStore } from './store/node-record-store.js';
 import type { PauseStore } from './store/pause-store.js';
 import { secondsToExpiry, type Trust } from './trust.js';
 
@@ -64,6 +70,8 @@ export interface Dependencies {
   readonly eventLog: Pick<EventStore, 'publish' | 'status' | 'newest'>;
   readonly pauseStore: PauseStore;
   readonly database?: DatabaseHealth | undefined;
+  readonly recordStore: NodeRecordStore;
+  readonly recordedEvents: RecordedEventSource;
   /** Returns the number of open WatchEvents streams. */
   readonly subscribers: () => number;
   /** Called when readiness may have changed. */
@@ -87,8 +95,12 @@ export interface Provisioner {
   readonly overview: Overview;
   readonly control: OperatorControl;
   readonly refusals: SiteRefusals;
+  /** The caller closes them, after the API and before the stores. */
+  readonly records: NodeRecords;
   readiness(): Readiness;
-  /** Starts watching discovery. Restore the stored pause first. */
+  /** Takes over the nodes of the partitions: loads their records, backoff, holds and pending confirmations. */
+  restore(partitions: readonly number[]): Promise<void>;
+  /** Starts watching discovery. Restore the stored pause and the partitions first. */
   start(): void;
   /** Reports not ready, starts no more runs, and gives active runs `graceMs` to finish. */
   stopRuns(graceMs: number): Promise<void>;
@@ -114,6 +126,15 @@ export function createProvisioner(
       'an event sink failed to handle an event',
     ),
   );
+
+  const records = new NodeRecords({
+    store: dependencies.recordStore,
+    events: dependencies.recordedEvents,
+    maxCount: config.records.max_count,
+    isShared: config.member !== undefined,
+    clock,
+    log,
+  });
 
   // Node connections and confirmations.
   const tunnels = new Tunnels({
@@ -149,6 +170,7 @@ export function createProvisioner(
     pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
     timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs),
     pastRuns: new PastRuns(eventLog),
+    isRecordedAsSettled: (identity, runId) => isSettled(records.get(identity), runId),
   });
   const confirm = ({ node, runId, configurationDigest }: ProvisionedEvent, acceptUnknownRun: boolean) => {
     if (runId === undefined) return;
@@ -208,15 +230,16 @@ export function createProvisioner(
     backoffMaxMs: config.backoff_max,
     staleness,
     breaker,
-    startRun,
+    startRun: (task) => startRun({ ...task, previous: records.get(task.node.identity)?.confirmed }),
     isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
     onProvisioned: (event) => confirm(event, true),
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
-    onRelease: (host, cause) => overview.recordRelease(host, cause),
-    sink: events,
+    onRelease: (host) => recordFeed.handleRelease(host),
+    sink: markUnexpectedReturns(events, records, log),
     clock,
     random,
   });
+  const recordFeed = new RecordFeed(records, fleet.hostReader, clock);
 
   const handleNodeEvent = orderedDelivery(
     (event) =>
@@ -229,6 +252,7 @@ export function createProvisioner(
       // The fleet withholds `onProvisioned` while another machine may own the identity. A matching run ID and
       // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
       if (event.type === 'PROVISIONED') confirm(event, false);
+      recordFeed.handleNodeEvent(event);
     },
     (err) => log.error({ event: 'node_event_failed', err }, 'cannot handle an event from discovery'),
   );
@@ -293,6 +317,7 @@ export function createProvisioner(
     ...timeouts,
     operatorRequests: fleet.requests,
     hostReader: fleet.hostReader,
+    records,
     getHost: (identity) => overview.hosts.of(identity)?.host,
     dial,
     firstContact: createFirstContact(dialing),
@@ -341,6 +366,7 @@ export function createProvisioner(
       helperTimeoutMs: config.helper_timeout,
     },
     fleet,
+    records,
     freshness: staleness,
     confirmations,
     helper,
@@ -363,7 +389,8 @@ export function createProvisioner(
   registerDatabaseMetrics(metrics, database);
   database?.onOutageChange(onReadinessChange);
 
-  for (const sink of [logLines(log), meters, eventLog, overview, idleStreams]) events.add(sink);
+  for (const sink of [records, recordFeed, logLines(log), meters, eventLog, overview, idleStreams])
+    events.add(sink);
   events.add({
     publish: (event) => {
       if (event.type === 'NODE_CONFIRMED') fleet.confirmed(event.identity);
@@ -375,7 +402,10 @@ export function createProvisioner(
     overview,
     control,
     refusals,
+    records,
     readiness,
+    restore: (partitions) =>
+      restorePartitions({ records, fleet, confirmations, holdMs: config.hold, clock }, partitions),
     start: () => sightings.start(),
     stopRuns: async (graceMs) => {
       stopping = true;
@@ -387,6 +417,7 @@ export function createProvisioner(
       refusals.close();
       pause.close();
       tunnels.close();
+      recordFeed.close();
       await Promise.all([sightings.stop(), helper.close()]);
     },
   };

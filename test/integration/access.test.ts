@@ -36,6 +36,7 @@ const refusals = 'slipway.discovery.v1.RefusalService';
 const registry = 'slipway.discovery.v1.NodeRegistryService';
 const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
+const fleet = 'slipway.provisioner.v1.FleetService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 
 const table: Readonly<Record<string, Requirement>> = {
@@ -57,6 +58,10 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${agent}/GetRunStatus`]: 'PROOF',
   [`${events}/WatchEvents`]: readers,
   [`${events}/ListEvents`]: readers,
+  [`${fleet}/ListNodeRecords`]: readers,
+  [`${fleet}/GetFleetTotals`]: readers,
+  [`${fleet}/RestartNode`]: operators,
+  [`${fleet}/ShutdownNode`]: operators,
   [`${provisioner}/GetStatus`]: readers,
   [`${provisioner}/ListHosts`]: readers,
   [`${provisioner}/GetHost`]: readers,

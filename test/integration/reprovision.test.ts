@@ -8,7 +8,7 @@ import {
   type DialerOptions,
 } from '../../services/provisioner/node-client/dialer.js';
 import type { NodeLocation } from '../../services/provisioner/operator/identify-node.js';
-import { reprovision } from '../../services/provisioner/operator/reprovision.js';
+import { stopNode } from '../../services/provisioner/operator/stop-node.js';
 import { Fences } from '../../services/provisioner/run/fences.js';
 import { systemClock } from '../../shared/async/clock.js';
 import type { Identity } from '../../shared/model/identity.js';
@@ -55,7 +55,7 @@ function reprovisionAt(
   place: NodeLocation,
   firstContact: FirstContact = createFirstContact(dialing),
 ) {
-  return reprovision(
+  return stopNode(
     {
       dial: createDialer(dialing),
       firstContact,
@@ -68,6 +68,7 @@ function reprovisionAt(
       fences: new Fences(clock),
       tokens: () => [new Secret('newer'), new Secret('s3cret')],
     },
+    'REPROVISION',
     identity,
     place,
     new AbortController().signal,

@@ -123,7 +123,9 @@ export function describeNodeRecordStore(name: string, createStorage: NodeRecordS
 
     it('counts by state and reason', () =>
       afterReopening(fleet, async (store) => {
-        const counts = (await store.count({})).map(({ state, reason, count }) => `${state} ${reason} ${count}`);
+        const counts = (await store.count({})).map(
+          ({ state, reason, count }) => `${state} ${reason} ${count}`,
+        );
         expect(counts.sort()).toEqual([
           'CONFIRMED  2',
           'FAILED HELPER_EXIT 1',

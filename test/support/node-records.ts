@@ -2,7 +2,15 @@
 
 import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
 import { newRecord } from '../../services/provisioner/records/apply-event.js';
+import type { RecordedEventSource } from '../../services/provisioner/records/node-records.js';
 import { identity } from './node-events.js';
+
+/** An empty event log. */
+export const noRecordedEvents: RecordedEventSource = {
+  position: () => ({ logId: '', sequence: 0 }),
+  committed: async () => {},
+  after: async function* () {},
+};
 
 /** Returns a waiting node's record, with the given overrides. */
 export function nodeRecord(name: string, over: Partial<NodeRecord> = {}): NodeRecord {

@@ -18,6 +18,14 @@ export const provisionerAccess: AccessTable = {
   TestHelper: operators,
 };
 
+/** slipway.provisioner.v1.FleetService. */
+export const fleetAccess: AccessTable = {
+  ListNodeRecords: readers,
+  GetFleetTotals: readers,
+  RestartNode: operators,
+  ShutdownNode: operators,
+};
+
 /** slipway.provisioner.v1.ProvisioningEventService. */
 export const eventsAccess: AccessTable = { WatchEvents: readers, ListEvents: readers };
 

@@ -26,10 +26,10 @@ const maxChoices = 100;
  * Returns the schema of a filter list. The length is checked before the entries, because a message can hold
  * millions of them and validating each would block other requests.
  */
-export function choices<T extends z.ZodType>(item: T) {
-  const isShort = (list: unknown) => Array.isArray(list) && list.length <= maxChoices;
+export function choices<T extends z.ZodType>(item: T, max = maxChoices) {
+  const isShort = (list: unknown) => Array.isArray(list) && list.length <= max;
   return z
-    .custom<readonly z.input<T>[]>(isShort, { error: `expected at most ${maxChoices} entries` })
+    .custom<readonly z.input<T>[]>(isShort, { error: `expected at most ${max} entries` })
     .pipe(z.array(item));
 }
 

@@ -38,6 +38,7 @@ describe('an encoded event', () => {
   /** Events with every field set, even if the combination is unrealistic. */
   const full: readonly ProvisioningEvent[] = Object.values({
     ...sampleEvents(),
+    HOST_QUEUED: event('HOST_QUEUED', { unexpectedReturn: true }),
     RUN_STARTED: event('RUN_STARTED', { failuresInRow: 2 }),
     STEP_FAILED: event('STEP_FAILED', { reason: 'REBOOTED' }),
     RUN_FINISHED: event('RUN_FINISHED', {
@@ -46,6 +47,7 @@ describe('an encoded event', () => {
       message: 'no route to host',
       unsettled: true,
       failuresInRow: 3,
+      credentialExpiresAt: Date.UTC(2031, 0, 1),
     }),
     NODE_CONFIRMED: event('NODE_CONFIRMED', { onItsOwnWord: true }),
     RESUMED: event('RESUMED', { message: 'done' }),

@@ -18,6 +18,14 @@ export const provisionerLimits: LimitTable = {
   ReprovisionHost: dialling,
 };
 
+/** slipway.provisioner.v1.FleetService. */
+export const fleetLimits: LimitTable = {
+  ListNodeRecords: paged,
+  GetFleetTotals: paged,
+  RestartNode: dialling,
+  ShutdownNode: dialling,
+};
+
 /** slipway.provisioner.v1.ProvisioningEventService. */
 export const eventsLimits: LimitTable = {
   WatchEvents: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' },

@@ -1,5 +1,4 @@
-// Loads a node's history from the event log if it is not in memory, because it predates this process or was
-// evicted.
+// Loads a node's recent runs from the event log.
 
 import { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import type { Identity } from '../../../shared/model/identity.js';
@@ -18,8 +17,8 @@ export interface HistoryLoaderOptions {
   readonly log: Pick<Logger, 'warn'>;
 }
 
-/** Only this many of a node's newest events are read. A run has about ten, or many more with retries. */
-const maxEvents = 100;
+/** Only this many of a node's newest events are read. A run has about fifteen, or more with retries. */
+const maxEvents = 300;
 
 export function createHistoryLoader({ events, instance, log }: HistoryLoaderOptions): HistoryLoader {
   return async (identity) => {
@@ -32,7 +31,7 @@ export function createHistoryLoader({ events, instance, log }: HistoryLoaderOpti
       const found = items.flatMap((item) => (item.kind === 'EVENT' ? [Event.decode(item.bytes)] : []));
       return historyFromEvents(identity, found.reverse(), instance);
     } catch (err) {
-      // The caller may be investigating this very failure, so GetHost still answers from memory.
+      // The caller may be investigating this very failure, so GetHost still answers from the node's record.
       log.warn(
         { event: 'history_load_failed', err, identity },
         "cannot read the node's history from the event log",

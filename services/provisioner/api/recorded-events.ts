@@ -4,7 +4,8 @@ import { Event, QueueCause, ReleaseCause } from '../../../shared/gen/slipway/pro
 import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { EventLogReader, LogEvent } from '../model/log-reader.js';
+import type { EventStore } from '../events/log/event-store.js';
+import type { LogEvent } from '../model/log-reader.js';
 import type { FailureReason } from '../model/outcome.js';
 import { type RecordedEvent, recordedTypes } from '../records/apply-event.js';
 import type { RecordedEventSource } from '../records/node-records.js';
@@ -14,10 +15,15 @@ const batchSize = 1_000;
 const isRecordedType: ReadonlySet<string> = new Set(recordedTypes);
 
 /** Returns the source that replays the log. Gaps, and events with values from a later version, are skipped. */
-export function recordedEvents(log: Pick<EventLogReader, 'logId' | 'last' | 'read'>): RecordedEventSource {
+export function recordedEvents(
+  log: Pick<EventStore, 'logId' | 'last' | 'read' | 'refresh' | 'flush'>,
+): RecordedEventSource {
   return {
     position: () => ({ logId: log.logId, sequence: log.last }),
+    // The log reports its own write failures.
+    committed: () => log.flush().catch(() => {}),
     async *after(sequence, isWanted) {
+      await log.refresh();
       const end = log.last;
       for (let cursor = sequence; cursor < end; ) {
         const items = await log.read(cursor, batchSize);
@@ -51,11 +57,19 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
     case 'hostQueued': {
       const { address, bootId } = details.value;
       const cause = nameOf(QueueCause, details.value.cause) ?? 'ADMITTED';
-      return { type: 'HOST_QUEUED', ...host, cause, address, bootId: bootId as BootId, unexpectedReturn: details.value.unexpectedReturn || undefined };
+      return {
+        type: 'HOST_QUEUED',
+        ...host,
+        cause,
+        address,
+        bootId: bootId as BootId,
+        unexpectedReturn: details.value.unexpectedReturn || undefined,
+      };
     }
     case 'hostReleased': {
       const cause = nameOf(ReleaseCause, details.value.cause);
-      return cause && { type: 'HOST_RELEASED', ...host, cause, message: details.value.message };
+      if (cause === undefined || cause === 'LEADERSHIP_LOST') return undefined;
+      return { type: 'HOST_RELEASED', ...host, cause, message: details.value.message };
     }
     case 'runStarted': {
       const { fence, address, bootId, failuresInARow: failuresInRow } = details.value;
@@ -85,7 +99,13 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
     case 'nodeConfirmed': {
       const { onItsOwnWord, after } = details.value;
       const digest = Buffer.from(details.value.configurationDigest).toString('hex');
-      return { type: 'NODE_CONFIRMED', ...run, configurationDigest: digest, onItsOwnWord, afterMs: after && msOf(after) };
+      return {
+        type: 'NODE_CONFIRMED',
+        ...run,
+        configurationDigest: digest,
+        onItsOwnWord,
+        afterMs: after && msOf(after),
+      };
     }
     case 'confirmationMissed':
       return { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: msOf(details.value.timeout) };
@@ -95,11 +115,20 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
     }
     case 'provisionLoop': {
       const { times, within, until } = details.value;
-      return { type: 'PROVISION_LOOP', ...host, times, withinMs: msOf(within), backoffMs: msUntil(until) ?? 0 };
+      return {
+        type: 'PROVISION_LOOP',
+        ...host,
+        times,
+        withinMs: msOf(within),
+        backoffMs: msUntil(until) ?? 0,
+      };
     }
     case 'nodeConflict': {
       const { address, bootId, newcomerAddress, newcomerBootId } = details.value;
-      const newcomer = { newcomerAddress, newcomerBootId: (newcomerBootId || undefined) as BootId | undefined };
+      const newcomer = {
+        newcomerAddress,
+        newcomerBootId: (newcomerBootId || undefined) as BootId | undefined,
+      };
       return { type: 'NODE_CONFLICT', ...host, address, bootId: bootId as BootId, ...newcomer };
     }
     default:

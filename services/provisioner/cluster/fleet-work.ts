@@ -8,7 +8,6 @@ import type { StalenessPolicy } from '../fleet/staleness.js';
 import type { NodeEvent, ProvisionedEvent } from '../model/node-event.js';
 import { allPartitions, partitionOf } from '../model/partition.js';
 import type { Confirmations } from '../run/confirmations.js';
-import type { Overview } from '../status/overview.js';
 import { EventCache } from './event-cache.js';
 import type { Membership, MemberWork } from './membership.js';
 import type { PartitionHandler } from './partitions.js';
@@ -17,7 +16,6 @@ export interface FleetWorkOptions {
   readonly membership: Pick<Membership, 'hasLease' | 'isAssigned' | 'partitions'>;
   readonly fleet: Pick<Fleet, 'dropUnassigned' | 'leaving' | 'leaseChanged'>;
   readonly confirmations: Pick<Confirmations, 'forget'>;
-  readonly overview: Pick<Overview, 'forget'>;
   readonly staleness: Pick<StalenessPolicy, 'isStale'>;
   /** The state that one owner stores for the next. */
   readonly state: Pick<PartitionHandler, 'restore' | 'flush' | 'forget'>;
@@ -103,7 +101,6 @@ export class FleetWork implements MemberWork {
     const isStopped = (identity: Identity) => stopped.has(partitionOf(identity));
     this.#options.fleet.dropUnassigned(isStopped);
     this.#options.confirmations.forget(isStopped);
-    this.#options.overview.forget(isStopped);
   }
 
   busy(): ReadonlySet<number> {

@@ -5,6 +5,7 @@ import type { Clock } from '../../../shared/async/clock.js';
 import { TtlCache } from '../../../shared/async/ttl-cache.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import { maxConsecutiveUpgrades } from '../run/decision.js';
+import type { RestoredNode } from './restored-waits.js';
 
 /** The TTL counts from the last time something was recorded for the node. */
 export interface CountersLimits {
@@ -90,6 +91,16 @@ export class Counters {
   failuresInRow(identity: Identity): number {
     const entry = this.#entries.get(identity);
     return (entry?.failuresInRow ?? 0) + (entry?.rollbacks?.count ?? 0);
+  }
+
+  /** Replaces a node's failure counts with those of a previous process, unless they would have expired. */
+  restore(identity: Identity, { failures, rollbacks, ageMs, backoffLeftMs }: RestoredNode): void {
+    this.#entries.delete(identity);
+    if (failures === 0 && rollbacks === undefined) return;
+    if (ageMs >= this.#limits.ttlMs && backoffLeftMs === 0) return;
+    const entry = this.#touch(identity);
+    entry.failuresInRow = Math.max(0, failures - (rollbacks?.count ?? 0));
+    entry.rollbacks = rollbacks && { ...rollbacks, retryAt: undefined };
   }
 
   /** Counts a failure and returns the number of consecutive failures. */

@@ -10,11 +10,13 @@ import { type Counters, loopThreshold, loopWindowMs } from './counters.js';
 import { type DispositionPolicy, loopBackoffMs } from './disposition.js';
 import { type Host, newHost } from './host.js';
 import type { Hosts } from './hosts.js';
+import type { RestoredWaits } from './restored-waits.js';
 import type { StalenessPolicy } from './staleness.js';
 
 export interface EnqueuerOptions {
   readonly hosts: Hosts;
   readonly counters: Counters;
+  readonly restoredWaits: RestoredWaits;
   readonly staleness: StalenessPolicy;
   readonly clock: Clock;
   readonly random: Random;
@@ -37,9 +39,10 @@ export class Enqueuer {
    * @param sightedAt monotonic milliseconds; defaults to now
    */
   admit(node: SightedNode, sightedAt: number = this.#options.clock.monotonic()): void {
-    const { hosts } = this.#options;
+    const { hosts, restoredWaits } = this.#options;
+    if (restoredWaits.isHeld(node.identity, node.bootId)) return;
     const host = newHost(node, sightedAt);
-    const delayMs = this.#delayMs(host);
+    const delayMs = restoredWaits.take(node.identity) ?? this.#delayMs(host);
     if (delayMs === undefined) hosts.admit(host);
     else hosts.admitBackingOff(host, delayMs, () => this.#onBackoffEnded(host));
   }

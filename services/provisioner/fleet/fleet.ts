@@ -16,6 +16,7 @@ import { HostReader, type HostView } from './host-reader.js';
 import { Hosts } from './hosts.js';
 import { Incumbents, type LivenessCheck } from './incumbents.js';
 import { OperatorRequests } from './operator-requests.js';
+import { type RestoredNode, RestoredWaits } from './restored-waits.js';
 import { RunCompletionHandler } from './run-completion.js';
 import type { StalenessPolicy } from './staleness.js';
 import { UpgradedBoots } from './upgraded-boots.js';
@@ -67,6 +68,7 @@ export class Fleet {
   readonly #incumbents: Incumbents;
   readonly #counters: Counters;
   readonly #upgradedBoots: UpgradedBoots;
+  readonly #restoredWaits: RestoredWaits;
   readonly #onProvisioned: (event: ProvisionedEvent) => void;
   readonly #activationFailures: ActivationFailuresOptions;
   readonly #hasLease: () => boolean;
@@ -84,7 +86,8 @@ export class Fleet {
     this.hostReader = new HostReader({ hosts, counters, staleness, clock });
     const policy = () => ({ holdMs, backoffMaxMs, intervalMs: staleness.intervalMs });
     const upgradedBoots = new UpgradedBoots(clock);
-    const parts = { ...options, hosts, counters, upgradedBoots, policy };
+    const restoredWaits = new RestoredWaits(clock);
+    const parts = { ...options, hosts, counters, upgradedBoots, restoredWaits, policy };
     const enqueuer = new Enqueuer({ ...parts, queued: () => this.#workers.fill() });
     const blockedReason = () => (this.#stopping ? 'STOPPING' : this.#paused ? 'PAUSED' : undefined);
     const mayAdmit = () => blockedReason() === undefined;
@@ -98,6 +101,7 @@ export class Fleet {
     this.#counters = counters;
     this.#activationFailures = { ...parts, enqueuer };
     this.#upgradedBoots = upgradedBoots;
+    this.#restoredWaits = restoredWaits;
     this.#incumbents = new Incumbents(options.isStillThere);
     this.#onProvisioned = (event) => {
       counters.reportedConfigured(event.node.identity, event.node.bootId);
@@ -132,6 +136,12 @@ export class Fleet {
     if (event.type === 'CONFLICT') this.#publishConflict(event);
     else this.#apply(event);
     this.#workers.fill();
+  }
+
+  /** Restores a node's failure counts, and the wait that applies when it is next sighted. */
+  restore(identity: Identity, node: RestoredNode): void {
+    this.#counters.restore(identity, node);
+    this.#restoredWaits.restore(identity, node);
   }
 
   /** Resets the node's count of activation failures, because one of its runs was confirmed. */

@@ -8,10 +8,12 @@ import type { HostState } from './admission.js';
 import type { Counters } from './counters.js';
 import { type Host, newHost, type OperatorRequest, recordIdentified } from './host.js';
 import type { Hosts } from './hosts.js';
+import type { RestoredWaits } from './restored-waits.js';
 
 export interface OperatorRequestsOptions {
   readonly hosts: Hosts;
   readonly counters: Counters;
+  readonly restoredWaits: RestoredWaits;
   readonly clock: Clock;
   /** Returns why the fleet is not admitting nodes or starting runs; undefined if it is. */
   readonly blockedReason: () => 'PAUSED' | 'STOPPING' | undefined;
@@ -119,6 +121,7 @@ export class OperatorRequests {
     const { clock, counters } = this.#options;
     const before: OperatorRequest | undefined = host.request;
     counters.endActivationBackoff(host.identity);
+    this.#options.restoredWaits.take(host.identity);
     if (identified !== undefined) {
       recordIdentified(host, identified, clock.monotonic());
       counters.expectReturn(host.identity);

@@ -20,8 +20,21 @@ test('the input is one line of JSON with all five keys', () => {
   const text = encodeInput({ identity, inventory });
   expect(text.endsWith('}\n')).toBe(true);
   expect(text.slice(0, -1)).not.toContain('\n');
-  expect(Object.keys(JSON.parse(text))).toEqual(['identity', 'csr', 'ed25519_pubkey', 'inventory', 'jwt']);
-  expect(JSON.parse(text)).toMatchObject({ identity, csr: null, ed25519_pubkey: null, jwt: null });
+  expect(Object.keys(JSON.parse(text))).toEqual([
+    'identity',
+    'csr',
+    'ed25519_pubkey',
+    'inventory',
+    'jwt',
+    'previous',
+  ]);
+  expect(JSON.parse(text)).toMatchObject({
+    identity,
+    csr: null,
+    ed25519_pubkey: null,
+    jwt: null,
+    previous: null,
+  });
 });
 
 test('includes the key, CSR and claims if the node has them', () => {

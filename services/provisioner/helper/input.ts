@@ -15,9 +15,14 @@ export function encodeInput(input: HelperInput, traceparent?: string): string {
     member('ed25519_pubkey', input.key === undefined ? 'null' : encodeKey(input.key)),
     member('inventory', JSON.stringify(encodeInventory(input.inventory))),
     member('jwt', input.claimsJson ?? 'null'),
+    member('previous', input.previous === undefined ? 'null' : encodePrevious(input.previous)),
   ];
   if (traceparent !== undefined) members.push(member('traceparent', JSON.stringify(traceparent)));
   return `{${members.join(',')}}\n`;
+}
+
+function encodePrevious({ at, runId }: NonNullable<HelperInput['previous']>): string {
+  return JSON.stringify({ confirmed_at: new Date(at).toISOString(), run_id: runId });
 }
 
 function encodeCsr({ csrPem, publicKeyPem, sslDir }: NodeCsr): string {

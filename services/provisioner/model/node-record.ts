@@ -102,6 +102,11 @@ export function lastFinishedRun({ run, previousRun }: NodeRecord): RecordedRun |
   return run?.outcome === undefined ? previousRun : run;
 }
 
+/** Returns true if the record shows that the run was confirmed or rolled back. */
+export function isSettled(record: NodeRecord | undefined, runId: RunId): boolean {
+  return record?.confirmed?.runId === runId || record?.rollbacks?.runId === runId;
+}
+
 /** A record must match every property that is present. An empty list matches nothing. */
 export interface NodeFilter {
   readonly states?: readonly NodeState[] | undefined;

@@ -4,12 +4,15 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { HostReader } from '../fleet/host-reader.js';
 import type { OperatorRequests, RejectReason } from '../fleet/operator-requests.js';
 import type { SightedNode } from '../model/node-event.js';
+import type { NodeRecords } from '../records/node-records.js';
 import { ControlError } from './control-error.js';
 import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
+import { recordedLocation } from './recorded-location.js';
 
 export interface ProvisionOptions extends IdentifyOptions {
   readonly operatorRequests: OperatorRequests;
   readonly hostReader: HostReader;
+  readonly records?: Pick<NodeRecords, 'get'>;
 }
 
 export interface ProvisionRequest {
@@ -50,8 +53,17 @@ export async function provision(
   }
   if (operatorRequests.provision({ identity, force }) === 'DONE') return;
   if (host === undefined) {
-    const message = `${identity} is unknown; pass its address with --address, or wait until it is sighted`;
-    throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);
+    const record = options.records?.get(identity);
+    const location = recordedLocation(record);
+    if (location === undefined) {
+      const message = `${identity} is unknown; pass its address with --address, or wait until it is sighted`;
+      throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);
+    }
+    const identified = await withIdentifiedNode(options, identity, location, signal, (found) =>
+      toSighting(found, record),
+    );
+    throwIfRejected(operatorRequests.provision({ identity, force, identified }), identity);
+    return;
   }
   const identified = await withIdentifiedNode(
     options,
@@ -66,10 +78,10 @@ export async function provision(
   throwIfRejected(operatorRequests.provision({ identity, force, identified }), identity);
 }
 
-/** @param known the node's previous sighting, if any */
+/** @param known the node's previous sighting or its record, if any */
 function toSighting(
   { found, address, certificateSha256 }: IdentifiedNode,
-  known: SightedNode | undefined,
+  known: { readonly source?: SightedNode['source'] | undefined } | undefined,
 ): SightedNode {
   const { identity, bootId, provisioning } = found;
   checkMode(identity, provisioning);

@@ -78,7 +78,8 @@ export function applyEvent(
   event: RecordedEvent,
   at: number,
 ): NodeRecord | undefined {
-  if (before === undefined && (event.type === 'HOST_RELEASED' || event.type === 'NODE_CONFLICT')) return undefined;
+  if (before === undefined && (event.type === 'HOST_RELEASED' || event.type === 'NODE_CONFLICT'))
+    return undefined;
   const record = before ?? newRecord(event.identity, at);
   return withChange(record, changeOf(record, event, at), at);
 }
@@ -118,11 +119,14 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
     case 'PROVISION_LOOP': {
       const loop = { times: event.times, withinMs: event.withinMs };
       const message = `the node returned to provisioning mode ${event.times} times in a short time`;
-      const change = { loop, nextRetryAt: at + event.backoffMs, released: undefined };
+      const nextRetryAt = at + Math.round(event.backoffMs);
+      const change = { loop, nextRetryAt, expectConfigured: false, released: undefined };
       return record.state === 'FAILED' ? change : { ...change, state: 'WAITING', message };
     }
     case 'NODE_CONFLICT':
-      return { conflict: { at, address: event.address, newcomerAddress: storableText(event.newcomerAddress, 300) } };
+      return {
+        conflict: { at, address: event.address, newcomerAddress: storableText(event.newcomerAddress, 300) },
+      };
   }
 }
 
@@ -144,8 +148,10 @@ function queued(record: NodeRecord, event: OfType<'HOST_QUEUED'>, at: number): C
 
 function released(record: NodeRecord, { cause }: OfType<'HOST_RELEASED'>, at: number): Change {
   // The backoff after an activation failure outlasts a release, unless an operator ends it.
-  const keepsBackoff = record.reason === 'ACTIVATION_FAILED' && cause !== 'OPERATOR';
-  const change = { released: { cause, at }, nextRetryAt: keepsBackoff ? record.nextRetryAt : undefined };
+  const hasLeft =
+    cause === 'GONE' || cause === 'CONFIGURED' || cause === 'NOT_SIGHTED' || cause === 'QUEUE_FULL';
+  const endsBackoff = cause === 'OPERATOR' || (hasLeft && record.reason !== 'ACTIVATION_FAILED');
+  const change = { released: { cause, at }, nextRetryAt: endsBackoff ? undefined : record.nextRetryAt };
   if (record.state !== 'WAITING') return change;
   const state = idleState(record);
   if (state !== 'WAITING') return { ...change, state };
@@ -154,7 +160,10 @@ function released(record: NodeRecord, { cause }: OfType<'HOST_RELEASED'>, at: nu
     case 'NOT_SIGHTED':
       return { ...change, ...gone };
     case 'CONFIGURED':
-      return { ...change, ...failed('NOT_PROVISIONING', 'the node started with a configuration from elsewhere') };
+      return {
+        ...change,
+        ...failed('NOT_PROVISIONING', 'the node started with a configuration from elsewhere'),
+      };
     default:
       return change;
   }
@@ -180,7 +189,16 @@ function finished(record: NodeRecord, event: OfType<'RUN_FINISHED'>, at: number)
     record.run?.runId === runId
       ? record.run
       : { runId, fence: '0', bootId: record.bootId as RecordedRun['bootId'], startedAt: at - durationMs };
-  const ended = { outcome, endedAt: at, durationMs, reason, message, lastStep, unsettled, configurationDigest };
+  const ended = {
+    outcome,
+    endedAt: at,
+    durationMs,
+    reason,
+    message,
+    lastStep,
+    unsettled,
+    configurationDigest,
+  };
   const run = { ...start, ...ended };
   const backoffEnd = event.nextState === 'BACKING_OFF' ? at + Math.round(event.nextStateMs ?? 0) : undefined;
   const change = {
@@ -194,7 +212,12 @@ function finished(record: NodeRecord, event: OfType<'RUN_FINISHED'>, at: number)
   // The node's report can arrive before the run ends, and overrides the run's outcome.
   if (run.confirmation === 'ACTIVATION_FAILED') return { ...change, state: 'FAILED' };
   if (run.confirmation === 'CONFIRMED' || record.expectConfigured) return { ...change, state: 'CONFIRMED' };
-  return { ...change, failures: event.failuresInRow, nextRetryAt: backoffEnd, ...resultOf(record, event, message) };
+  return {
+    ...change,
+    failures: event.failuresInRow,
+    nextRetryAt: backoffEnd,
+    ...resultOf(record, event, message),
+  };
 }
 
 function resultOf(record: NodeRecord, event: OfType<'RUN_FINISHED'>, message: string): Partial<NodeRecord> {
@@ -224,7 +247,8 @@ function confirmed(record: NodeRecord, runId: RunId, at: number): Change {
   const runs = withRunResult(record, runId, { confirmation: 'CONFIRMED', confirmationAt: at });
   const bootId = [record.run, record.previousRun].find((run) => run?.runId === runId)?.bootId;
   const change = { ...runs, confirmed: { at, runId, bootId }, rollbacks: undefined };
-  const isOvertaken = record.run !== undefined && record.run.runId > runId && record.state === 'AWAITING_CONFIRMATION';
+  const isOvertaken =
+    record.run !== undefined && record.run.runId > runId && record.state === 'AWAITING_CONFIRMATION';
   if (isOvertaken) return change;
   return {
     ...change,

@@ -13,18 +13,30 @@ const limits = { labels: 16, name: 63, value: 255, version: 255 } as const;
 /** Stores the address, certificate, version and labels of a sighting that the fleet has accepted. */
 export function sighted(record: NodeRecord, node: SightedNode): Change {
   const { address, bootId, certificateSha256, source, discovery, reported } = node;
+  const { version, labels } = reported ?? record;
   const isSameBoot = record.bootId === bootId && record.certificateSha256 === certificateSha256;
-  // A boot's version and labels are fixed, so most sightings change nothing.
-  if (isSameBoot && record.address === address && record.source === source && record.discovery === discovery) {
-    return undefined;
-  }
-  const change = { address, bootId, certificateSha256, source, discovery };
-  if (reported === undefined) return change;
-  const labels = Object.entries(reported.labels)
+  const isSameRoute = record.address === address && record.source === source;
+  const isSameReport =
+    (version === '' || version === record.version) && haveSameEntries(labels, record.labels);
+  // Most sightings change nothing, and must not cause a write.
+  if (isSameBoot && isSameRoute && isSameReport) return undefined;
+  const entries = Object.entries(labels)
     .slice(0, limits.labels)
     .map(([name, value]) => [storableText(name, limits.name), storableText(value, limits.value)]);
-  const version = storableText(reported.version, limits.version) || record.version;
-  return { ...change, version, labels: Object.fromEntries(labels) };
+  return {
+    address,
+    bootId,
+    certificateSha256,
+    source,
+    discovery,
+    version: storableText(version, limits.version) || record.version,
+    labels: Object.fromEntries(entries),
+  };
+}
+
+function haveSameEntries(a: NodeRecord['labels'], b: NodeRecord['labels']): boolean {
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
 }
 
 /** Follows a confirmed node through later boots. A report that names another run proves nothing and is ignored. */
@@ -43,11 +55,15 @@ export interface ContactedBoot {
 }
 
 /** @param before the record when the call began, because the node may be sighted before its reply arrives */
-export function reprovisioned(record: NodeRecord, before: NodeRecord | undefined): Change {
+export function reprovisioned(
+  record: NodeRecord,
+  before: NodeRecord | undefined,
+  { address }: ContactedBoot,
+): Change {
   const change = { unexpectedReturnAt: undefined };
   if (record.run?.runId !== before?.run?.runId) return change;
   const message = 'an operator returned the node to provisioning mode';
-  return { ...change, state: 'WAITING', reason: '', message, expectConfigured: false };
+  return { ...change, address, state: 'WAITING', reason: '', message, expectConfigured: false };
 }
 
 export function shutDown(boot: ContactedBoot): Change {

@@ -5,16 +5,26 @@ import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
-import type { NodeRecord } from '../model/node-record.js';
+import type { NodeFilter, NodeRecord } from '../model/node-record.js';
 import { partitionCount, partitionOf } from '../model/partition.js';
-import type { LoadedRecords, LogPosition, NodeRecordStore } from '../store/node-record-store.js';
-import { applyEvent, type Change, newRecord, type RecordedEvent, recordedTypes, withChange } from './apply-event.js';
+import { StoreError } from '../store/log-store.js';
+import type { LoadedRecords, LogPosition, NodeRecordStore, RecordCount } from '../store/node-record-store.js';
+import {
+  applyEvent,
+  type Change,
+  newRecord,
+  type RecordedEvent,
+  recordedTypes,
+  withChange,
+} from './apply-event.js';
 import { takenOver } from './changes.js';
 
 /** The committed events that records are built from. */
 export interface RecordedEventSource {
   /** The position of the last committed event. */
   position(): LogPosition;
+  /** Resolves when the events published so far are committed, or the log has failed to write them. */
+  committed(): Promise<void>;
   /** Yields batches of the events after a sequence number, oldest first. */
   after(
     sequence: number,
@@ -27,6 +37,8 @@ export interface NodeRecordsOptions {
   readonly events: RecordedEventSource;
   /** The limit for all partitions together. */
   readonly maxCount: number;
+  /** If true, a restore fails while the event log is unavailable, so that the caller can retry it. */
+  readonly isShared?: boolean;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
 }
@@ -70,7 +82,8 @@ export class NodeRecords implements EventSink {
   /** Changes a node's record, if it has one. */
   update(identity: Identity, changeOf: (record: NodeRecord) => Change): void {
     const before = this.#records.get(identity);
-    if (before !== undefined) this.#store(before, withChange(before, changeOf(before), this.#options.clock.now()));
+    if (before !== undefined)
+      this.#store(before, withChange(before, changeOf(before), this.#options.clock.now()));
   }
 
   /** Like {@link update}, but creates the record if necessary. */
@@ -98,7 +111,8 @@ export class NodeRecords implements EventSink {
     for (const record of new Map([...stored, ...replayed]).values()) {
       const current = takenOver(record, now);
       this.#records.set(record.identity, current);
-      if (replayed.has(record.identity) || current.state !== record.state) this.#unwritten.add(record.identity);
+      if (replayed.has(record.identity) || current.state !== record.state)
+        this.#unwritten.add(record.identity);
       restored.push(current);
     }
     for (const partition of partitions) this.#partitions.add(partition);
@@ -121,6 +135,18 @@ export class NodeRecords implements EventSink {
   flush(): Promise<void> {
     this.#writing = this.#writing.then(() => this.#write());
     return this.#writing;
+  }
+
+  /** Lists records from the store, including those of other instances, after this process's changes so far. */
+  async list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]> {
+    await this.flushBriefly();
+    return await this.#options.store.list(filter, after, limit);
+  }
+
+  /** Counts records in the same way as {@link list}. */
+  async count(filter: NodeFilter): Promise<RecordCount[]> {
+    await this.flushBriefly();
+    return await this.#options.store.count(filter);
   }
 
   /** Like {@link flush}, but waits for at most a second. */
@@ -174,18 +200,20 @@ export class NodeRecords implements EventSink {
       return position?.logId === logId ? position.sequence : 0;
     });
     const wanted = new Set(partitions);
-    const isWanted = (identity: string) => wanted.size === partitionCount || wanted.has(partitionOf(identity));
+    const isWanted = (identity: string) =>
+      wanted.size === partitionCount || wanted.has(partitionOf(identity));
     try {
       for await (const batch of events.after(Math.min(...sequences), isWanted)) {
         for (const { event, at } of batch) {
           const base = stored.get(event.identity);
-          // Records are updated before their events are committed, so they can be ahead of their position.
+          // A record can be ahead of its position, which is the last commit before the record was written.
           if (base !== undefined && at < base.updatedAt) continue;
           const record = applyEvent(changed.get(event.identity) ?? base, event, at);
           if (record !== undefined) changed.set(event.identity, record);
         }
       }
     } catch (err) {
+      if (err instanceof StoreError && this.#options.isShared) throw err;
       log.warn(
         { event: 'node_records_replay_failed', err },
         'cannot read the event log to update the node records; some records may be out of date',
@@ -201,7 +229,16 @@ export class NodeRecords implements EventSink {
     try {
       if (identities.size > 0) {
         const records = [...identities].flatMap((identity) => this.#records.get(identity) ?? []);
-        await store.write({ records, position: events.position(), partitions: [...this.#partitions] });
+        const position = events.position();
+        const partitions = [...this.#partitions];
+        // Otherwise a crash could lose a NODE_CONFIRMED event that the stored record then keeps from being repeated.
+        await events.committed();
+        const owned = records.filter(({ identity }) => this.#records.has(identity));
+        await store.write({
+          records: owned,
+          position,
+          partitions: partitions.filter((each) => this.#partitions.has(each)),
+        });
         if (this.#isFailing) log.info({ event: 'node_records_recovered' }, 'node records are writable again');
         this.#isFailing = false;
       }

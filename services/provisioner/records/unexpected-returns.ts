@@ -14,7 +14,11 @@ export function markUnexpectedReturns(
   return {
     publish: (event) => {
       const record = event.type === 'HOST_QUEUED' ? records.get(event.identity) : undefined;
-      if (event.type !== 'HOST_QUEUED' || record?.confirmed === undefined || !isUnexpectedReturn(record, event)) {
+      if (
+        event.type !== 'HOST_QUEUED' ||
+        record?.confirmed === undefined ||
+        !isUnexpectedReturn(record, event)
+      ) {
         next.publish(event);
         return;
       }

@@ -49,6 +49,8 @@ export interface ConfirmationsOptions {
   readonly timeoutMs: () => number;
   /** In a cluster, returns false while this member must emit no result for the node. */
   readonly owns?: (identity: Identity) => boolean;
+  /** Returns true if the node's record shows the run as confirmed or rolled back. It outlives the run's events. */
+  readonly isRecordedAsSettled?: (identity: Identity, runId: RunId) => boolean;
   /** Looks up runs that this process did not start. */
   readonly pastRuns?: {
     find(identity: Identity, runId: RunId): Promise<PastRun | undefined>;
@@ -142,6 +144,18 @@ export class Confirmations {
   }
 
   /**
+   * Waits for the confirmation of a run that another process ended `endedAgoMs` ago. The timeout starts anew, because
+   * no process may have been listening.
+   */
+  resume(run: PendingConfirmation, fence: bigint, endedAgoMs: number): void {
+    this.#drop(run.runId);
+    this.expect(run);
+    this.runEnded(run.runId, { provisioned: true, fence });
+    const pending = this.#pending.get(run.runId);
+    if (pending?.endedAt !== undefined) pending.endedAt -= endedAgoMs;
+  }
+
+  /**
    * Handles a node's PROVISIONED report. Emits NODE_CONFIRMED at most once per run.
    *
    * @param acceptUnknownRun whether to accept a report about a run that this process did not start
@@ -150,6 +164,7 @@ export class Confirmations {
     if (this.#settled.get(runId) !== undefined) return;
     const expected = this.#pending.get(runId) ?? this.#missed.get(runId);
     if (expected === undefined) {
+      if (this.#options.isRecordedAsSettled?.(identity, runId)) return;
       if (acceptUnknownRun) void this.#handleUnknownRun({ identity, runId, configurationDigest });
       return;
     }
@@ -163,6 +178,7 @@ export class Confirmations {
   lookUpRollback(identity: Identity, runId: RunId): Promise<void> | undefined {
     const known = this.#settled.get(runId) ?? this.#pending.get(runId) ?? this.#missed.get(runId);
     if (known !== undefined || this.#lookedUp.get(identity)?.runId === runId) return undefined;
+    if (this.#options.isRecordedAsSettled?.(identity, runId)) return undefined;
     return this.#options.pastRuns?.isUnsettled(identity, runId).then((unsettled) => {
       if (!this.#closed) this.#lookedUp.set(identity, { runId, unsettled });
     });

@@ -3,6 +3,7 @@
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { StepName } from '../model/event.js';
+import type { HelperInput } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
 import type { Inventory } from '../model/inventory.js';
 import type { NodeKey } from '../model/node-agent.js';
@@ -46,6 +47,8 @@ export interface RunTask {
   readonly queuedMs?: number;
   /** An earlier run that configured this node but did not restart it. */
   readonly incompleteRun?: RunId;
+  /** The node's last confirmation, for the helper. */
+  readonly previous?: HelperInput['previous'];
   /** True if an operator allows overtaking a fence that is far ahead of the clock. */
   readonly force?: boolean;
 }

@@ -125,7 +125,16 @@ async function perform(dependencies: RunnerDependencies, task: RunTask, parts: R
   const annotated = annotateIncomplete(outcome, incomplete);
   const credentialExpiresAt =
     configurationDigest === undefined ? undefined : credentialExpiry(run?.credentials, run?.reply);
-  return { runId, outcome: annotated, fetched, incomplete, configurationDigest, credentialExpiresAt, durationMs, lastStep };
+  return {
+    runId,
+    outcome: annotated,
+    fetched,
+    incomplete,
+    configurationDigest,
+    credentialExpiresAt,
+    durationMs,
+    lastStep,
+  };
 }
 
 function warnOfIncompleteRun(

@@ -42,6 +42,7 @@ describe('a discovery event', () => {
         source: 'PROBED',
         discovery: 'd:1',
         epoch: 'epoch-1',
+        reported: { version: '1.0.0', labels: {} },
       },
       runId: '0192f0c0-0000-7000-8000-000000000001',
       configurationDigest: 'ab'.repeat(32),

@@ -1,13 +1,14 @@
-// Answers ListHosts and GetHost by combining the fleet's host records with the run history.
+// Answers ListHosts and GetHost by combining the fleet's hosts with node records and the event log.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { HostState } from '../fleet/admission.js';
 import type { HostQuery, HostReader, HostView } from '../fleet/host-reader.js';
 import type { StepName } from '../model/event.js';
-import type { History } from './history.js';
-import { type ConfirmationResult, type HostHistory, maxRunsPerHost, type RunRecord } from './host-history.js';
+import { lastFinishedRun, type NodeRecord } from '../model/node-record.js';
+import type { ConfirmationResult, HostHistory, RunRecord } from './host-history.js';
 import { mergeHistory } from './merge-history.js';
+import { historyOf, toRunRecord } from './record-history.js';
 import type { HostSituation, Wait, WaitContext } from './waits/wait.js';
 import { waitsOf } from './waits/waits.js';
 
@@ -63,7 +64,7 @@ export interface PendingConfirmation {
 export interface HostQueriesOptions {
   readonly clock: Clock;
   readonly hostReader: HostReader;
-  readonly history: History;
+  readonly recordOf: (identity: Identity) => NodeRecord | undefined;
   /** Returns the run's confirmation if it is still pending. */
   readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
   readonly waitContext: () => WaitContext;
@@ -78,13 +79,12 @@ export class HostQueries {
 
   /** Returns one page of the hosts in the fleet, ordered by identity. */
   page(query: HostQuery): { readonly hosts: readonly HostSummary[]; readonly more: boolean } {
-    const { history } = this.#options;
     const hostReader = this.#options.hostReader;
     const { hosts, more } = hostReader.page(query);
     const queued = hosts.filter(({ state }) => state === 'QUEUED').map(({ identity }) => identity);
     const positions = hostReader.queuePositions(new Set(queued));
     const summaries = hosts.map((view) =>
-      this.#summary(view, history.lastEnded(view.identity), positions.get(view.identity) ?? 0),
+      this.#summary(view, this.#lastRun(view.identity), positions.get(view.identity) ?? 0),
     );
     return { hosts: summaries, more };
   }
@@ -92,7 +92,7 @@ export class HostQueries {
   /**
    * Returns the details of a host, or undefined if there is no record or history of it.
    *
-   * @param loadFromLog reads the node's history from the event log; called if the cached history may be incomplete
+   * @param loadFromLog returns the node's history in the event log, which has the runs before the latest
    */
   of(
     identity: Identity,
@@ -100,15 +100,21 @@ export class HostQueries {
   ): HostDetails | undefined {
     const hostReader = this.#options.hostReader;
     const view = hostReader.get(identity);
-    const cached = this.#options.history.of(identity);
-    const isComplete = cached !== undefined && cached.runs.length >= maxRunsPerHost;
-    const past = isComplete ? cached : mergeHistory(cached, loadFromLog(identity), view !== undefined);
+    const record = this.#options.recordOf(identity);
+    const recorded = record && historyOf(record, view !== undefined, this.#options.clock.now());
+    const past = mergeHistory(recorded, loadFromLog(identity), view !== undefined);
     if (view === undefined) return past && this.#releasedDetails(past);
     const position =
       view.state === 'QUEUED' ? (hostReader.queuePositions(new Set([identity])).get(identity) ?? 0) : 0;
     const host = this.#summary(view, lastEnded(past), position);
     const known = past ?? { identity, runs: [], released: undefined, loop: undefined, conflict: undefined };
     return this.#details(host, situationOf(view, position), known, view);
+  }
+
+  #lastRun(identity: Identity): RunRecord | undefined {
+    const record = this.#options.recordOf(identity);
+    const run = record && lastFinishedRun(record);
+    return run && toRunRecord(run);
   }
 
   #summary(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostSummary {

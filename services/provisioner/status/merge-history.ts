@@ -1,27 +1,30 @@
-// Merges a node's cached history with the history read from the event log.
+// Merges the history in a node's record with the earlier runs in the event log.
 
 import { type HostHistory, maxRunsPerHost } from './host-history.js';
 
 /**
- * Returns undefined if both are undefined. Cached data takes precedence.
+ * Returns undefined if both are undefined. The record takes precedence.
  *
- * @param isKnown whether the fleet has a record of the node
+ * @param isKnown whether the fleet has a host for the node
  */
 export function mergeHistory(
-  cached: HostHistory | undefined,
+  recorded: HostHistory | undefined,
   logged: HostHistory | undefined,
   isKnown: boolean,
 ): HostHistory | undefined {
-  if (logged === undefined) return cached;
-  const cachedRuns = cached?.runs ?? [];
-  const ids = new Set(cachedRuns.map(({ runId }) => runId));
-  const others = logged.runs.filter(({ runId }) => !ids.has(runId));
+  if (logged === undefined) return recorded;
+  const runs = new Map(logged.runs.map((run) => [run.runId, run]));
+  for (const run of recorded?.runs ?? []) {
+    // A record lacks the last step if its run was interrupted, or if it was built from the log.
+    runs.set(run.runId, { ...run, lastStep: run.lastStep ?? runs.get(run.runId)?.lastStep });
+  }
+  const recordedIds = (recorded?.runs ?? []).map(({ runId }) => runId);
+  const newestFirst = new Set([...recordedIds, ...logged.runs.map(({ runId }) => runId)]);
   return {
     identity: logged.identity,
-    runs: [...cachedRuns, ...others].slice(0, maxRunsPerHost),
-    released: isKnown ? undefined : (cached?.released ?? logged.released),
-    // Loops and conflicts in the log may be out of date.
-    loop: cached?.loop,
-    conflict: cached?.conflict,
+    runs: [...newestFirst].flatMap((runId) => runs.get(runId) ?? []).slice(0, maxRunsPerHost),
+    released: isKnown ? undefined : (recorded?.released ?? logged.released),
+    loop: recorded?.loop,
+    conflict: recorded?.conflict,
   };
 }

@@ -1,21 +1,19 @@
-// The read-only view behind GetStatus, ListHosts and GetHost. It accumulates counters and history from events, and
+// The read-only view behind GetStatus, ListHosts and GetHost. It accumulates counters from events, and
 // reads everything else from the components on each request.
 
 import type { Clock } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
 import type { Breaker } from '../fleet/breaker.js';
 import type { Fleet } from '../fleet/fleet.js';
-import type { HostView } from '../fleet/host-reader.js';
 import type { OperatorPause } from '../fleet/pause.js';
 import type { StalenessPolicy } from '../fleet/staleness.js';
 import type { SiteHelper } from '../helper/site-helper.js';
-import type { EventSink, ProvisioningEvent, ReleaseCause } from '../model/event.js';
+import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import type { NodeEvent } from '../model/node-event.js';
+import type { NodeRecords } from '../records/node-records.js';
 import type { Confirmations } from '../run/confirmations.js';
 import type { Sightings } from '../sightings/sightings.js';
 import type { CredentialState } from './credentials.js';
-import { History } from './history.js';
 import { HostQueries } from './host-queries.js';
 import { RunCounters } from './run-counters.js';
 import type { EventLogStatus, ProvisionerInfo, ProvisionerLimits, ProvisionerStatus } from './status.js';
@@ -30,6 +28,7 @@ export interface OverviewOptions {
     readonly helperTimeoutMs: number;
   };
   readonly fleet: Pick<Fleet, 'status' | 'hostReader'>;
+  readonly records: Pick<NodeRecords, 'get'>;
   readonly freshness: Pick<StalenessPolicy, 'intervalMs'>;
   readonly confirmations: Pick<Confirmations, 'pending' | 'waitsFor'>;
   readonly helper: Pick<SiteHelper, 'waiting'>;
@@ -48,7 +47,6 @@ export class Overview implements EventSink {
   readonly about: ProvisionerInfo;
   readonly #options: OverviewOptions;
   readonly #counters: RunCounters;
-  readonly #history: History;
 
   constructor(options: OverviewOptions) {
     const { clock, confirmations } = options;
@@ -56,14 +54,10 @@ export class Overview implements EventSink {
     this.#options = options;
     this.about = options.about;
     this.#counters = new RunCounters(clock);
-    this.#history = new History({
-      clock,
-      isKnown: (identity) => hostReader.get(identity) !== undefined,
-    });
     this.hosts = new HostQueries({
       clock,
       hostReader,
-      history: this.#history,
+      recordOf: (identity) => options.records.get(identity),
       pendingConfirmation: (runId) => confirmations.waitsFor(runId),
       waitContext: () => this.#waitContext(),
     });
@@ -93,34 +87,11 @@ export class Overview implements EventSink {
 
   publish(event: ProvisioningEvent): void {
     this.#counters.publish(event);
-    this.#history.publish(event);
   }
 
   /** Counts the discovery events that are sightings. */
   recordNodeEvent(type: NodeEvent['type']): void {
     if (type === 'STARTUP' || type === 'SIGHTED' || type === 'UPGRADED') this.#counters.sighted();
-  }
-
-  /** Discards the history of nodes that move to another member. */
-  forget(matches: (identity: Identity) => boolean): void {
-    this.#history.forget(matches);
-  }
-
-  /** Saves a host's record as the fleet releases it. */
-  recordRelease({ identity, node, version, admittedAt, lastSightedAt }: HostView, cause: ReleaseCause): void {
-    const { address, bootId, certificateSha256, discovery } = node;
-    const at = this.#options.clock.now();
-    this.#history.recordRelease(identity, {
-      cause,
-      at,
-      address,
-      bootId,
-      version,
-      certificateSha256,
-      discovery,
-      admittedAt,
-      lastSightedAt,
-    });
   }
 
   #waitContext(): WaitContext {

@@ -5,7 +5,9 @@ import { type ProvisionerConfig, provisionerSchema } from '../../../services/pro
 import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/enrolment/deny-list.js';
 import type { OperatorPause } from '../../../services/provisioner/fleet/pause.js';
 import type { EventSink } from '../../../services/provisioner/model/event.js';
+import { allPartitions } from '../../../services/provisioner/model/partition.js';
 import type { Overview } from '../../../services/provisioner/status/overview.js';
+import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
 import type { Trust } from '../../../services/provisioner/trust.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
@@ -13,6 +15,7 @@ import type { Random } from '../../../shared/async/random.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Metrics } from '../../../shared/telemetry/metrics.js';
 import type { FakeClock } from '../../support/fakes/fake-clock.js';
+import { noRecordedEvents } from '../../support/node-records.js';
 import type { SimulatedDiscovery } from './discovery.js';
 import { connectDiscovery } from './discovery-connection.js';
 import type { Faults } from './faults.js';
@@ -88,6 +91,8 @@ export class SimulatedProvisioner {
           newest: async () => [],
         },
         pauseStore,
+        recordStore: new MemoryRecordStore(),
+        recordedEvents: noRecordedEvents,
         subscribers: () => 0,
         onReadinessChange: () => {},
       },
@@ -112,6 +117,7 @@ export class SimulatedProvisioner {
 
   async start(): Promise<void> {
     await this.pause.restore();
+    await this.#provisioner.restore(allPartitions);
     this.#provisioner.start();
   }
 
@@ -119,6 +125,7 @@ export class SimulatedProvisioner {
   async stop(graceMs: number): Promise<void> {
     await this.#provisioner.stopRuns(graceMs);
     await this.#provisioner.close();
+    await this.#provisioner.records.close();
     this.proc.end();
   }
 }

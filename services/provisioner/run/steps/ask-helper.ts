@@ -52,6 +52,7 @@ function inputOf({ task, node, csr, key, inventory, token }: RunContext): Helper
     key,
     inventory: required(inventory, 'the inventory'),
     claimsJson: token?.claims.forHelperJson,
+    previous: task.previous,
     nodeSupportsFiles: required(node, 'the node').features.files,
   };
 }

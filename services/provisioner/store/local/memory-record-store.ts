@@ -5,7 +5,13 @@ import type sortedBtree from 'sorted-btree';
 import type { Identity } from '../../../../shared/model/identity.js';
 import type { NodeFilter, NodeRecord } from '../../model/node-record.js';
 import { partitionCount, partitionOf } from '../../model/partition.js';
-import type { LoadedRecords, LogPosition, NodeRecordStore, RecordBatch, RecordCount } from '../node-record-store.js';
+import type {
+  LoadedRecords,
+  LogPosition,
+  NodeRecordStore,
+  RecordBatch,
+  RecordCount,
+} from '../node-record-store.js';
 import { matcherOf } from './record-filter.js';
 
 // Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
@@ -65,7 +71,9 @@ export class MemoryRecordStore implements NodeRecordStore {
   #recordsOf(partitions: readonly number[]): NodeRecord[] {
     const wanted = new Set(partitions);
     const all = this.records.valuesArray();
-    return wanted.size === partitionCount ? all : all.filter(({ identity }) => wanted.has(partitionOf(identity)));
+    return wanted.size === partitionCount
+      ? all
+      : all.filter(({ identity }) => wanted.has(partitionOf(identity)));
   }
 
   /** Returns a superset of the matching records, ordered by identity. */

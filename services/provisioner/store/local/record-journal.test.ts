@@ -45,7 +45,10 @@ it('skips a damaged line, keeps the others and drops the position', async () => 
   await (await open()).write(batch(1, 'a', 'b', 'c'));
   writeFileSync(path, readFileSync(path, 'utf8').replace('"identity":"b"', '"identity":"x"'));
   expect(await load()).toEqual({ names: ['a', 'c'], sequence: undefined });
-  expect(warn).toHaveBeenCalledWith(expect.objectContaining({ event: 'node_records_damaged', lines: 1 }), expect.any(String));
+  expect(warn).toHaveBeenCalledWith(
+    expect.objectContaining({ event: 'node_records_damaged', lines: 1 }),
+    expect.any(String),
+  );
   await (await open()).write(batch(2, 'b'));
   expect(await load()).toEqual({ names: ['a', 'b', 'c'], sequence: 2 });
 });

@@ -30,12 +30,17 @@ const chunkLines = 500;
  *
  * @throws StartError if the file cannot be read or has a later format
  */
-export async function openRecordJournal(dataDir: string, log: Pick<Logger, 'warn'>): Promise<NodeRecordStore> {
+export async function openRecordJournal(
+  dataDir: string,
+  log: Pick<Logger, 'warn'>,
+): Promise<NodeRecordStore> {
   const path = join(dataDir, 'nodes.journal');
   const content = await readFile(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return Buffer.alloc(0);
     const advice = 'fix the file, or remove it to rebuild the records from the event log';
-    throw new StartError(`cannot read the node records in ${path}: ${error.message}; ${advice}`, { cause: error });
+    throw new StartError(`cannot read the node records in ${path}: ${error.message}; ${advice}`, {
+      cause: error,
+    });
   });
   return new RecordJournal(path, content, log);
 }
@@ -88,7 +93,8 @@ class RecordJournal extends MemoryRecordStore {
   #apply(entry: Entry): void {
     if ('record' in entry) this.records.set(entry.record.identity, entry.record);
     else if ('deleted' in entry) this.records.delete(entry.deleted);
-    else if ('position' in entry) for (const partition of entry.partitions) this.positions.set(partition, entry.position);
+    else if ('position' in entry)
+      for (const partition of entry.partitions) this.positions.set(partition, entry.position);
     else if (entry.format !== format) {
       throw new StartError(
         `${this.#path} has format ${entry.format}, but this version reads format ${format}; upgrade Slipway, or remove the file to rebuild the records from the event log`,
@@ -145,7 +151,12 @@ class RecordJournal extends MemoryRecordStore {
 async function writeLines(file: FileHandle, offset: number, entries: readonly Entry[]): Promise<number> {
   let end = offset;
   for (let first = 0; first < entries.length; first += chunkLines) {
-    const chunk = Buffer.from(entries.slice(first, first + chunkLines).map(formatLine).join(''));
+    const chunk = Buffer.from(
+      entries
+        .slice(first, first + chunkLines)
+        .map(formatLine)
+        .join(''),
+    );
     for (let written = 0; written < chunk.length; ) {
       written += (await file.write(chunk, written, chunk.length - written, end + written)).bytesWritten;
     }

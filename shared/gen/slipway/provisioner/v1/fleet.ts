@@ -15,7 +15,6 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { Outcome } from "./host.js";
 
@@ -229,7 +228,7 @@ export interface RestartNodeRequest {
 export interface RestartNodeResponse {
   /** The run ID that the call to the node used (UUIDv7). */
   runId: string;
-  /** The node's human-readable message. */
+  /** A human-readable message. */
   message: string;
   /** The ID of the boot that accepted the call (UUID). */
   bootId: string;
@@ -247,13 +246,10 @@ export interface ShutdownNodeRequest {
 export interface ShutdownNodeResponse {
   /** The run ID that the call to the node used (UUIDv7). */
   runId: string;
-  /** The node's human-readable message. */
+  /** A human-readable message. */
   message: string;
-  /**
-   * The time until the agent stops. Not set if the node's reply was lost and a later check showed that it had
-   * accepted the call.
-   */
-  stoppingIn: Duration | undefined;
+  /** The ID of the boot that accepted the call (UUID). */
+  bootId: string;
 }
 
 function createBaseNodeFilter(): NodeFilter {
@@ -1477,7 +1473,7 @@ export const ShutdownNodeRequest: MessageFns<ShutdownNodeRequest> = {
 };
 
 function createBaseShutdownNodeResponse(): ShutdownNodeResponse {
-  return { runId: "", message: "", stoppingIn: undefined };
+  return { runId: "", message: "", bootId: "" };
 }
 
 export const ShutdownNodeResponse: MessageFns<ShutdownNodeResponse> = {
@@ -1488,8 +1484,8 @@ export const ShutdownNodeResponse: MessageFns<ShutdownNodeResponse> = {
     if (message.message !== "") {
       writer.uint32(18).string(message.message);
     }
-    if (message.stoppingIn !== undefined) {
-      Duration.encode(message.stoppingIn, writer.uint32(26).fork()).join();
+    if (message.bootId !== "") {
+      writer.uint32(26).string(message.bootId);
     }
     return writer;
   },
@@ -1528,7 +1524,7 @@ export const ShutdownNodeResponse: MessageFns<ShutdownNodeResponse> = {
               break;
             }
 
-            message.stoppingIn = Duration.decode(reader, reader.uint32());
+            message.bootId = reader.string();
             continue;
           }
         }
@@ -1550,9 +1546,7 @@ export const ShutdownNodeResponse: MessageFns<ShutdownNodeResponse> = {
     const message = createBaseShutdownNodeResponse();
     message.runId = object.runId ?? "";
     message.message = object.message ?? "";
-    message.stoppingIn = (object.stoppingIn !== undefined && object.stoppingIn !== null)
-      ? Duration.fromPartial(object.stoppingIn)
-      : undefined;
+    message.bootId = object.bootId ?? "";
     return message;
   },
 };
@@ -1588,7 +1582,7 @@ export const FleetServiceService = {
     responseDeserialize: (value: Buffer): GetFleetTotalsResponse => GetFleetTotalsResponse.decode(value),
   },
   /**
-   * Restarts a node's agent.
+   * Restarts a node's agent with its current configuration. The record's boot_id changes when the agent is back.
    *
    * Fails with NOT_FOUND if the node has no recorded address and the request has none; FAILED_PRECONDITION if
    * a run is in progress or the node refuses the call; UNAVAILABLE if the node does not respond or the call's
@@ -1622,7 +1616,7 @@ export interface FleetServiceServer extends UntypedServiceImplementation {
   /** Counts the records that match a filter, by state and by reason. */
   getFleetTotals: handleUnaryCall<GetFleetTotalsRequest, GetFleetTotalsResponse>;
   /**
-   * Restarts a node's agent.
+   * Restarts a node's agent with its current configuration. The record's boot_id changes when the agent is back.
    *
    * Fails with NOT_FOUND if the node has no recorded address and the request has none; FAILED_PRECONDITION if
    * a run is in progress or the node refuses the call; UNAVAILABLE if the node does not respond or the call's
@@ -1667,7 +1661,7 @@ export interface FleetServiceClient extends Client {
     callback: (error: ServiceError | null, response: GetFleetTotalsResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Restarts a node's agent.
+   * Restarts a node's agent with its current configuration. The record's boot_id changes when the agent is back.
    *
    * Fails with NOT_FOUND if the node has no recorded address and the request has none; FAILED_PRECONDITION if
    * a run is in progress or the node refuses the call; UNAVAILABLE if the node does not respond or the call's

@@ -1,4 +1,4 @@
-// Queries a node to determine whether a Reprovision call took effect after its reply was lost.
+// Queries a node to determine whether a Reprovision, Restart or Shutdown call took effect after its reply was lost.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
@@ -9,12 +9,14 @@ import { getRunStatus } from '../run/retry/run-status.js';
 import type { Session } from '../run/session.js';
 import { ControlError } from './control-error.js';
 import type { IdentifiedNode, IdentifyOptions } from './identify-node.js';
+import { type StopAction, stopCalls } from './stop-calls.js';
 
 export interface LostReply {
   readonly options: IdentifyOptions & { readonly rpcTimeoutMs: number; readonly random: Random };
+  readonly action: StopAction;
   readonly session: Session;
   readonly identified: IdentifiedNode;
-  /** The failure of the Reprovision call. */
+  /** The failure of the call. */
   readonly failure: CallFailure;
   /** The maximum number of GetRunStatus calls. */
   readonly maxAttempts: number;
@@ -24,13 +26,13 @@ export type ReconcileResult =
   | { readonly kind: 'ACCEPTED'; readonly message: string }
   /** The call had no effect, so a retry is safe. */
   | { readonly kind: 'NOT_DONE' }
-  /** The node rebooted and is still configured. */
+  /** The node rebooted without the call's effect. */
   | { readonly kind: 'BOOTED' };
 
 const backoff = { initialMs: 500, maxMs: 5_000 };
 
 /** @throws ControlError UNSETTLED if the result cannot be determined, or the signal's reason */
-export async function reconcileReprovision(lost: LostReply, signal: AbortSignal): Promise<ReconcileResult> {
+export async function reconcileStop(lost: LostReply, signal: AbortSignal): Promise<ReconcileResult> {
   const { options, session, identified, maxAttempts } = lost;
   const { clock, random, rpcTimeoutMs } = options;
   for (let attempt = 1; ; attempt += 1) {
@@ -38,8 +40,9 @@ export async function reconcileReprovision(lost: LostReply, signal: AbortSignal)
     const limits = { timeoutMs: rpcTimeoutMs, signal };
     try {
       const { stage } = await getRunStatus(identified.agent, session, identified.found, limits);
-      if (stage !== 'RESTARTING') return { kind: 'NOT_DONE' };
-      return { kind: 'ACCEPTED', message: 'the reply was lost, and the node reports that it is restarting' };
+      if (stage !== stopCalls[lost.action].stage) return { kind: 'NOT_DONE' };
+      const activity = lost.action === 'SHUTDOWN' ? 'shutting down' : 'restarting';
+      return { kind: 'ACCEPTED', message: `the reply was lost, and the node reports that it is ${activity}` };
     } catch (error) {
       if (!(error instanceof NodeCallError)) throw error;
       const { failure } = error;
@@ -54,13 +57,16 @@ function hasBooted(failure: CallFailure): boolean {
   return showsAnotherCertificate(failure) || (failure.kind === 'STATUS' && failure.reason === 'REBOOTED');
 }
 
-/** Checks whether the node's new boot is in provisioning mode. */
+/** Checks whether the node's new boot is the effect of the call. */
 async function checkNewBoot(
   lost: LostReply,
   last: CallFailure,
   signal: AbortSignal,
 ): Promise<ReconcileResult> {
-  const { options, identified } = lost;
+  const { options, action, identified } = lost;
+  if (action === 'RESTART')
+    return { kind: 'ACCEPTED', message: 'the reply was lost, and the node has restarted' };
+  if (action === 'SHUTDOWN') return { kind: 'BOOTED' };
   let agent: NodeAgent | undefined;
   try {
     const limits: CallLimits = { timeoutMs: options.identifyTimeoutMs, signal };
@@ -80,9 +86,9 @@ async function checkNewBoot(
   }
 }
 
-function unsettledError({ identified, failure }: LostReply, last: CallFailure): ControlError {
+function unsettledError({ action, identified, failure }: LostReply, last: CallFailure): ControlError {
   const message =
-    `cannot determine whether ${identified.found.identity} is restarting into provisioning mode: ${describe(failure)}; then ` +
+    `cannot determine whether ${identified.found.identity} is ${stopCalls[action].activity}: ${describe(failure)}; then ` +
     `GetRunStatus: ${describe(last)}`;
   return new ControlError('UNREACHABLE', 'UNSETTLED', message);
 }

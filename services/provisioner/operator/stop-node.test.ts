@@ -13,7 +13,8 @@ import {
 import { Fences } from '../run/fences.js';
 import { ControlError } from './control-error.js';
 import type { NodeLocation } from './identify-node.js';
-import { type ReprovisionResult, reprovision } from './reprovision.js';
+import type { StopAction } from './stop-calls.js';
+import { type StopResult, stopNode } from './stop-node.js';
 
 const given: NodeLocation = { kind: 'GIVEN', address: '192.0.2.1:7430' };
 
@@ -21,17 +22,15 @@ class Harness {
   readonly clock = new FakeClock();
   readonly node = new FakeNode(this.clock);
   tokens = ['s3cret'];
+  action: StopAction = 'REPROVISION';
 
   constructor() {
     this.node.provisioning = false;
   }
 
-  async run(
-    location: NodeLocation = given,
-    identity = this.node.identity as string,
-  ): Promise<ReprovisionResult> {
+  async run(location: NodeLocation = given, identity = this.node.identity as string): Promise<StopResult> {
     const { clock, node } = this;
-    const call = reprovision(
+    const call = stopNode(
       {
         dial: node.dial,
         firstContact: node.firstContact,
@@ -44,6 +43,7 @@ class Harness {
         fences: new Fences(clock),
         tokens: () => this.tokens.map((token) => new Secret(token)),
       },
+      this.action,
       identity as Identity,
       location,
       new AbortController().signal,
@@ -202,5 +202,21 @@ describe('a lost reply', () => {
       if (rpc === 'getRunStatus') harness.node.gone = true;
     };
     await expect(harness.run()).rejects.toMatchObject({ kind: 'UNREACHABLE', reason: 'UNSETTLED' });
+  });
+});
+
+describe.each([
+  { action: 'RESTART', stage: 'RESTARTING' },
+  { action: 'SHUTDOWN', stage: 'STOPPING' },
+] as const)('$action', ({ action, stage }) => {
+  test('sends the call and returns the boot that accepted it', async () => {
+    const harness = new Harness();
+    harness.action = action;
+    harness.node.provisioning = true;
+    const { bootId } = harness.node;
+    const done = await harness.run();
+    expect(done.boot).toMatchObject({ bootId, address: '192.0.2.1:7430' });
+    expect(harness.node.records.get(done.runId)?.stage).toBe(stage);
+    expect(harness.node.openChannels).toBe(0);
   });
 });

@@ -1,11 +1,12 @@
-// Implements ReprovisionHost: restarts a configured node into provisioning mode, in which discovery sights it as usual.
+// Implements ReprovisionHost, RestartNode and ShutdownNode: sends the call that ends a node's boot, with retries.
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
-import { type CallFailure, NodeCallError, type RestartNotice } from '../model/node-agent.js';
+import { type CallFailure, NodeCallError } from '../model/node-agent.js';
+import type { ContactedBoot } from '../records/changes.js';
 import type { Fences } from '../run/fences.js';
 import { classifyFailure, mayHaveHadEffect } from '../run/retry/retry-policy.js';
 import { Session } from '../run/session.js';
@@ -17,9 +18,10 @@ import {
   withIdentifiedNode,
 } from './identify-node.js';
 import { toControlError } from './node-refusal.js';
-import { type LostReply, reconcileReprovision } from './reconcile-reprovision.js';
+import { type LostReply, reconcileStop } from './reconcile-stop.js';
+import { type Accepted, type StopAction, stopCalls } from './stop-calls.js';
 
-export interface ReprovisionOptions extends IdentifyOptions {
+export interface StopOptions extends IdentifyOptions {
   readonly tokens: () => readonly Secret[];
   readonly fences: Fences;
   readonly random: Random;
@@ -28,12 +30,9 @@ export interface ReprovisionOptions extends IdentifyOptions {
 }
 
 /** The result of a request that the node accepted. */
-export interface ReprovisionResult {
+export interface StopResult extends Accepted {
   readonly runId: RunId;
-  /** Human-readable. */
-  readonly message: string;
-  /** Undefined if the node's reply was lost. */
-  readonly restartingInMs: number | undefined;
+  readonly boot: ContactedBoot;
 }
 
 const maxAttempts = 3;
@@ -43,26 +42,30 @@ const backoff = { initialMs: 500, maxMs: 5_000 };
 const rebooted = Symbol('rebooted');
 
 /**
- * Calls Reprovision and resolves when the node has accepted it.
+ * Sends the call and resolves when the node has accepted it.
  *
  * @throws ControlError if the node rejects the call or the result is unknown, or the signal's reason
  */
-export async function reprovision(
-  options: ReprovisionOptions,
+export async function stopNode(
+  options: StopOptions,
+  action: StopAction,
   identity: Identity,
   location: NodeLocation,
   signal: AbortSignal,
-): Promise<ReprovisionResult> {
+): Promise<StopResult> {
   const { fences, tokens } = options;
   const session = new Session(newRunId(), fences.next(), tokens());
   const identifyAndCall = () =>
     withIdentifiedNode(options, identity, location, signal, async (identified) => {
-      if (identified.found.provisioning) {
+      if (action === 'REPROVISION' && identified.found.provisioning) {
         const message = `${identity} is already in provisioning mode`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);
       }
       session.setNode(identified.found);
-      return await callWithRetries(options, session, identified, signal);
+      const accepted = await callWithRetries(options, action, session, identified, signal);
+      if (accepted === rebooted) return rebooted;
+      const { address, certificateSha256, found } = identified;
+      return { ...accepted, boot: { address, certificateSha256, bootId: found.bootId } };
     });
   let answer = await identifyAndCall();
   if (answer === rebooted) answer = await identifyAndCall();
@@ -76,10 +79,9 @@ export async function reprovision(
   return { runId: session.runId, ...answer };
 }
 
-type Accepted = Omit<ReprovisionResult, 'runId'>;
-
 async function callWithRetries(
-  options: ReprovisionOptions,
+  options: StopOptions,
+  action: StopAction,
   session: Session,
   identified: IdentifiedNode,
   signal: AbortSignal,
@@ -87,7 +89,7 @@ async function callWithRetries(
   const { clock, random, rpcTimeoutMs } = options;
   const limits = { timeoutMs: rpcTimeoutMs, signal };
   for (let attempt = 1; ; attempt += 1) {
-    const answer = await once(() => identified.agent.reprovision(session.caller(), limits));
+    const answer = await once(() => stopCalls[action].send(identified.agent, session.caller(), limits));
     if (!('kind' in answer)) return answer;
     const verdict = classifyFailure(answer, {
       step: 'RESTART',
@@ -98,8 +100,8 @@ async function callWithRetries(
       lockedForMs: 0,
     });
     if (mayHaveHadEffect(answer)) {
-      const lost: LostReply = { options, session, identified, failure: answer, maxAttempts };
-      const reconciled = await reconcileReprovision(lost, signal);
+      const lost: LostReply = { options, action, session, identified, failure: answer, maxAttempts };
+      const reconciled = await reconcileStop(lost, signal);
       if (reconciled.kind === 'ACCEPTED') return { message: reconciled.message, restartingInMs: undefined };
       if (reconciled.kind === 'BOOTED') return rebooted;
     }
@@ -123,7 +125,7 @@ async function callWithRetries(
   }
 }
 
-async function once(call: () => Promise<RestartNotice>): Promise<RestartNotice | CallFailure> {
+async function once(call: () => Promise<Accepted>): Promise<Accepted | CallFailure> {
   try {
     return await call();
   } catch (error) {

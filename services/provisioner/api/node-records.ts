@@ -1,0 +1,130 @@
+// ListNodeRecords and GetFleetTotals handlers.
+
+import { status } from '@grpc/grpc-js';
+import { z } from 'zod';
+import {
+  type GetFleetTotalsRequest,
+  type GetFleetTotalsResponse,
+  type ListNodeRecordsRequest,
+  type ListNodeRecordsResponse,
+  NodeState,
+  NodeRecord as WireRecord,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { RpcError } from '../../../shared/grpc/errors.js';
+import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
+import { toTimestamp } from '../../../shared/grpc/time.js';
+import { parseIdentity } from '../../../shared/model/identity.js';
+import { lastFinishedRun, type NodeRecord, nodeStates, type RecordReason } from '../model/node-record.js';
+import { adviceFor } from '../status/waits/format.js';
+import type { NodeRecordStore } from '../store/node-record-store.js';
+import { parseRequest } from './arguments.js';
+import { nodeFilterArgument } from './node-filter-argument.js';
+import { pageSizeArgument } from './page-size-argument.js';
+
+export type RecordReader = Pick<NodeRecordStore, 'list' | 'count'>;
+
+const totalsSchema = z.object({ filter: nodeFilterArgument });
+
+const listSchema = totalsSchema.extend({
+  pageSize: pageSizeArgument,
+  pageToken: z.string().transform((token, context) => {
+    const after = decodePageToken(token);
+    if (after === '' || (after !== undefined && parseIdentity(after) === after)) return after;
+    context.addIssue({ code: 'custom', message: 'is not a token returned by ListNodeRecords' });
+    return z.NEVER;
+  }),
+});
+
+const recordAdvice: ReadonlyMap<string, string> = new Map<RecordReason, string>([
+  [
+    'CONFIRMATION_MISSED',
+    "Check the node's log. If the node is up, check that its agent can reach discovery",
+  ],
+  [
+    'ACTIVATION_FAILED',
+    "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
+  ],
+  ['NODE_GONE', 'Check that the node is running and that its agent can reach discovery'],
+]);
+
+/** @throws RpcError INVALID_ARGUMENT, UNAVAILABLE */
+export async function listNodeRecords(
+  reader: RecordReader,
+  request: ListNodeRecordsRequest,
+): Promise<ListNodeRecordsResponse> {
+  const { filter, pageSize, pageToken: after } = parseRequest(listSchema, request);
+  const found = await reader.list(filter, after, pageSize + 1).catch(throwUnavailable);
+  const page = found.slice(0, pageSize).map(toWireRecord);
+  const records = page.slice(
+    0,
+    countFitting(page, (record) => WireRecord.encode(record).finish().length),
+  );
+  const isLast = records.length === found.length;
+  return { records, nextPageToken: isLast ? '' : encodePageToken(records.at(-1)?.identity ?? '') };
+}
+
+/** @throws RpcError INVALID_ARGUMENT, UNAVAILABLE */
+export async function getFleetTotals(
+  reader: RecordReader,
+  request: GetFleetTotalsRequest,
+): Promise<GetFleetTotalsResponse> {
+  const counts = await reader.count(parseRequest(totalsSchema, request).filter).catch(throwUnavailable);
+  const sum = (isIncluded: (entry: (typeof counts)[number]) => boolean) =>
+    counts.filter(isIncluded).reduce((total, { count }) => total + count, 0);
+  const reasons = [...new Set(counts.map(({ reason }) => reason))]
+    .filter((reason) => reason !== '')
+    .sort()
+    .map((reason) => ({
+      reason,
+      count: sum((entry) => entry.reason === reason),
+      advice: recordAdvice.get(reason) ?? adviceFor(reason) ?? '',
+    }));
+  return {
+    total: sum(() => true),
+    states: nodeStates.map((state) => ({
+      state: NodeState[state],
+      count: sum((entry) => entry.state === state),
+    })),
+    reasons: reasons.sort((a, b) => b.count - a.count),
+  };
+}
+
+function throwUnavailable(cause: unknown): never {
+  const why = cause instanceof Error ? cause.message : String(cause);
+  throw new RpcError(status.UNAVAILABLE, `cannot read the node records: ${why}`, {
+    reason: 'STORE_UNAVAILABLE',
+    cause,
+  });
+}
+
+function toWireRecord(record: NodeRecord): WireRecord {
+  const { identity, reason, message, address, bootId, version, labels } = record;
+  const lastRun = lastFinishedRun(record);
+  return {
+    identity,
+    state: NodeState[record.state],
+    stateSince: timeOf(record.stateSince),
+    lastOutcome: Outcome[lastRun?.outcome ?? 'UNSPECIFIED'],
+    reason,
+    message,
+    runId: record.run?.runId ?? '',
+    firstSeenAt: timeOf(record.firstSeenAt),
+    updatedAt: timeOf(record.updatedAt),
+    lastRunAt: timeOf(lastRun?.endedAt),
+    confirmedAt: timeOf(record.confirmed?.at),
+    confirmedRunId: record.confirmed?.runId ?? '',
+    consecutiveFailures: record.failures,
+    nextRetryAt: timeOf(record.nextRetryAt),
+    address,
+    bootId,
+    version,
+    labels,
+    credentialExpiresAt: timeOf(record.credentialExpiresAt),
+    unexpectedReturnAt: timeOf(record.unexpectedReturnAt),
+  };
+}
+
+function timeOf(ms: number | undefined): Date | undefined {
+  return ms === undefined ? undefined : toTimestamp(ms);
+}

@@ -1,0 +1,24 @@
+// Determines where to contact a node from its record.
+
+import { isCallHome } from '../../../shared/model/route.js';
+import type { NodeRecord } from '../model/node-record.js';
+import type { NodeLocation } from './identify-node.js';
+
+/**
+ * Returns undefined if there is no recorded address. The connection is pinned to the recorded certificate. There is
+ * none for a static target that has restarted, or in a record that was built from the event log; the certificate is
+ * then trusted on first use, as for an address that an operator passes.
+ */
+export function recordedLocation(record: NodeRecord | undefined): NodeLocation | undefined {
+  if (record === undefined || record.address === '') return undefined;
+  const { identity, bootId, address, certificateSha256, discovery } = record;
+  if (certificateSha256 === '' && !isCallHome(address)) return { kind: 'GIVEN', address };
+  const node = {
+    identity,
+    address,
+    certificateSha256,
+    ...(bootId !== '' && { bootId }),
+    ...(discovery && { discovery }),
+  };
+  return { kind: 'KNOWN', node };
+}
