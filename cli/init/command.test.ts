@@ -163,9 +163,10 @@ describe('slipway init', () => {
 });
 
 describe('slipway init --force', () => {
-  test('keeps the CA, the signing key and the secret, and replaces the rest', async () => {
+  test('keeps the CA, the signing key, the secret and the revocation list, and replaces the rest', async () => {
     const site = await createdSite();
     writeFileSync(site.path('helper.sh'), 'edited');
+    writeFileSync(site.path('revoked-tokens.txt'), 'jti:leaked\n');
     const before = snapshot(site.directory);
     expect(await slipway(['init', site.directory, '--host', '192.0.2.1', '--force'])).toMatchObject({
       code: 0,
@@ -176,6 +177,7 @@ describe('slipway init --force', () => {
       'certs/ca-key.pem',
       'certs/ca.pem',
       'provisioning.secret',
+      'revoked-tokens.txt',
       'site.public',
       'site.seed',
     ]);

@@ -8,6 +8,7 @@ import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js
 import { pinOf } from '../../shared/trust/ca-pin.js';
 import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
 import { rawPublicKey } from '../../shared/trust/raw-keys.js';
+import { emptyRevocationList } from '../../shared/trust/revoked-tokens.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
 import { certificateFiles, makeDevelopmentCertificates } from '../certs/development.js';
@@ -21,7 +22,7 @@ import { agentYaml, discoveryYaml, helperScript, provisionerYaml, userData } fro
 export interface SiteOptions {
   readonly directory: string;
   readonly host: Host;
-  /** Replaces existing files, except the CA, the signing key and the provisioning secret. */
+  /** Replaces existing files, except the CA, the signing key, the provisioning secret and the revocation list. */
   readonly force: boolean;
   readonly now: Date;
 }
@@ -64,12 +65,13 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
   );
 
   const network = siteNetwork(host);
-  const newKeys = [
+  const keptIfPresent = [
     { path: path('signingKey'), text: seed, isPrivate: true },
     { path: path('secret'), text: secrets, isPrivate: true },
+    { path: path('revokedTokens'), text: emptyRevocationList, isPrivate: false },
   ].filter((file) => !existsSync(file.path));
   const files = [
-    ...newKeys,
+    ...keptIfPresent,
     { path: path('publicKey'), text: rawPublicKey(signingKey.key).toString('hex'), isPrivate: false },
     { path: path('token'), text: token, isPrivate: true },
     { path: path('userData'), text: userData(network, token), isPrivate: true },
@@ -99,7 +101,7 @@ function refuseConflicts(directory: string, force: boolean): void {
       : `and ${existing.length - 1} more of the site's files already exist`;
   throw new CommandError(
     `${existing[0]} ${subject}. Nothing was changed. Choose another directory, or pass --force to replace ` +
-      'everything except the CA, the signing key and the provisioning secret.',
+      'everything except the CA, the signing key and the provisioning secret. Revoked tokens stay revoked.',
   );
 }
 

@@ -11,6 +11,7 @@ export const sitePaths = {
   publicKey: 'site.public',
   secret: 'provisioning.secret',
   token: 'provisioning.jwt',
+  revokedTokens: 'revoked-tokens.txt',
   discovery: 'discovery.yaml',
   provisioner: 'provisioner.yaml',
   agent: 'agent.yaml',

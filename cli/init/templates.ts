@@ -41,6 +41,8 @@ features:
   files: true
 jwt_signing_key: ${sitePaths.signingKey}
 token_file: ${sitePaths.secret}
+# With features.pki, a node may request only its own name. List patterns here to allow more.
+cert_allowed_names: []
 `;
 }
 
@@ -116,6 +118,7 @@ tls:
   key: ${sitePaths.certificates}/${service}-key.pem
   ca: ${sitePaths.certificates}/ca.pem
 jwt_verify_cert: ${sitePaths.publicKey}
+revoked_tokens: ${sitePaths.revokedTokens}
 
 # Networks from which nodes are accepted. An empty list accepts every address except loopback.
 node_networks: ${yamlValue(network.nodeNetworks)}

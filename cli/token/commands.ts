@@ -1,8 +1,9 @@
-// The `slipway token` commands, which create, view and verify tokens.
+// The `slipway token` commands, which create, view, verify and revoke tokens.
 
 import type { Command } from 'commander';
 import type { Terminal } from '../terminal.js';
 import { addProvisioningCommand } from './provisioning.js';
+import { addRevokeCommand } from './revoke.js';
 import { addVerifyCommand } from './verify.js';
 import { addViewCommand } from './view.js';
 
@@ -10,4 +11,5 @@ export function defineToken(token: Command, terminal: Terminal): void {
   addProvisioningCommand(token, terminal);
   addViewCommand(token, terminal);
   addVerifyCommand(token, terminal);
+  addRevokeCommand(token, terminal);
 }

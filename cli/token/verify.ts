@@ -5,7 +5,12 @@ import { systemClock } from '../../shared/async/clock.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { formatUnixTime, textClaim } from '../../shared/trust/claims.js';
 import { decodeToken } from '../../shared/trust/compact-token.js';
-import { provisioningPurpose, verifyProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import {
+  identityProblem,
+  provisioningPurpose,
+  verifyProvisioningToken,
+} from '../../shared/trust/provisioning-token.js';
+import { isRevoked } from '../../shared/trust/revoked-tokens.js';
 import { verifyServerToken } from '../../shared/trust/server-token.js';
 import { isSignedBySeed } from '../../shared/trust/signed-by-seed.js';
 import { TrustError } from '../../shared/trust/trust-error.js';
@@ -14,6 +19,7 @@ import { VerificationKeySource } from '../../shared/trust/verification-key-sourc
 import { CommandError, UsageError } from '../command-error.js';
 import { readText } from '../files/read.js';
 import type { Terminal } from '../terminal.js';
+import { readList } from './revoke.js';
 
 const purposes = ['provisioning', 'server'] as const;
 
@@ -33,12 +39,14 @@ export function addVerifyCommand(token: Command, terminal: Terminal): void {
         ...purposes,
       ]),
     )
+    .option('--revoked-tokens <FILE>', 'also reject a provisioning token that this file lists')
+    .option('--identity <NAME>', 'also require that the token is valid for this node')
     .addHelpText('after', '\nExit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.')
     .action(async (file: string, options: Options) => {
       const text = await readText(file, 'the token', terminal);
       const key = await openKey(options.key);
       try {
-        terminal.out(`valid: ${printable(await verify(text, key, options.purpose, terminal.now()))}\n`);
+        terminal.out(`valid: ${printable(await verify(text, key, options, terminal.now()))}\n`);
       } catch (error) {
         if (!(error instanceof TrustError)) throw error;
         if (error.fault === 'SIGNATURE' && (await isSignedBySeed(text, key))) {
@@ -54,6 +62,8 @@ export function addVerifyCommand(token: Command, terminal: Terminal): void {
 interface Options {
   readonly key: string;
   readonly purpose?: Purpose;
+  readonly revokedTokens?: string;
+  readonly identity?: string;
 }
 
 async function openKey(setting: string): Promise<VerificationKey> {
@@ -70,15 +80,24 @@ async function openKey(setting: string): Promise<VerificationKey> {
 async function verify(
   text: string,
   key: VerificationKey,
-  wanted: Purpose | undefined,
+  { purpose: wanted, revokedTokens, identity: node }: Options,
   date: Date,
 ): Promise<string> {
   const now = date.getTime() / 1000;
   if ((wanted ?? statedPurpose(text)) === 'provisioning') {
-    const { expiresAt } = await verifyProvisioningToken(text, key, now);
-    return `a provisioning token, ${endOf(expiresAt)}`;
+    const claims = await verifyProvisioningToken(text, key, now);
+    if (revokedTokens !== undefined && isRevoked(await readList(revokedTokens), claims)) {
+      throw new TrustError('REVOKED', `the token is listed in ${revokedTokens}`);
+    }
+    const problem = node === undefined ? undefined : identityProblem(claims, node);
+    if (problem !== undefined) throw new TrustError('CLAIM', problem);
+    const scope = claims.identities === undefined ? '' : ` for ${claims.identities.join(', ')}`;
+    return `a provisioning token${scope}, ${endOf(claims.expiresAt)}`;
   }
   const { identity, expiresAt } = await verifyServerToken(text, key, now);
+  if (node !== undefined && node.toLowerCase() !== identity.toLowerCase()) {
+    throw new TrustError('CLAIM', `the token is for ${printable(identity)}, not for ${node}`);
+  }
   return `a server token for ${identity}, ${endOf(expiresAt)}`;
 }
 

@@ -9,6 +9,7 @@ import {
   listenAddress,
   listOf,
   network,
+  path,
   verificationKey,
   wholeNumber,
 } from '../../shared/config/fields.js';
@@ -54,6 +55,8 @@ export const discoverySchema = z.object({
   node_networks: listOf(network()).default([]),
   /** The public key that verifies provisioning tokens. If unset, any client of listen_nodes can report. */
   jwt_verify_cert: verificationKey().optional(),
+  /** The file that lists revoked provisioning tokens. Reloaded when it changes. */
+  revoked_tokens: path().optional(),
 });
 
 export type DiscoveryConfig = DeepReadonly<z.output<typeof discoverySchema>>;
@@ -68,10 +71,11 @@ export function loadDiscoveryConfig(source: ConfigSource): Loaded<DiscoveryConfi
   });
 }
 
-function tokenWarnings({ jwt_verify_cert }: DiscoveryConfig): string[] {
+function tokenWarnings({ jwt_verify_cert, revoked_tokens }: DiscoveryConfig): string[] {
   if (jwt_verify_cert !== undefined) return [];
   return [
     'jwt_verify_cert is not set, so provisioning tokens are not checked: any client that reaches listen_nodes can ' +
       'report under any identity that is not in use',
+    ...(revoked_tokens === undefined ? [] : ['revoked_tokens has no effect: jwt_verify_cert is not set']),
   ];
 }

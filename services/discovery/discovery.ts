@@ -41,7 +41,7 @@ export interface Dependencies {
   readonly prober: Prober;
   readonly busyMs: BusyTime;
   /** Undefined if provisioning tokens are not verified. */
-  readonly tokens: Pick<TokenVerifier, 'verify'> | undefined;
+  readonly tokens: Pick<TokenVerifier, 'verify' | 'isWithdrawn'> | undefined;
 }
 
 /** Conflict probes get this multiple of probe_concurrency, because nodes are waiting for their results. */
@@ -177,6 +177,7 @@ export class Discovery {
     });
     this.#ticker = new Ticker(clock, secondMs, 1, () => {
       this.#estimator.tick();
+      if (tokens) this.registry.removeWithdrawn((token) => tokens.isWithdrawn(token, clock.now() / 1000));
       this.registry.tick(this.#estimator.overloaded);
       this.#abandoned.tick(this.#estimator.overloaded);
       this.switchboard.tick();

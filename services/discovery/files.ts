@@ -1,9 +1,10 @@
-// Opens the TLS files, token verification key and target lists at startup, and reports all problems together.
+// Opens the TLS files, token verification key, revocation list and target lists at startup, and reports all problems together.
 
 import type { Clock } from '../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
 import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
+import { RevokedTokens } from '../../shared/trust/revoked-tokens.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import type { DiscoveryConfig } from './config.js';
 import { isFile, type ReadText } from './probes/targets.js';
@@ -27,12 +28,16 @@ export interface FilesOptions {
 /** @throws ConfigError listing every setting whose file cannot be used */
 export async function openFiles(config: DiscoveryConfig, options: FilesOptions): Promise<Files> {
   const problems: Problem[] = [];
+  const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
   const [tls, tokens] = await Promise.all([
     collectProblems(problems, loadTls(config.tls, { service: 'discovery', ...options })),
-    collectProblems(problems, openTokens(config.jwt_verify_cert, options)),
+    collectProblems(problems, openTokens(config.jwt_verify_cert, revoked, options)),
     collectProblems(problems, checkTargets(config.targets, options.readText)),
   ]);
-  const close = () => tls?.files.close();
+  const close = () => {
+    tls?.files.close();
+    revoked?.close();
+  };
   if (problems.length === 0) return { tls, tokens, close };
   close();
   throw new ConfigError('the configuration of discovery', problems);

@@ -29,6 +29,7 @@ import {
   type MemberConfig,
   memberConfigOf,
 } from './cluster-config.js';
+import { allowedNameProblem } from './enrolment/csr.js';
 import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
 import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
 import { CommandError, parseHelperCommand } from './helper/command.js';
@@ -87,6 +88,8 @@ const fields = {
   token_file: path().optional(),
   /** The key that verifies provisioning tokens: a file, or an ed25519 public key in hex. */
   jwt_verify_cert: verificationKey().optional(),
+  /** The file that lists revoked provisioning tokens. Reloaded when it changes. */
+  revoked_tokens: path().optional(),
   /** The file with the key that signs server tokens. */
   jwt_signing_key: path().optional(),
   /** The file with the token that the organisation issued for the signing key, unless it is the organisation's key. */
@@ -95,6 +98,10 @@ const fields = {
   server_jwt_validity: duration({ min: '1m' }).prefault('1y'),
   /** RE2 patterns for names that a CSR must not request; default: the names of Choria's own users. */
   cert_deny_list: listOf(z.string()).superRefine(checkDenyList).optional(),
+  /** Globs for the names that a CSR may request besides the node's identity; default: any name. */
+  cert_allowed_names: listOf(
+    text('a pattern such as *.example.net').superRefine(checkAllowedName),
+  ).optional(),
   features: z
     .object({
       /** Nodes must present a provisioning token. */
@@ -201,6 +208,11 @@ function checkDenyList(patterns: readonly string[], context: z.RefinementCtx): v
   }
 }
 
+function checkAllowedName(pattern: string, context: z.RefinementCtx): void {
+  const problem = allowedNameProblem(pattern);
+  if (problem !== undefined) context.addIssue({ code: 'custom', message: `expected a glob, but ${problem}` });
+}
+
 /** Choria Provisioner settings that Slipway ignores. */
 const ignoredChoriaKeys = [
   'broker_port',
@@ -270,6 +282,7 @@ function warningsAbout(config: ProvisionerConfig): string[] {
   const withoutEffect = (setting: string, feature: string) =>
     warnings.push(`${setting} has no effect: features.${feature} is off`);
   if (config.jwt_verify_cert !== undefined && !jwt) withoutEffect('jwt_verify_cert', 'jwt');
+  if (config.revoked_tokens !== undefined && !jwt) withoutEffect('revoked_tokens', 'jwt');
   if (config.jwt_signing_key !== undefined && !ed25519) withoutEffect('jwt_signing_key', 'ed25519');
   if (config.jwt_signing_token !== undefined && !ed25519) withoutEffect('jwt_signing_token', 'ed25519');
   if (config.cert_deny_list !== undefined && !pki) withoutEffect('cert_deny_list', 'pki');

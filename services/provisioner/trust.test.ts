@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
 import { ConfigError } from '../../shared/config-error.js';
 import { loggerTo } from '../../shared/telemetry/logger.js';
@@ -145,5 +145,45 @@ describe('openTrust', () => {
     opened.close();
     expect(clock.pendingTimers).toBe(0);
     expect(lines.join()).not.toContain(site.seed);
+  });
+});
+
+describe('a reload repeats the startup checks:', () => {
+  async function started() {
+    writeFileSync(join(folder, 'signing.seed'), site.seed, { mode: 0o600 });
+    writeFileSync(join(folder, 'site.public'), site.publicKey);
+    writeFileSync(join(folder, 'secrets'), 'old', { mode: 0o600 });
+    const settings = { features: { ed25519: true }, ...keys, jwt_verify_cert: 'site.public' };
+    const { lines, clock, trust: opening } = open({ ...settings, token_file: 'secrets' });
+    const trust = await opening;
+    onTestFinished(() => trust.close());
+    return { lines, clock, trust };
+  }
+
+  it('a signing key that is replaced by the public key signs nothing', async () => {
+    const { trust } = await started();
+    writeFileSync(join(folder, 'signing.seed'), `${site.publicKey}\n`);
+    expect(await trust.signing?.current()).toMatchObject({ kind: 'UNUSABLE', setting: 'jwt_signing_key' });
+  });
+
+  it('a verification key that is replaced by the seed is not used', async () => {
+    const { trust, clock, lines } = await started();
+    const now = clock.now() / 1000;
+    writeFileSync(join(folder, 'site.public'), `${site.seed}\n`);
+    await expect(trust.enrolment.tokens?.verify(await site.token(now), now)).resolves.toBeDefined();
+    expect(lines.join('')).toContain('jwt_verify_key_reload_failed');
+  });
+
+  it('a world-readable signing key or token_file causes a warning', async () => {
+    const { trust, clock, lines } = await started();
+    for (const name of ['signing.seed', 'secrets']) chmodSync(join(folder, name), 0o644);
+    writeFileSync(join(folder, 'secrets'), 'new');
+    await trust.signing?.current();
+    while (trust.tokens()[0]?.reveal() !== 'new') await clock.advance(1000);
+    const warnings = lines.filter((line) => line.includes('file_world_readable'));
+    expect(warnings).toEqual([
+      expect.stringContaining('jwt_signing_key'),
+      expect.stringContaining('token_file'),
+    ]);
   });
 });

@@ -2,17 +2,19 @@
 
 import type { Clock } from '../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
-import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
 import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
+import { parseHostPort } from '../../shared/net/addresses.js';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
+import { RevokedTokens } from '../../shared/trust/revoked-tokens.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import { TrustError } from '../../shared/trust/trust-error.js';
 import { VerificationKeySource } from '../../shared/trust/verification-key-source.js';
 import type { ProvisionerConfig } from './config.js';
+import { createCertificateGuard } from './enrolment/certificate-guard.js';
 import { defaultDenyPatterns, parseDenyList } from './enrolment/deny-list.js';
-import { SigningFiles } from './enrolment/signing.js';
+import { isSameKeyText, SigningFiles } from './enrolment/signing.js';
 import { TokenFile } from './enrolment/token-file.js';
 import type { CredentialName } from './metrics.js';
 import type { Enrolment } from './run/run-context.js';
@@ -43,21 +45,21 @@ export interface TrustOptions {
  * @throws ConfigError with a problem for every setting whose file is unusable
  */
 export async function openTrust(config: ProvisionerConfig, options: TrustOptions): Promise<Trust> {
+  const file = config.token_file;
+  if (file !== undefined) await warnIfWorldReadable('token_file', file, options.log);
   const problems: Problem[] = [];
+  const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
   const [tls, tokens, signing] = await Promise.all([
     collectProblems(problems, loadTls(config.tls, { service: 'provisioner', ...options })),
-    collectProblems(problems, openTokens(config, options)),
+    collectProblems(problems, openTokens(config, revoked, options)),
     collectProblems(problems, openSigning(config, options)),
   ]);
   if (problems.length > 0) {
     tls?.files.close();
+    revoked?.close();
     throw new ConfigError(source, problems);
   }
   signing?.watch();
-  const file = config.token_file;
-  if (file !== undefined) await warnIfWorldReadable('token_file', file, options.log);
-  const key = config.jwt_signing_key;
-  if (signing && key !== undefined) await warnIfWorldReadable('jwt_signing_key', key, options.log);
   const tokenFile = file === undefined ? undefined : new TokenFile(file, config.tokens, options);
   return {
     tls,
@@ -66,11 +68,20 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
       ...(tokens && { tokens }),
       ...(signing && { signing }),
       denyList: parseDenyList(config.cert_deny_list ?? defaultDenyPatterns),
+      allowedNames: config.cert_allowed_names,
+      certificateGuard:
+        tls &&
+        createCertificateGuard({
+          files: tls.files,
+          roles: config.tls.roles,
+          discoveryHosts: config.discovery.map((address) => parseHostPort(address).host),
+        }),
       serverJwtValidityMs: config.server_jwt_validity,
     },
     signing,
     close: () => {
       tls?.files.close();
+      revoked?.close();
       signing?.close();
       tokenFile?.close();
     },
@@ -92,15 +103,21 @@ async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Pro
 const tokenCacheSize = 1_000;
 
 async function openTokens(
-  { features, jwt_verify_cert: setting }: ProvisionerConfig,
+  { features, jwt_verify_cert: setting, jwt_signing_key: signingKey }: ProvisionerConfig,
+  revoked: RevokedTokens | undefined,
   { clock, log }: TrustOptions,
 ): Promise<TokenVerifier | undefined> {
   if (!features.jwt || setting === undefined) return undefined;
   try {
     const warn = (message: string) =>
       log.warn({ event: 'jwt_verify_key_reload_failed' }, `jwt_verify_cert: ${message}`);
-    const key = await VerificationKeySource.open(setting, { clock, warn });
-    return new TokenVerifier(() => key.current(), tokenCacheSize);
+    const checkChange = async () => {
+      if (features.ed25519 && signingKey !== undefined && (await isSameKeyText(signingKey, setting))) {
+        throw new Error('it is the same as jwt_signing_key, which is a private key');
+      }
+    };
+    const key = await VerificationKeySource.open(setting, { clock, warn, checkChange });
+    return new TokenVerifier(() => key.current(), tokenCacheSize, revoked);
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     const problem = { path: 'jwt_verify_cert', message: error.message };
@@ -115,10 +132,10 @@ async function openSigning(
 ): Promise<SigningFiles | undefined> {
   const { features, jwt_signing_key: key, jwt_signing_token: token } = config;
   if (!features.ed25519 || key === undefined) return undefined;
-  const files = new SigningFiles({ key, token }, options);
+  const files = new SigningFiles({ key, token, verificationKey: config.jwt_verify_cert }, options);
   // Also check the key alone, so that an unusable token does not hide a problem with the key.
   const states = await Promise.all([
-    new SigningFiles({ key, token: undefined }, options).load(),
+    new SigningFiles({ key, token: undefined }, { ...options, log: silentLogger() }).load(),
     files.load(),
   ]);
   const problems = new Map<string, Problem>();
@@ -126,26 +143,8 @@ async function openSigning(
     if (state.kind !== 'UNUSABLE') continue;
     problems.set(state.setting, { path: state.setting, message: state.why });
   }
-  const verification = config.jwt_verify_cert;
-  if (problems.size === 0 && verification !== undefined && (await isSameText(key, verification))) {
-    const message =
-      `${key}: is the same as jwt_verify_cert; jwt_signing_key must be the private key (for ed25519 in hex, the seed) ` +
-      'and jwt_verify_cert the public key';
-    problems.set('jwt_signing_key', { path: 'jwt_signing_key', message });
-  }
   if (problems.size > 0) throw new ConfigError(source, [...problems.values()]);
   return files;
-}
-
-/** A hex seed and a hex public key look alike. Tokens signed with the public key by mistake could not be verified. */
-async function isSameText(...settings: [string, string]): Promise<boolean> {
-  const [one, other] = await Promise.all(
-    settings.map(async (setting) => {
-      const text = await readTextFileAsync(setting, maxFileBytes.credential).catch(() => setting);
-      return text.trim().toLowerCase();
-    }),
-  );
-  return one === other;
 }
 
 /**

@@ -337,6 +337,7 @@ export function createProvisioner(
       upgradesOptional: config.upgrades_optional,
       serverJwtValidityMs: enrolment.serverJwtValidityMs,
       signing: enrolment.signing,
+      certificateGuard: enrolment.certificateGuard,
       clock,
     },
   });

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { checkTimes } from './claims.js';
 import { type ProvisioningClaims, verifyProvisioningToken } from './provisioning-token.js';
+import type { RevokedTokens } from './revoked-tokens.js';
 import { isSignedBySeed } from './signed-by-seed.js';
 import { TrustError } from './trust-error.js';
 import type { VerificationKey } from './verification-key.js';
@@ -11,17 +12,25 @@ import type { VerificationKey } from './verification-key.js';
 /** Limits how many rejected tokens trigger the seed check, because unauthenticated peers can send them. */
 const maxSeedChecks = 20;
 
-/** Caches verified tokens until the key changes. Validity times are checked on every call. */
+/** Caches verified tokens until the key changes. Validity times and revocation are checked on every call. */
 export class TokenVerifier {
   readonly #currentKey: () => Promise<VerificationKey>;
   readonly #cache: LRUCache<string, ProvisioningClaims>;
+  readonly #revoked: Pick<RevokedTokens, 'has'> | undefined;
+  /** The key that verified each result. */
+  readonly #verifiedBy = new WeakMap<ProvisioningClaims, VerificationKey>();
   #activeKey: VerificationKey | undefined;
   /** Whether the active key was found to be a signer's seed, and how many seed checks remain. */
   #isSeed = false;
   #seedChecksLeft = maxSeedChecks;
 
   /** @param capacity the maximum number of cached tokens */
-  constructor(currentKey: () => Promise<VerificationKey>, capacity: number) {
+  constructor(
+    currentKey: () => Promise<VerificationKey>,
+    capacity: number,
+    revoked?: Pick<RevokedTokens, 'has'>,
+  ) {
+    this.#revoked = revoked;
     this.#currentKey = currentKey;
     this.#cache = new LRUCache({ max: capacity });
   }
@@ -33,6 +42,24 @@ export class TokenVerifier {
    * @throws TrustError
    */
   async verify(token: string, now: number): Promise<ProvisioningClaims> {
+    const claims = await this.#verifyCached(token, now);
+    if (this.#revoked?.has(claims)) throw new TrustError('REVOKED', 'the token is revoked (revoked_tokens)');
+    return claims;
+  }
+
+  /**
+   * Returns true if a token that {@link verify} accepted has since expired or been revoked, or its key was replaced.
+   *
+   * @param now Unix seconds
+   */
+  isWithdrawn(claims: ProvisioningClaims, now: number): boolean {
+    if (now >= (claims.expiresAt ?? Number.POSITIVE_INFINITY) || this.#revoked?.has(claims)) return true;
+    const used = this.#verifiedBy.get(claims)?.key;
+    const active = this.#activeKey?.key;
+    return used !== active && (used === undefined || active?.equals(used) !== true);
+  }
+
+  async #verifyCached(token: string, now: number): Promise<ProvisioningClaims> {
     const key = await this.#currentKey();
     if (key !== this.#activeKey) {
       this.#cache.clear();
@@ -49,6 +76,7 @@ export class TokenVerifier {
     const claims = await verifyProvisioningToken(token, key, now).catch(async (error: unknown) => {
       throw await this.#withSeedHint(error, token, key);
     });
+    this.#verifiedBy.set(claims, key);
     // The key may have changed during verification.
     if (key === this.#activeKey) this.#cache.set(digest, claims);
     return claims;

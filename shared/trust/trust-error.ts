@@ -12,6 +12,8 @@ export type TrustFault =
   | 'PURPOSE'
   | 'EXPIRED'
   | 'NOT_YET_VALID'
+  /** The token is listed in `revoked_tokens`. */
+  | 'REVOKED'
   /** A required claim is missing, or a claim has the wrong type or value. */
   | 'CLAIM'
   /** The issuer chain is invalid, or the token must not have one. */

@@ -13,6 +13,8 @@ export interface VerificationKeyOptions {
   readonly clock: Clock;
   /** Called once per problem if a changed file is unusable. The last valid key stays in use. */
   readonly warn: (message: string) => void;
+  /** An additional check of a changed file. It throws to reject the file. */
+  readonly checkChange?: () => Promise<void>;
 }
 
 /** A key from a file or an inline setting. File changes take effect within a second. */
@@ -82,7 +84,9 @@ export class VerificationKeySource {
       // Read the version first, so that the next check detects a write that happens during the read.
       const version = await fileVersion(file);
       if (version === this.#loadedVersion) return;
-      this.#key = (await loadKey(file, version)).key;
+      const { key } = await loadKey(file, version);
+      await this.#options.checkChange?.();
+      this.#key = key;
       this.#loadedVersion = version;
       this.#lastProblem = '';
     } catch (error) {

@@ -93,7 +93,9 @@ export class TokenKey {
   }
 
   /** @param expiresAt Unix seconds */
-  token(over: { readonly expiresAt?: number } = {}): Promise<string> {
+  token(
+    over: { readonly expiresAt?: number; readonly identities?: readonly string[] } = {},
+  ): Promise<string> {
     const now = Math.floor(Date.now() / 1000) - 60;
     const claims = { secret: new Secret('the secret of the fleet'), ...over };
     return mintProvisioningToken(claims, parseSigningKey(this.#seed), now);

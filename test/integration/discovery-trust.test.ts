@@ -1,7 +1,9 @@
 // Tests discovery over real TLS: report signatures and tokens, consumer roles, and impersonation of live nodes.
 
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../shared/async/clock.js';
@@ -14,7 +16,9 @@ import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { newBootId } from '../../shared/model/identity.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
 import { makeAuthority } from '../support/certificates.js';
+import { testFolder } from '../support/fakes/fake-terminal.js';
 import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
 import {
   captureReport,
@@ -124,6 +128,48 @@ describe('the token of a report', () => {
       ...refusal,
     });
     await report(await key.token());
+  });
+
+  it('loses its leases when it is revoked, although its holder still answers probes', async () => {
+    const folder = testFolder();
+    const key = new TokenKey(folder);
+    const list = join(folder, 'revoked');
+    writeFileSync(list, '');
+    const { node, watch } = await setUp({
+      jwt_verify_cert: key.file,
+      revoked_tokens: list,
+      report_interval: '1h',
+    });
+    const leaked = await key.token();
+    const holder = await node('a.example', leaked);
+    await node('b.example', await key.token());
+    writeFileSync(list, `sha256:${readProvisioningToken(leaked).fingerprint}\n`);
+    const expired = `EXPIRED a.example ${holder.agent.address}`;
+    await watch.until((summaries) => summaries.includes(expired));
+    const refusal = { code: status.UNAUTHENTICATED, reason: 'TOKEN_REVOKED' };
+    await expect(holder.reports.report('ALIVE')).rejects.toMatchObject(refusal);
+    await node('a.example', await key.token());
+    await watch.until((summaries) => !summaries.some((each) => each.startsWith('EXPIRED b.example')));
+  });
+
+  it('loses its leases when its key is replaced', async () => {
+    const key = new TokenKey(testFolder());
+    const { node, watch } = await setUp({ jwt_verify_cert: key.file, report_interval: '1h' });
+    const { reports, agent } = await node('a.example', await key.token());
+    key.rotate('02');
+    await expect
+      .poll(() => reports.report('ALIVE').catch((error) => error.reason), { timeout: 60_000 })
+      .toBe('TOKEN_INVALID');
+    await watch.until((summaries) => summaries.includes(`EXPIRED a.example ${agent.address}`));
+  });
+
+  it('is accepted only for the identities that it lists', async () => {
+    const key = new TokenKey(testFolder());
+    const { node } = await setUp({ jwt_verify_cert: key.file });
+    const token = await key.token({ identities: ['rack7-*'] });
+    await node('rack7-a.example', token);
+    const refusal = { code: status.PERMISSION_DENIED, reason: 'IDENTITY_NOT_ALLOWED' };
+    await expect(node('rack8-a.example', token)).rejects.toMatchObject(refusal);
   });
 
   it('is required in insecure mode too', async () => {

@@ -13,7 +13,7 @@ import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { StreamProof } from '../../../shared/trust/report-envelope.js';
 import type { RefusalReason, Refused, Reply, Report } from '../model/announcement.js';
 import type { Intake } from '../reports/intake.js';
-import type { ReportTrust } from '../reports/trust.js';
+import { identityRefusal, type ReportTrust } from '../reports/trust.js';
 import { claimedIdentity, oversizedParts, parseReport, type Violation } from './report.js';
 
 export interface RegistryServiceOptions {
@@ -64,8 +64,10 @@ export async function acceptReport(
   if (trusted.kind === 'REFUSED') throw refuse(options, peerHost, trusted, claimedIdentity(request.report));
   const parsed = parseReport(request.report, trusted.certificateSha256, stream ? 'call-home' : 'direct');
   if (!parsed.ok) throw invalid(options, peerHost, parsed.violations, claimedIdentity(request.report));
+  const notAllowed = identityRefusal(trusted.token, parsed.report.identity);
+  if (notAllowed !== undefined) throw refuse(options, peerHost, notAllowed, parsed.report.identity);
   stream?.screen(parsed.report);
-  const outcome = await intake.submit(parsed.report, peerHost);
+  const outcome = await intake.submit({ ...parsed.report, token: trusted.token }, peerHost);
   if (outcome.kind === 'REFUSED') throw refuse(options, peerHost, outcome, parsed.report.identity);
   options.accepted(parsed.report, peerHost);
   return { report: parsed.report, reply: outcome.reply };
@@ -97,6 +99,8 @@ const refusalCodes: Readonly<Record<RefusalReason, status>> = {
   ARGUMENT_INVALID: status.INVALID_ARGUMENT,
   SIGNATURE_INVALID: status.UNAUTHENTICATED,
   TOKEN_INVALID: status.UNAUTHENTICATED,
+  TOKEN_REVOKED: status.UNAUTHENTICATED,
+  IDENTITY_NOT_ALLOWED: status.PERMISSION_DENIED,
   RATE_LIMITED: status.RESOURCE_EXHAUSTED,
   SOURCE_RATE_LIMITED: status.RESOURCE_EXHAUSTED,
   NODES_LIMIT: status.RESOURCE_EXHAUSTED,

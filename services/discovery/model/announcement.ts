@@ -2,6 +2,7 @@
 
 import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { Boot } from './boot.js';
 import type { Configured, Labels, NodeSource } from './node.js';
 
@@ -35,6 +36,8 @@ interface Statement extends Boot, Configured {
   /** Hash of the report's bytes. It distinguishes a retry from a different report with the same sequence. */
   readonly digest: string;
   readonly activationFailure?: ActivationFailure | undefined;
+  /** The token that authorised the report. Undefined for a probe response, or if tokens are not verified. */
+  readonly token?: ProvisioningClaims | undefined;
 }
 
 /** A validated report whose address has not been resolved yet. */
@@ -59,6 +62,8 @@ export const refusalReasons = [
   'ARGUMENT_INVALID',
   'SIGNATURE_INVALID',
   'TOKEN_INVALID',
+  'TOKEN_REVOKED',
+  'IDENTITY_NOT_ALLOWED',
   'RATE_LIMITED',
   'SOURCE_RATE_LIMITED',
   'NODES_LIMIT',

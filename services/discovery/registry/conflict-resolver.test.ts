@@ -45,15 +45,32 @@ describe('another boot of an identity', () => {
     expect(lease?.bootId).toBe(incumbent.bootId);
   });
 
-  it('gets the lease as soon as the incumbent fails to respond', async () => {
+  it('gets the lease when the incumbent fails to respond and has also missed a report', async () => {
     const { harness, newcomer } = contested({ unreachable: true });
     harness.report(newcomer, 'STARTUP');
-    await settle();
+    await harness.advance(15_000);
+    expect(harness.takeEvents()).toEqual([]);
+    await harness.advance(1000);
     expect(harness.takeEvents()).toEqual(['STARTUP a.example at 10.0.0.2']);
     harness.report(newcomer, 'ALIVE');
     await harness.advance(20_000);
     expect(harness.takeEvents()).toEqual([]);
   });
+
+  it.each(['answers a probe', 'reports'])(
+    'does not get the lease if a stalled incumbent %s again',
+    async (sign) => {
+      const { harness, incumbent, newcomer } = contested({ unreachable: true });
+      // The stall covers the time at which the next report is due.
+      await harness.advance(9000);
+      harness.report(newcomer, 'STARTUP');
+      await harness.advance(4000);
+      if (sign === 'reports') harness.report(incumbent, 'ALIVE');
+      else harness.prober.place(here, incumbent);
+      await harness.advance(20_000);
+      expect(harness.takeEvents()).toEqual([conflict]);
+    },
+  );
 
   it.each([
     ['at another address', there, [`${here} to ${there}`]],
@@ -66,7 +83,7 @@ describe('another boot of an identity', () => {
         void moves.push(`${from.address} to ${to.address}`);
       const { harness, newcomer } = contested({ unreachable: true, newcomerAt, onTakeover });
       harness.report(newcomer, 'STARTUP');
-      await settle();
+      await harness.advance(16_000);
       expect(harness.takeEvents()).toHaveLength(1);
       expect(moves).toEqual(expected);
     },
@@ -88,7 +105,7 @@ describe('another boot of an identity', () => {
     await settle();
     expect(harness.prober.probed).toHaveLength(1);
     harness.prober.release();
-    await settle();
+    await harness.advance(16_000);
     expect(harness.events).toMatchObject([{ type: 'UPGRADED', node: { version: '2.0.0', address: there } }]);
   });
 
@@ -198,7 +215,7 @@ describe('machines that keep sharing a name', () => {
     expect(harness.takeEvents()).toEqual([conflict, conflict]);
   });
 
-  it('alternate as lease holder and cause a CONFLICT if neither responds to probes', async () => {
+  it('leave the lease with the incumbent while it reports, even if it responds to no probe', async () => {
     const { harness, incumbent, newcomer } = contested({ unreachable: true });
     for (let second = 0; second < 60; second += 10) {
       harness.report(newcomer, 'ALIVE');
@@ -206,9 +223,7 @@ describe('machines that keep sharing a name', () => {
       harness.report(incumbent, 'ALIVE');
       await harness.advance(5000);
     }
-    const events = harness.takeEvents();
-    expect(events).toContain('CONFLICT a.example at 10.0.0.2');
-    expect(events.length).toBeLessThanOrEqual(14);
+    expect(harness.takeEvents()).toEqual([conflict]);
     expect(harness.registry.liveCount).toBe(1);
   });
 

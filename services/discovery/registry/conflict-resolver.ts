@@ -17,6 +17,8 @@ import { Newcomers } from './newcomers.js';
 export interface ConflictHandler {
   /** Returns the identity's current lease. */
   lease(identity: Identity): Lease | undefined;
+  /** Returns true if the holder's next report is overdue. */
+  hasMissedReport(lease: Lease): boolean;
   /**
    * The incumbent is gone or did not respond, so the newcomer gets the lease. `emitConflict` is true if the
    * newcomer had earlier lost the lease to the incumbent (both are alive) and has had no recent CONFLICT event.
@@ -38,7 +40,7 @@ export interface ConflictResolverOptions {
 }
 
 /** The delay before the next probe, by the result of the last one. */
-const cooldownMs = { RETAINED: 5000, TAKEN_OVER: 1000 } as const;
+const cooldownMs = { RETAINED: 5000, SILENT: 1000 } as const;
 
 interface Contest {
   readonly identity: Identity;
@@ -47,6 +49,8 @@ interface Contest {
   state: 'IDLE' | 'WAITING' | 'PROBING';
   /** The end of the cooldown, in monotonic milliseconds. */
   notBefore: number;
+  /** The incumbent's sequence number at the first of its consecutive failed probes. */
+  silentAt: bigint | undefined;
   readonly newcomers: Newcomers;
 }
 
@@ -150,12 +154,16 @@ export class ConflictResolver {
     );
   }
 
-  #onProbeResult(contest: Contest, probed: Holder, responded: boolean): void {
+  #onProbeResult(contest: Contest, probed: Holder, answered: boolean): void {
     contest.state = 'IDLE';
-    contest.notBefore =
-      this.#options.clock.monotonic() + (responded ? cooldownMs.RETAINED : cooldownMs.TAKEN_OVER);
-    const { candidate } = contest;
+    const { candidate, silentAt } = contest;
+    contest.silentAt = undefined;
     const lease = this.#handler.lease(contest.identity);
+    const isProtected = lease !== undefined && candidate !== undefined && this.#isProtected(lease, candidate);
+    // A report that arrived between two failed probes shows that the incumbent is alive.
+    const responded = answered || (isProtected && silentAt !== undefined && lease.sequence > silentAt);
+    contest.notBefore =
+      this.#options.clock.monotonic() + (responded ? cooldownMs.RETAINED : cooldownMs.SILENT);
     if (candidate === undefined || this.#options.signal.aborted) return;
     if (lease === undefined || lease.phase === 'GONE' || !holds(lease, probed)) {
       this.#decide(contest);
@@ -166,6 +174,10 @@ export class ConflictResolver {
         candidate,
         !isSameNode(lease, candidate) && this.#allowConflictEvent(contest, candidate),
       );
+    } else if (isProtected && candidate.type !== 'SHUTDOWN') {
+      contest.silentAt = lease.sequence;
+      contest.state = 'WAITING';
+      this.#waiting.add(contest);
     } else {
       const moves = candidate.type !== 'SHUTDOWN' && candidate.address !== probed.address;
       if (moves) this.#options.onTakeover?.(lease, candidate);
@@ -173,7 +185,17 @@ export class ConflictResolver {
     }
   }
 
+  /**
+   * One failed probe may only be a stall, so the incumbent keeps its lease until it has also missed a report. A
+   * reboot at its address, and a move with its key, need no such wait.
+   */
+  #isProtected(lease: Lease, candidate: Announcement): boolean {
+    if (candidate.address === lease.address || isSameBoot(lease, candidate)) return false;
+    return !this.#handler.hasMissedReport(lease);
+  }
+
   #win(contest: Contest, candidate: Announcement, lease: Lease | undefined): void {
+    contest.silentAt = undefined;
     contest.candidate = undefined;
     if (candidate.type === 'SHUTDOWN') return;
     const replaced = lease?.phase === 'GONE' ? undefined : lease?.replaced;
@@ -190,7 +212,14 @@ export class ConflictResolver {
     let contest = this.#contests.get(identity);
     if (contest === undefined) {
       const newcomers = new Newcomers();
-      contest = { identity, candidate: undefined, state: 'IDLE', notBefore: 0, newcomers };
+      contest = {
+        identity,
+        candidate: undefined,
+        state: 'IDLE',
+        notBefore: 0,
+        silentAt: undefined,
+        newcomers,
+      };
       this.#contests.set(identity, contest);
     }
     return contest;

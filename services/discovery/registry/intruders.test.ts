@@ -99,7 +99,7 @@ describe.each(reportTypes)('%s for the identity of a live node', (type) => {
     harness.prober.place(home, undefined);
     intrude(harness, { ...next, certificateSha256: 'c6' }, 'SHUTDOWN');
     harness.prober.release();
-    await settle();
+    await harness.advance(16_000);
     expect(holder(harness)).toEqual({ address: '10.0.0.2:7430', certificate: 'c2' });
     expect(intrude(harness, { ...next, certificateSha256: 'c6' }, type)).toMatchObject({ kind: 'REFUSED' });
     expect(harness.report(next, 'ALIVE').kind).toBe('ACCEPTED');
@@ -190,13 +190,13 @@ describe.each(reportTypes)('%s for the identity of a restarting node', (type) =>
 });
 
 describe("an intruder that reported first with a node's boot ID", () => {
-  it('loses the lease if it does not respond to probes', async () => {
+  it('loses the lease if it neither responds to probes nor reports', async () => {
     const harness = new RegistryHarness();
     const node = harness.boot('a.example', home, 'c1');
     const squatter = { ...harness.unreachableBoot('a.example', elsewhere, 'c6'), bootId: node.bootId };
     harness.report(squatter, 'ALIVE', { sequence: maxSequence });
     expect(harness.report(node, 'STARTUP')).toMatchObject({ reason: 'CERTIFICATE_MISMATCH' });
-    await settle();
+    await harness.advance(16_000);
     expect(harness.report(node, 'ALIVE').kind).toBe('ACCEPTED');
     expect(holder(harness)).toEqual({ address: home, certificate: 'c1' });
   });

@@ -47,6 +47,11 @@ export class LeaseTable {
     }
   }
 
+  /** Yields the leases in every phase. */
+  all(): Iterable<Lease> {
+    return this.#leases.values();
+  }
+
   count(phase: LeasePhase): number {
     return this.#phases[phase];
   }

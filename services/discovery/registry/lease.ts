@@ -30,6 +30,8 @@ export interface Lease extends Expiring {
   /** The sequence of the last accepted report, or 0 if there was none. */
   sequence: bigint;
   digest: string;
+  /** The token of the last accepted report. */
+  token: Announcement['token'];
   reply: Reply;
   /** Unix milliseconds. */
   firstSeen: number;
@@ -62,6 +64,7 @@ export function newLease(from: Announcement, phase: LeasePhase, now: number): Le
     activationFailure: from.activationFailure,
     sequence: from.sequence,
     digest: from.digest,
+    token: from.token,
     reply: from.reply,
     firstSeen: now,
     lastSeen: now,
@@ -104,6 +107,7 @@ export function refresh(lease: Lease, from: Announcement, now: number): void {
   lease.activationFailure = activationFailure;
   lease.sequence = from.sequence;
   lease.digest = from.digest;
+  lease.token = from.token;
   lease.reply = from.reply;
 }
 

@@ -3,6 +3,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import type { Announcement, Outcome, Report } from '../model/announcement.js';
 import { type Boot, isSameBoot } from '../model/boot.js';
 import type { NodeEvent } from '../model/node-event.js';
@@ -40,6 +41,9 @@ export type PrecheckResult =
 /** The lifetime of a GONE tombstone. */
 const tombstoneMs = 30_000;
 
+/** A report counts as missed when it is half an interval late, and at least this late. */
+const minReportGraceMs = 5_000;
+
 export class Registry {
   readonly #clock: Clock;
   readonly #events: LeaseEvents;
@@ -61,6 +65,7 @@ export class Registry {
     this.#events = new LeaseEvents(clock, this.#provisioned, options.emit);
     this.#conflicts = new ConflictResolver(options, {
       lease: (identity) => this.#leases.get(identity),
+      hasMissedReport: (lease) => this.#hasMissedReport(lease),
       takenOver: (newcomer, emitConflict) => this.#takenOver(newcomer, emitConflict),
       retained: (incumbent, newcomer, emitConflict) => this.#retained(incumbent, newcomer, emitConflict),
     });
@@ -149,6 +154,21 @@ export class Registry {
   /** Renews a lease without a report, because the node has shown in another way that it is alive. */
   keepAlive(lease: Lease): void {
     this.#expiry.extend(lease, lease.reply.leaseMs);
+  }
+
+  /**
+   * Removes the leases whose token is no longer valid. Otherwise their holders could keep them by answering probes.
+   * Takes O(n) time.
+   */
+  removeWithdrawn(isWithdrawn: (token: ProvisioningClaims) => boolean): void {
+    // Most leases share a token with the one before them.
+    let valid: ProvisioningClaims | undefined;
+    for (const lease of this.#leases.all()) {
+      const { token } = lease;
+      if (token === undefined || token === valid) continue;
+      if (isWithdrawn(token)) this.#remove(lease, 'EXPIRED');
+      else valid = token;
+    }
   }
 
   /** Sights the live nodes in one slot and returns their number. */
@@ -259,6 +279,13 @@ export class Registry {
     this.#expiry.cancel(lease);
     this.#leases.remove(lease);
     if (lease.phase === 'PROVISIONING') this.#events.emit(why, lease);
+  }
+
+  /** Uses the lease's own time, which stops while discovery is stalled or overloaded. */
+  #hasMissedReport(lease: Lease): boolean {
+    const { leaseMs, nextReportMs } = lease.reply;
+    const silentMs = leaseMs - this.#expiry.remaining(lease);
+    return silentMs > nextReportMs + Math.max(nextReportMs / 2, minReportGraceMs);
   }
 
   /** A lease covers three report intervals. Returns true if two have passed without a report. */

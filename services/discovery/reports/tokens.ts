@@ -3,6 +3,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import { ConfigError } from '../../../shared/config-error.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
 import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
@@ -18,6 +19,7 @@ const tokenCacheSize = 10_000;
  */
 export async function openTokens(
   setting: string | undefined,
+  revoked: RevokedTokens | undefined,
   { clock, log }: { readonly clock: Clock; readonly log: Logger },
 ): Promise<TokenVerifier | undefined> {
   if (setting === undefined) return undefined;
@@ -25,7 +27,7 @@ export async function openTokens(
     const warn = (message: string) =>
       log.warn({ event: 'verification_key_invalid' }, `jwt_verify_cert: ${message}`);
     const source = await VerificationKeySource.open(setting, { clock, warn });
-    return new TokenVerifier(() => source.current(), tokenCacheSize);
+    return new TokenVerifier(() => source.current(), tokenCacheSize, revoked);
   } catch (error) {
     if (!(error instanceof TrustError)) throw error;
     const problem = { path: 'jwt_verify_cert', message: error.message };

@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import { BootKeyCache } from '../../../shared/trust/boot-keys.js';
+import { identityProblem, type ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
 import {
   type Sender,
   type StreamProof,
@@ -28,6 +29,8 @@ export type Trusted =
       readonly kind: 'TRUSTED';
       /** Hex SHA-256 of the certificate (DER); empty without one. */
       readonly certificateSha256: string;
+      /** Undefined if tokens are not verified. */
+      readonly token: ProvisioningClaims | undefined;
     }
   | Refused;
 
@@ -53,12 +56,12 @@ export class ReportTrust {
   async check(envelope: Envelope): Promise<Trusted> {
     try {
       const sender = this.#signedBy(envelope);
-      await this.#checkToken(envelope.authorization);
-      if (sender === undefined) return { kind: 'TRUSTED', certificateSha256: '' };
+      const token = await this.#checkToken(envelope.authorization);
+      if (sender === undefined) return { kind: 'TRUSTED', certificateSha256: '', token };
       const { certificateSha256, key } = sender;
       // Cache the key only after the token check, because any client can sign with a certificate of its own.
       this.#keys.use(certificateSha256, key);
-      return { kind: 'TRUSTED', certificateSha256 };
+      return { kind: 'TRUSTED', certificateSha256, token };
     } catch (error) {
       if (error instanceof RefusedError) return error.refused;
       throw error;
@@ -81,16 +84,25 @@ export class ReportTrust {
     }
   }
 
-  async #checkToken(authorization: readonly string[]): Promise<void> {
+  async #checkToken(authorization: readonly string[]): Promise<ProvisioningClaims | undefined> {
     const { clock, tokens } = this.#options;
-    if (tokens === undefined) return;
+    if (tokens === undefined) return undefined;
     try {
-      await tokens.verify(bearerOf(authorization), clock.now() / 1000);
+      return await tokens.verify(bearerOf(authorization), clock.now() / 1000);
     } catch (error) {
-      if (error instanceof TrustError) throw new RefusedError('TOKEN_INVALID', error.message);
-      throw error;
+      if (!(error instanceof TrustError)) throw error;
+      throw new RefusedError(error.fault === 'REVOKED' ? 'TOKEN_REVOKED' : 'TOKEN_INVALID', error.message);
     }
   }
+}
+
+/** Returns a refusal if the token is restricted to other identities. */
+export function identityRefusal(
+  token: ProvisioningClaims | undefined,
+  identity: string,
+): Refused | undefined {
+  const message = token && identityProblem(token, identity);
+  return message === undefined ? undefined : { kind: 'REFUSED', reason: 'IDENTITY_NOT_ALLOWED', message };
 }
 
 const unsigned =
@@ -112,7 +124,7 @@ class RefusedError extends Error {
   override readonly name = 'RefusedError';
   readonly refused: Refused;
 
-  constructor(reason: 'SIGNATURE_INVALID' | 'TOKEN_INVALID', message: string) {
+  constructor(reason: 'SIGNATURE_INVALID' | 'TOKEN_INVALID' | 'TOKEN_REVOKED', message: string) {
     super(message);
     this.refused = { kind: 'REFUSED', reason, message };
   }

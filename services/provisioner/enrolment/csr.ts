@@ -1,5 +1,6 @@
 // Validates a node's certificate signing request (CSR) before it is passed to the helper.
 
+import { matchesNamePattern, namePatternProblem } from '../../../shared/model/name-pattern.js';
 import type { DenyList } from './deny-list.js';
 import { CsrError, quoted } from './request/csr-error.js';
 import { checkExtensions } from './request/extensions.js';
@@ -26,9 +27,15 @@ export interface AcceptedCsr {
  * Validates the request's structure, key and signature, then its names.
  *
  * @param identity the required common name
- * @throws CsrError with reason CSR_DENIED if a name is on the deny list, otherwise CSR_INVALID
+ * @param allowedNames patterns for the alternative names besides the identity; undefined allows any
+ * @throws CsrError with reason CSR_DENIED if a name is on the deny list or is not allowed, otherwise CSR_INVALID
  */
-export function checkCsr(csrPem: string, identity: string, denyList: DenyList): AcceptedCsr {
+export function checkCsr(
+  csrPem: string,
+  identity: string,
+  denyList: DenyList,
+  allowedNames?: readonly string[],
+): AcceptedCsr {
   const size = Buffer.byteLength(csrPem);
   if (size > maxCsrBytes)
     throw new CsrError('TOO_LARGE', `the request has ${size} bytes; the limit is ${maxCsrBytes}`);
@@ -38,11 +45,29 @@ export function checkCsr(csrPem: string, identity: string, denyList: DenyList): 
   checkCommonName(request.subject, identity);
   const dnsNames = asMalformed(() => checkExtensions(request.attributes));
   for (const name of [identity, ...dnsNames]) checkDenied(name, denyList);
+  if (allowedNames !== undefined) for (const name of dnsNames) checkAllowed(name, identity, allowedNames);
   return {
     key: requestKey.description,
     publicKeyPem: requestKey.key.export({ type: 'spki', format: 'pem' }).toString(),
     dnsNames,
   };
+}
+
+const identityPlaceholder = '{identity}';
+
+/** Returns why an entry of `cert_allowed_names` is unusable, or undefined if it is valid. */
+export function allowedNameProblem(pattern: string): string | undefined {
+  return namePatternProblem(pattern.replaceAll(identityPlaceholder, 'identity'));
+}
+
+function checkAllowed(name: string, identity: string, patterns: readonly string[]): void {
+  const matches = (pattern: string) =>
+    matchesNamePattern(pattern.replaceAll(identityPlaceholder, identity), name.replace(/\.$/, ''));
+  if (matches(identity) || patterns.some(matches)) return;
+  throw new CsrError(
+    'DENIED',
+    `the name ${quoted(name)} is denied: it is not the node's identity and matches nothing in cert_allowed_names`,
+  );
 }
 
 /** Also matches the normalised name, because DNS name comparison ignores case and a trailing dot. */

@@ -19,7 +19,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 function write(name: string, content: string): string {
   const path = join(folder, name);
   // Replace the file atomically, as key rotation tools do.
-  writeFileSync(`${path}.new`, content);
+  writeFileSync(`${path}.new`, content, { mode: 0o600 });
   renameSync(`${path}.new`, path);
   return path;
 }

@@ -4,6 +4,7 @@
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { fileVersion } from '../../../shared/files/file-version.js';
 import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
+import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
 import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
 
@@ -11,6 +12,8 @@ export interface SigningPaths {
   readonly key: string;
   /** Undefined if the key is the organisation's own key. */
   readonly token: string | undefined;
+  /** The jwt_verify_cert setting, which the key must differ from. */
+  readonly verificationKey?: string | undefined;
 }
 
 /** The setting whose file cannot be used. */
@@ -66,6 +69,8 @@ export class SigningFiles implements SigningSource {
   /** The last problem that was logged; empty if the files were usable. */
   #loggedProblem = '';
   #timer: Timer | undefined;
+  /** The file versions whose permissions were last checked. */
+  #checkedVersion = '';
   #closed = false;
 
   constructor(paths: SigningPaths, options: SigningFilesOptions) {
@@ -121,9 +126,9 @@ export class SigningFiles implements SigningSource {
     return state;
   }
 
-  /** Loads the files without logging. Reuses the cached issuer if they have not changed. */
+  /** Loads the files without logging a failure. Reuses the cached issuer if they have not changed. */
   async load(): Promise<SigningState> {
-    const { key: keyPath, token: tokenPath } = this.#paths;
+    const { key: keyPath, token: tokenPath, verificationKey } = this.#paths;
     const now = this.#options.clock.now() / 1000;
     // Get the version before reading, so that the next load detects a concurrent write.
     const version = await versionOf(tokenPath === undefined ? [keyPath] : [keyPath, tokenPath]);
@@ -133,6 +138,15 @@ export class SigningFiles implements SigningSource {
       tokenPath === undefined ? undefined : readText(tokenPath),
     ]);
     if (typeof key !== 'string') return unusable('jwt_signing_key', keyPath, key.why);
+    if (verificationKey !== undefined && (await isSameKeyText(keyPath, verificationKey))) {
+      const why =
+        'is the same as jwt_verify_cert; jwt_signing_key must be the private key (for ed25519 in hex, the seed) ' +
+        'and jwt_verify_cert the public key';
+      return unusable('jwt_signing_key', keyPath, why);
+    }
+    if (version !== this.#checkedVersion)
+      await warnIfWorldReadable('jwt_signing_key', keyPath, this.#options.log);
+    this.#checkedVersion = version;
     if (token === undefined || typeof token === 'string')
       return this.#createIssuer({ key, token, version }, now);
     return unusable('jwt_signing_token', tokenPath ?? '', token.why);
@@ -168,6 +182,20 @@ export class SigningFiles implements SigningSource {
       return unusable('jwt_signing_key', keyPath, why);
     }
   }
+}
+
+/**
+ * Compares two keys, each a file or inline text. A hex seed and a hex public key look alike, and tokens signed with
+ * the public key by mistake could not be verified.
+ */
+export async function isSameKeyText(...settings: [string, string]): Promise<boolean> {
+  const [one, other] = await Promise.all(
+    settings.map(async (setting) => {
+      const text = await readTextFileAsync(setting, maxFileBytes.credential).catch(() => setting);
+      return text.trim().toLowerCase();
+    }),
+  );
+  return one === other;
 }
 
 function unusable(setting: SigningSetting, path: string, why: string): SigningState {

@@ -16,7 +16,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 function open(content: string) {
   const path = join(folder, 'tokens');
-  writeFileSync(path, content);
+  writeFileSync(path, content, { mode: 0o600 });
   const clock = new FakeClock();
   const logged: string[] = [];
   const log = {

@@ -2,6 +2,7 @@
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { maxFileBytes, readTextFile, readTextFileAsync } from '../../../shared/files/text-file.js';
+import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
 import { Secret } from '../../../shared/trust/secret.js';
 
 /** The file is unreadable or invalid. The message never contains file content. */
@@ -72,7 +73,7 @@ export class TokenFile {
       const text = await readTextFileAsync(this.#path, maxFileBytes.credential, { secret: true });
       const tokens = parse(this.#path, text);
       // A partly written secret looks valid, so wait until two polls in a row read the same content.
-      if (isSame(tokens, this.#lastRead)) this.#use(tokens);
+      if (isSame(tokens, this.#lastRead)) await this.#use(tokens);
       this.#lastRead = tokens;
       this.#loggedProblem = '';
     } catch (error) {
@@ -83,8 +84,9 @@ export class TokenFile {
     }
   }
 
-  #use(tokens: readonly Secret[]): void {
+  async #use(tokens: readonly Secret[]): Promise<void> {
     if (isSame(tokens, this.#tokens)) return;
+    await warnIfWorldReadable('token_file', this.#path, this.#options.log);
     this.#tokens = tokens;
     this.#options.log.info(
       { event: 'token_file_reloaded' },

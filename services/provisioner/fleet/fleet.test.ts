@@ -237,6 +237,7 @@ describe('a node reported by another discovery service', () => {
     for (const name of ['a', 'b']) fleet.handle(sighted(name));
     fleet.handle(sighted('b', 2, elsewhere));
     await settle();
+    await harness.clock.advance(10_000);
     await harness.end(provisioned);
     expect(harness.runs.last.task.node).toMatchObject(elsewhere);
   });
@@ -294,6 +295,7 @@ describe('a node reported by another discovery service', () => {
     fleet.handle(incumbent);
     for (const name of ['a', 'b']) fleet.handle(sighted(name, 2, { address, epoch: 'e3' }));
     await settle();
+    await harness.clock.advance(10_000);
     expect(harness.runs.last.interruptions).toEqual(['SUPERSEDED']);
     expect(harness.sink.of('NODE_CONFLICT')).toMatchObject([{ identity: 'b', newcomerAddress: address }]);
     await harness.end(provisioned);
@@ -310,13 +312,15 @@ describe('a node reported by another discovery service', () => {
 
   it('is reported as provisioned if no live node owns its identity', async () => {
     const arrived: string[] = [];
-    const { fleet } = new FleetHarness({ onProvisioned: ({ node }) => arrived.push(node.bootId) });
+    const harness = new FleetHarness({ onProvisioned: ({ node }) => arrived.push(node.bootId) });
+    const { fleet } = harness;
     fleet.handle(provisionedEvent('a', 1));
     for (const name of ['a', 'b']) fleet.handle(sighted(name, 2));
     fleet.handle(provisionedEvent('b', 3));
     fleet.handle(sighted('b', 4));
     fleet.handle(provisionedEvent('b', 5, undefined, 'd1', elsewhere));
     await settle();
+    await harness.clock.advance(10_000);
     expect(arrived).toEqual([boot(1), boot(3), boot(5)]);
   });
 
@@ -329,6 +333,7 @@ describe('a node reported by another discovery service', () => {
     harness.stillThere.push(rebooted.node);
     fleet.handle(rebooted);
     await settle();
+    await harness.clock.advance(10_000);
     await harness.end(provisioned);
     expect(harness.runs.last.task.node).toEqual(rebooted.node);
     expect(harness.sink.of('NODE_CONFLICT')).toHaveLength(1);
@@ -341,6 +346,7 @@ describe('a node reported by another discovery service', () => {
     fleet.handle(sighted('b', 2, elsewhere));
     fleet.handle(gone('b'));
     await settle();
+    await harness.clock.advance(10_000);
     expect(fleet.status.hosts.QUEUED).toBe(1);
   });
 });

@@ -102,7 +102,7 @@ export class Fleet {
     this.#activationFailures = { ...parts, enqueuer };
     this.#upgradedBoots = upgradedBoots;
     this.#restoredWaits = restoredWaits;
-    this.#incumbents = new Incumbents(options.isStillThere);
+    this.#incumbents = new Incumbents(options.isStillThere, clock);
     this.#onProvisioned = (event) => {
       counters.reportedConfigured(event.node.identity, event.node.bootId);
       options.onProvisioned(event);
@@ -186,6 +186,7 @@ export class Fleet {
   /** Stops starting runs, gives active runs `graceMs` to finish, and waits for them. */
   async stop(graceMs: number): Promise<void> {
     this.#stopping = true;
+    this.#incumbents.stop();
     await this.#workers.stop(graceMs);
     this.#counters.stopPurging();
     this.#upgradedBoots.stopPurging();
@@ -247,7 +248,7 @@ export class Fleet {
   /** Resolves a competing claim to an identity: it is a conflict if the incumbent still answers, else a new boot. */
   #checkIncumbent(host: Host, event: HostEvent): void {
     const incumbent = host.node;
-    this.#incumbents.check(incumbent, (isAlive) => {
+    const onResult = (isAlive: boolean) => {
       if (isAlive) {
         const { address: newcomerAddress, bootId: newcomerBootId } = event.node;
         this.#publishConflict({ type: 'CONFLICT', node: incumbent, newcomerAddress, newcomerBootId });
@@ -255,7 +256,10 @@ export class Fleet {
       }
       this.#apply(event, incumbent.bootId);
       this.#workers.fill();
-    });
+    };
+    // A node that announced its stop has not stalled.
+    const mayBeStalled = event.node.address !== incumbent.address && host.left === undefined;
+    this.#incumbents.check(incumbent, onResult, mayBeStalled);
   }
 
   #publishConflict({ node, newcomerAddress, newcomerBootId }: Conflict): void {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import { node } from '../../../test/support/node-events.js';
 import type { SightedNode } from '../model/node-event.js';
 import { Incumbents } from './incumbents.js';
@@ -18,7 +18,7 @@ class FakeCheck {
 describe('Incumbents', () => {
   it('runs one check per node at a time', async () => {
     const fake = new FakeCheck();
-    const incumbents = new Incumbents(fake.isAlive);
+    const incumbents = new Incumbents(fake.isAlive, new FakeClock());
     const results: boolean[] = [];
     incumbents.check(node('a'), (alive) => results.push(alive));
     incumbents.check(node('a'), (alive) => results.push(alive));
@@ -32,7 +32,7 @@ describe('Incumbents', () => {
 
   it('queues checks beyond the concurrency limit', async () => {
     const fake = new FakeCheck();
-    const incumbents = new Incumbents(fake.isAlive, 2);
+    const incumbents = new Incumbents(fake.isAlive, new FakeClock(), 2);
     for (const name of ['a', 'b', 'c']) incumbents.check(node(name), () => {});
     expect(fake.names).toEqual(['a', 'b']);
     fake.answers[0]?.(false);
@@ -40,9 +40,23 @@ describe('Incumbents', () => {
     expect(fake.names).toEqual(['a', 'b', 'c']);
   });
 
+  it.each([true, false])('lets a second check decide if one is required: alive %s', async (alive) => {
+    const fake = new FakeCheck();
+    const clock = new FakeClock();
+    const results: boolean[] = [];
+    new Incumbents(fake.isAlive, clock).check(node('a'), (result) => results.push(result), true);
+    fake.answers[0]?.(false);
+    await settle();
+    expect(results).toEqual([]);
+    await clock.advance(10_000);
+    fake.answers[1]?.(alive);
+    await settle();
+    expect(results).toEqual([alive]);
+  });
+
   it('treats a node as dead if its check throws', async () => {
     const results: boolean[] = [];
-    const incumbents = new Incumbents(() => Promise.reject(new Error('no route')));
+    const incumbents = new Incumbents(() => Promise.reject(new Error('no route')), new FakeClock());
     incumbents.check(node('a'), (alive) => results.push(alive));
     await settle();
     expect(results).toEqual([false]);

@@ -25,8 +25,8 @@ function encodePrevious({ at, runId }: NonNullable<HelperInput['previous']>): st
   return JSON.stringify({ confirmed_at: new Date(at).toISOString(), run_id: runId });
 }
 
-function encodeCsr({ csrPem, publicKeyPem, sslDir }: NodeCsr): string {
-  return JSON.stringify({ csr: csrPem, public_key: publicKeyPem, ssldir: sslDir });
+function encodeCsr({ csrPem, publicKeyPem, sslDir, dnsNames }: NodeCsr): string {
+  return JSON.stringify({ csr: csrPem, public_key: publicKeyPem, ssldir: sslDir, dns_names: dnsNames });
 }
 
 function encodeKey({ publicKey, directory, signature }: NodeKey): string {

@@ -47,6 +47,8 @@ export interface NodeKey {
 export interface NodeCsr {
   readonly csrPem: string;
   readonly publicKeyPem: string;
+  /** The request's subject alternative names. Set once the request is validated. */
+  readonly dnsNames?: readonly string[];
   /** Absolute path of the directory that contains the private key; empty if not reported. */
   readonly sslDir: string;
 }

@@ -3,11 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { decryptKey, sharedSecret } from '../../../shared/trust/key-transfer.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { createServerTokenIssuer, verifyServerToken } from '../../../shared/trust/server-token.js';
+import { makeCsr } from '../../../test/support/csr-maker.js';
 import { settle } from '../../../test/support/fakes/fake-clock.js';
 import { helperReply } from '../../../test/support/fakes/fake-helper.js';
 import { status, timedOut } from '../../../test/support/fakes/fake-node-agent.js';
 import { RunHarness, type RunHarnessOptions } from '../../../test/support/harnesses/run-harness.js';
 import { SiteKeys } from '../../../test/support/site-keys.js';
+import { encodeInput } from '../helper/input.js';
 import type { RunResult } from './run.js';
 
 const site = new SiteKeys();
@@ -288,6 +290,37 @@ describe('a certificate signing request', () => {
       reason: 'CSR_DENIED',
       message: expect.stringContaining('^n1'),
     });
+  });
+
+  it.each([
+    [undefined, 'discovery.example.net', 'PROVISIONED'],
+    [[], 'discovery.example.net', 'CSR_DENIED'],
+    [[], 'N1.Example.NET.', 'PROVISIONED'],
+    [['*.svc.example.net'], 'web.svc.example.net', 'PROVISIONED'],
+    [['*.{identity}'], 'api.n1.example.net', 'PROVISIONED'],
+    [['*.{identity}'], 'api.n2.example.net', 'CSR_DENIED'],
+  ])(
+    'with cert_allowed_names %j and the alternative name %s gives %s',
+    async (allowedNames, name, result) => {
+      const harness = new RunHarness({ features: { pki: true }, enrolment: { allowedNames } });
+      const csrPem = makeCsr({ commonNames: [harness.node.identity], dns: [name] });
+      harness.node.keys.generateCsr = async () => ({ csrPem, publicKeyPem: '', sslDir: '/ssl' });
+      const { outcome } = await harness.run();
+      expect(outcome.kind === 'FAILED' ? outcome.reason : outcome.kind).toBe(result);
+      const namesForHelper = harness.helper.inputs.map(
+        (input) => JSON.parse(encodeInput(input)).csr.dns_names,
+      );
+      expect(namesForHelper).toEqual(result === 'PROVISIONED' ? [[name]] : []);
+    },
+  );
+
+  it('sends nothing if the reply has a certificate with a role', async () => {
+    const harness = new RunHarness({
+      features: { pki: true },
+      enrolment: { certificateGuard: () => 'a role' },
+    });
+    expect((await harness.run()).outcome).toMatchObject({ reason: 'CERTIFICATE_DENIED' });
+    expect(harness.node.count('configure')).toBe(0);
   });
 
   it("uses the helper's directory if the node reports none", async () => {

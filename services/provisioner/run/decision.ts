@@ -4,6 +4,7 @@ import { clip } from '../../../shared/text.js';
 import type { Secret } from '../../../shared/trust/secret.js';
 import type { ServerTokenClaims } from '../../../shared/trust/server-token.js';
 import { TrustError } from '../../../shared/trust/trust-error.js';
+import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import { type ExpiryRule, serverClaimsOf } from '../enrolment/server-claims.js';
 import type { HelperReply } from '../model/helper.js';
 import type { Outcome } from '../model/outcome.js';
@@ -35,6 +36,7 @@ export interface DecisionContext extends CredentialsContext, UpgradeContext {
   readonly upgradesOptional: boolean;
   /** Whether the node announces Features.files. Assumed if unknown. */
   readonly nodeSupportsFiles?: boolean | undefined;
+  readonly certificateGuard?: CertificateGuard | undefined;
 }
 
 /** The credentials to send with the configuration. */
@@ -82,7 +84,7 @@ export interface CredentialsRefusal {
 
 interface ConfigurationRefusal {
   readonly kind: 'FAILED';
-  readonly reason: 'EMPTY_CONFIGURATION' | 'FEATURE_MISSING';
+  readonly reason: 'EMPTY_CONFIGURATION' | 'FEATURE_MISSING' | 'CERTIFICATE_DENIED';
   readonly message: string;
 }
 
@@ -100,7 +102,7 @@ export function decide(reply: HelperReply, context: DecisionContext): Decision {
   const upgrade = context.features.upgrades ? decideUpgrade(reply.upgrade, context) : none;
   if (upgrade.kind === 'UPGRADE') return { ...upgrade, credentials };
   if (upgrade.kind === 'UPGRADE_FAILED' && !context.upgradesOptional) return upgrade;
-  const refusal = configurationRefusal(reply, context.nodeSupportsFiles ?? true);
+  const refusal = configurationRefusal(reply, context.nodeSupportsFiles ?? true, context.certificateGuard);
   if (refusal !== undefined) return refusal;
   return {
     kind: 'CONFIGURE',
@@ -123,9 +125,13 @@ export function deferralOf(reply: HelperReply): Deferral | undefined {
 
 /** Returns the reason why the reply cannot be sent to the node, or undefined if it can. */
 export function configurationRefusal(
-  { configuration, files }: HelperReply,
+  reply: HelperReply,
   nodeSupportsFiles: boolean,
+  certificateGuard: CertificateGuard | undefined,
 ): ConfigurationRefusal | undefined {
+  const { configuration, files } = reply;
+  const denied = certificateGuard?.(reply);
+  if (denied !== undefined) return { kind: 'FAILED', reason: 'CERTIFICATE_DENIED', message: denied };
   if (files.length > 0 && !nodeSupportsFiles) {
     const message =
       "the helper returned files, but the node's agent does not support files; upgrade the agent, or return no files for this node";

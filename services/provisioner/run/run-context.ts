@@ -3,7 +3,9 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
+import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import type { DenyList } from '../enrolment/deny-list.js';
 import type { SigningSource } from '../enrolment/signing.js';
 import type { EventSink, FailedAttempt, StepName } from '../model/event.js';
@@ -70,6 +72,10 @@ export interface Enrolment {
   /** Verifies provisioning tokens. */
   readonly tokens?: Pick<TokenVerifier, 'verify'>;
   readonly denyList: DenyList;
+  /** Patterns for the names that a CSR may request besides its identity. Undefined allows any name. */
+  readonly allowedNames?: readonly string[] | undefined;
+  /** Undefined without TLS, where no certificate has a role. */
+  readonly certificateGuard?: CertificateGuard | undefined;
   readonly signing?: SigningSource;
   /** Server token lifetime, unless the helper sets an expiry. */
   readonly serverJwtValidityMs: number;
@@ -81,6 +87,8 @@ export interface RunDependencies {
   readonly helper: Helper;
   readonly breaker: HelperBreaker;
   readonly enrolment: Enrolment;
+  /** Returns the site's current provisioning secrets, newest first; empty if it has none. */
+  readonly tokens: () => readonly Secret[];
   readonly events: EventSink;
   readonly clock: Clock;
   readonly random: Random;

@@ -2,6 +2,7 @@
 
 import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
+import type { Secret } from '../../../shared/trust/secret.js';
 import type { StepName } from '../model/event.js';
 import type { HelperInput } from '../model/helper.js';
 import type { IncompleteState } from '../model/incomplete-run.js';
@@ -13,6 +14,8 @@ import type { RunProgress } from './progress.js';
 
 /** The verified result of GetJwt. */
 export interface FetchedToken {
+  /** Kept so that it can be verified again. */
+  readonly jwt: Secret;
   readonly claims: ProvisioningClaims;
   /** X25519 public key of the node, 32 bytes. */
   readonly ecdhPublic: Uint8Array;

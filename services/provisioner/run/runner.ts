@@ -1,7 +1,6 @@
 // Executes a run's steps in order and turns every result, including an exception, into one outcome.
 
 import { newRunId, type RunId } from '../../../shared/model/identity.js';
-import type { Secret } from '../../../shared/trust/secret.js';
 import { annotateIncomplete, incompleteStateOf } from '../model/incomplete-run.js';
 import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
@@ -12,6 +11,7 @@ import type { Fences } from './fences.js';
 import { Progress } from './progress.js';
 import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
 import {
+  failStep,
   type RunContext,
   type RunDependencies,
   reportFailedAttempt,
@@ -20,13 +20,12 @@ import {
 import { sequence } from './sequence.js';
 import { Session } from './session.js';
 import { endWithOutcome } from './spans.js';
+import { recheckToken } from './token-check.js';
 
 export interface RunnerDependencies extends RunDependencies {
   readonly dial: Dial;
   readonly fences: Fences;
   readonly tracer?: Tracer | undefined;
-  /** Returns the site's provisioning secrets, newest first; empty if it has none. */
-  readonly tokens: () => readonly Secret[];
 }
 
 /** Returns the function with which the fleet starts runs. */
@@ -185,7 +184,9 @@ async function executePass(
   run: RunContext,
   runSpan: Span | undefined,
 ): Promise<Extract<StepResult, { kind: 'ENDED' | 'START_OVER' }>> {
-  for (const { name, gate, maxAttempts, execute } of sequence) {
+  for (const { name, gate, maxAttempts, execute, delivers } of sequence) {
+    // The token may have been withdrawn while the run waited for the helper or for signing credentials.
+    const withdrawn = delivers && run.token && gate(run) ? await recheckToken(run, run.token.jwt) : undefined;
     // After a freeze, a reply can arrive before the timer that reports the lapsed lease.
     if (run.hasLease?.() === false) run.cancellation.interrupt('NO_LEASE');
     // The step starts synchronously after this check, so it need not repeat it.
@@ -194,7 +195,7 @@ async function executePass(
     run.progress.enter(name, maxAttempts);
     const startedAt = run.clock.monotonic();
     run.span = runSpan?.child(name);
-    const result = await execute(run, maxAttempts);
+    const result = withdrawn ? failStep(run, name, withdrawn, 0) : await execute(run, maxAttempts);
     if (result.kind === 'ENDED' || result.kind === 'START_OVER') endWithOutcome(run.span, result.outcome);
     else run.span?.end();
     if (result.kind === 'ENDED' || result.kind === 'START_OVER') return result;

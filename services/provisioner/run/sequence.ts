@@ -19,6 +19,8 @@ export interface Step {
   /** The step is skipped if this returns false. */
   readonly gate: (run: RunContext) => boolean;
   readonly maxAttempts: number;
+  /** The step sends the helper's decision to the node, so the node's token is checked again first. */
+  readonly delivers?: true;
   readonly execute: (run: RunContext, maxAttempts: number) => Promise<StepResult>;
 }
 
@@ -46,7 +48,7 @@ export const sequence: readonly Step[] = [
   { name: 'HELPER', gate: always, maxAttempts: 1, execute: askHelper },
   { name: 'SHUTDOWN', gate: (run) => run.reply?.shutdown ?? false, maxAttempts: 3, execute: shutDown },
   { name: 'CREDENTIALS', gate: needsCredentials, maxAttempts: 1, execute: makeCredentials },
-  { name: 'UPDATE_RELEASE', gate: requestsUpgrade, maxAttempts: 3, execute: updateRelease },
-  { name: 'CONFIGURE', gate: always, maxAttempts: 5, execute: configure },
+  { name: 'UPDATE_RELEASE', gate: requestsUpgrade, maxAttempts: 3, execute: updateRelease, delivers: true },
+  { name: 'CONFIGURE', gate: always, maxAttempts: 5, execute: configure, delivers: true },
   { name: 'RESTART', gate: always, maxAttempts: 3, execute: restart },
 ];

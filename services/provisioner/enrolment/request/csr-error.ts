@@ -27,7 +27,7 @@ export type CsrFault =
   | 'NAME_TYPE'
   /** A subject alternative name is not a valid host name. */
   | 'NAME'
-  /** A name matches the deny list. */
+  /** A name matches the deny list, or is not among the allowed names. */
   | 'DENIED';
 
 /** A rejected request. Names in the message are escaped and truncated. */

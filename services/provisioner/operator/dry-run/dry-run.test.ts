@@ -214,3 +214,10 @@ test('predicts FEATURE_MISSING if the last run showed that the host does not sup
   const run = await new Harness().run({ files }, { kind: 'HOST', identity }, { inputs });
   expect(run).toMatchObject({ outcome: 'FAILED', reason: 'FEATURE_MISSING' });
 });
+
+test('predicts that a certificate with a role fails the run', async () => {
+  const result = await new Harness().run({ configuration: { a: 'b' } }, undefined, {
+    certificateGuard: () => 'a role',
+  });
+  expect(result).toMatchObject({ outcome: 'FAILED', reason: 'CERTIFICATE_DENIED' });
+});

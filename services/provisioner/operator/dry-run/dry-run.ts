@@ -30,6 +30,7 @@ export interface DryRunOptions {
   readonly upgradesRepository: string | undefined;
   readonly upgradesOptional: boolean;
   readonly serverJwtValidityMs: number;
+  readonly certificateGuard?: DecisionContext['certificateGuard'];
   /** Undefined if the site does not issue server tokens. */
   readonly signing: SigningSource | undefined;
   readonly clock: Clock;

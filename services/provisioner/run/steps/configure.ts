@@ -12,7 +12,11 @@ import { failStep, type RunContext, required, type StepResult } from '../run-con
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const reply = required(run.reply, "the helper's reply");
-  const refusal = configurationRefusal(reply, required(run.node, 'the node').features.files);
+  const refusal = configurationRefusal(
+    reply,
+    required(run.node, 'the node').features.files,
+    run.enrolment.certificateGuard,
+  );
   if (refusal !== undefined) return failStep(run, 'CONFIGURE', refusal, 0);
   const configuration = configurationFrom({
     reply,

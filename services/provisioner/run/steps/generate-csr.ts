@@ -1,4 +1,4 @@
-// GENERATE_CSR step: fetches a certificate signing request and checks that it names only this node. The
+// GENERATE_CSR step: fetches a certificate signing request and validates its key and names. The
 // request is never cached, because an earlier one may already have been signed.
 
 import { checkCsr } from '../../enrolment/csr.js';
@@ -17,10 +17,11 @@ export async function generateCsr(run: RunContext, maxAttempts: number): Promise
     attempt: asCaller(run, (caller, limits) => run.agent.generateCsr(caller, identity, limits)),
   });
   if (result.kind !== 'REPLY') return result;
+  const { denyList, allowedNames } = run.enrolment;
   try {
     // Use the public key in the request, not the one that the node sent alongside it.
-    const { publicKeyPem } = checkCsr(result.value.csrPem, identity, run.enrolment.denyList);
-    run.csr = { ...result.value, publicKeyPem };
+    const { publicKeyPem, dnsNames } = checkCsr(result.value.csrPem, identity, denyList, allowedNames);
+    run.csr = { ...result.value, publicKeyPem, dnsNames };
   } catch (error) {
     if (!(error instanceof CsrError)) throw error;
     const { reason, message } = error;

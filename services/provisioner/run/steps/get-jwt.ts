@@ -1,18 +1,22 @@
 // GET_JWT step: fetches the node's provisioning token and X25519 public key. The token must be signed by the
 // site and contain the secret that the run's proof used.
 
-import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
-import { TrustError } from '../../../../shared/trust/trust-error.js';
 import type { FailureReason } from '../../model/outcome.js';
 import { asCaller, callNode } from '../retry/retry-loop.js';
-import { cacheFetched, failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import { cacheFetched, failStep, type RunContext, type StepResult } from '../run-context.js';
+import { recheckToken, verifyToken } from '../token-check.js';
 
 export async function getJwt(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.token;
-  if (cached !== undefined && !hasExpired(cached.claims, unixSeconds(run))) {
-    run.token = cached;
-    return { kind: 'SKIPPED' };
+  if (cached !== undefined) {
+    if ((await recheckToken(run, cached.jwt)) === undefined) {
+      run.token = cached;
+      return { kind: 'SKIPPED' };
+    }
+    // The key and the inventory were accepted on the strength of that token.
+    run.fetched = undefined;
+    if (run.cancellation.end !== undefined) return { kind: 'ENDED', outcome: run.cancellation.end };
   }
   const startedAt = run.clock.monotonic();
   const result = await callNode(run, {
@@ -28,31 +32,13 @@ export async function getJwt(run: RunContext, maxAttempts: number): Promise<Step
 
   const { jwt, ecdhPublic } = result.value;
   const claims = await verifyToken(run, jwt);
-  if (claims instanceof TrustError) return refuse('TOKEN_INVALID', claims.message);
+  if ('kind' in claims) return refuse(claims.reason, claims.message);
   if (!isSame(claims.secret, run.session.secret)) {
     return refuse('SECRET_MISMATCH', describeMismatch(claims.secret, run.session.secret));
   }
-  run.token = { claims, ecdhPublic };
+  run.token = { jwt, claims, ecdhPublic };
   cacheFetched(run, { token: run.token });
   return { kind: 'COMPLETED', tries: result.tries };
-}
-
-async function verifyToken(run: RunContext, jwt: Secret): Promise<ProvisioningClaims | TrustError> {
-  try {
-    return await required(run.enrolment.tokens, 'the token verifier').verify(jwt.reveal(), unixSeconds(run));
-  } catch (error) {
-    if (error instanceof TrustError) return error;
-    throw error;
-  }
-}
-
-function hasExpired({ expiresAt }: ProvisioningClaims, now: number): boolean {
-  return expiresAt !== undefined && now >= expiresAt;
-}
-
-/** Wall clock, Unix seconds. */
-function unixSeconds({ clock }: RunContext): number {
-  return clock.now() / 1000;
 }
 
 function isSame(one: Secret | undefined, other: Secret | undefined): boolean {

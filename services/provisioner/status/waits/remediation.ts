@@ -22,13 +22,19 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   RUN_TIMEOUT: 'Find the slow step, or increase run_timeout',
   TOKEN_INVALID:
     "Give the node a token for this site, or set jwt_verify_cert to the signer's public key. If the message mentions a seed, jwt_verify_cert holds the private key by mistake. If you did not issue the token, investigate the node",
+  TOKEN_REVOKED:
+    'If the node is yours, give it a new token. Otherwise, investigate the machine at that address',
+  IDENTITY_NOT_ALLOWED: "Correct the node's identity, or give it a token whose --identity matches",
   KEY_PROOF_INVALID:
     "Check the agent's version. If it is correct, investigate which machine responds at that address",
   KEY_CHANGED:
     'Look for a second provisioner. Make the helper sign the certificate request in its input, or omit certificate from its reply',
   CSR_INVALID:
     "Check the agent's version. If it is correct, investigate which machine responds at that address",
-  CSR_DENIED: 'Nothing, if the deny list is correct: no certificate is issued for that name',
+  CSR_DENIED:
+    'Nothing, if cert_deny_list and cert_allowed_names are correct: no certificate is issued for that name',
+  CERTIFICATE_DENIED:
+    "Investigate why the node has that name. If it is legitimate, narrow tls.roles, or sign nodes' certificates with a CA that is not in tls.ca",
   KEY_INVALID:
     "Convert the key (openssl rsa -traditional), enable features.jwt, or omit key from the helper's reply",
   SERVER_CLAIMS_EXPIRED:

@@ -30,6 +30,8 @@ export const protobufFileName = "slipway/discovery/v1/registry.proto";
  *   ARGUMENT_INVALID      INVALID_ARGUMENT     a google.rpc.BadRequest names the field
  *   SIGNATURE_INVALID     UNAUTHENTICATED      the certificate is missing, or its key did not sign the report
  *   TOKEN_INVALID         UNAUTHENTICATED      the bearer token is not a valid provisioning token of this site
+ *   TOKEN_REVOKED         UNAUTHENTICATED      the token is listed in revoked_tokens
+ *   IDENTITY_NOT_ALLOWED  PERMISSION_DENIED    the token is restricted to other identities
  *   RATE_LIMITED          RESOURCE_EXHAUSTED   the overall rate limit is exceeded
  *   SOURCE_RATE_LIMITED   RESOURCE_EXHAUSTED   the rate limit for this source address is exceeded
  *   NODES_LIMIT           RESOURCE_EXHAUSTED   discovery has reached its maximum number of nodes

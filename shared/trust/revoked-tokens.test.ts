@@ -1,0 +1,70 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { FakeClock } from '../../test/support/fakes/fake-clock.js';
+import { testFolder } from '../../test/support/fakes/fake-terminal.js';
+import { SiteKeys } from '../../test/support/site-keys.js';
+import { encodings } from '../../test/support/text-encodings.js';
+import { loggerTo } from '../telemetry/logger.js';
+import { readProvisioningToken } from './provisioning-token.js';
+import { RevokedTokens } from './revoked-tokens.js';
+
+const token = { fingerprint: 'ab'.repeat(32), id: '' };
+const entry = `sha256:${token.fingerprint}\n`;
+
+async function open(content: string | Buffer | undefined) {
+  const path = join(testFolder(), 'revoked');
+  if (content !== undefined) writeFileSync(path, content);
+  const warnings: string[] = [];
+  const log = loggerTo(
+    { write: (line) => warnings.push(line) },
+    { service: 'test', site: '', level: 'warn' },
+  );
+  const list = await RevokedTokens.open(path, { clock: new FakeClock(), log });
+  onTestFinished(() => list?.close());
+  const isRevokedNow = async () => {
+    await list?.refresh();
+    return list?.has(token);
+  };
+  return { path, list, warnings, isRevokedNow };
+}
+
+it.each(Object.entries(encodings))('reads fingerprints, IDs and comments from %s', async (_name, encode) => {
+  const { list } = await open(encode(`# list\n\n  SHA256:${'AB'.repeat(32)} # rack 7\njti:2yY8\n`));
+  expect(list?.has(token)).toBe(true);
+  expect(list?.has({ fingerprint: 'cd', id: '2yY8' })).toBe(true);
+  expect(list?.has({ fingerprint: 'cd', id: '' })).toBe(false);
+});
+
+it('fails at start if the file is missing, or has an invalid line, which it does not quote', async () => {
+  await expect(open(undefined)).rejects.toThrow('does not exist');
+  await expect(open(`${entry}eyJsecret`)).rejects.toThrow(/^(?![\s\S]*eyJsecret)[\s\S]*line 2/);
+});
+
+it('applies an addition at once, and a removal only when the file has settled', async () => {
+  const { path, isRevokedNow } = await open('');
+  writeFileSync(path, entry);
+  expect(await isRevokedNow()).toBe(true);
+  writeFileSync(path, '');
+  expect(await isRevokedNow()).toBe(true);
+  expect(await isRevokedNow()).toBe(false);
+});
+
+it('keeps the list and warns once per problem while the file is invalid or missing', async () => {
+  const { path, isRevokedNow, warnings } = await open(entry);
+  writeFileSync(path, 'sha256:ab');
+  expect([await isRevokedNow(), await isRevokedNow()]).toEqual([true, true]);
+  rmSync(path);
+  expect([await isRevokedNow(), await isRevokedNow()]).toEqual([true, true]);
+  expect(warnings).toHaveLength(2);
+});
+
+it('identifies a token by its signed part alone', async () => {
+  const site = new SiteKeys();
+  const text = await site.token(1_800_000_000);
+  const { fingerprint } = readProvisioningToken(text);
+  expect(readProvisioningToken(` ${text}\r\n`).fingerprint).toBe(fingerprint);
+  expect(readProvisioningToken(text.replace(/[^.]*$/, 'AAAA')).fingerprint).toBe(fingerprint);
+  expect(() => readProvisioningToken(text.replace(/\.([^.]*)$/, '=.$1'))).toThrow('base64url');
+  expect(readProvisioningToken(await site.token(1_800_000_000)).fingerprint).not.toBe(fingerprint);
+});

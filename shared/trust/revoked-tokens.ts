@@ -1,0 +1,165 @@
+// Reads and polls `revoked_tokens`: a file with one `sha256:FINGERPRINT` or `jti:ID` per line, and `#` comments.
+
+import type { Clock, Timer } from '../async/clock.js';
+import { ConfigError } from '../config-error.js';
+import { errorCode, messageOf } from '../errors.js';
+import { fileVersion } from '../files/file-version.js';
+import { maxFileBytes, readTextFileAsync, TextFileError } from '../files/text-file.js';
+import type { Logger } from '../telemetry/logger.js';
+import type { ProvisioningClaims } from './provisioning-token.js';
+
+/** The file is unreadable or invalid. The message never quotes it, because a line may be a pasted token. */
+export class RevocationListError extends Error {
+  override readonly name = 'RevocationListError';
+  readonly reason = 'REVOCATION_LIST_INVALID';
+}
+
+/** Entries in their canonical form. */
+export type RevocationList = ReadonlySet<string>;
+
+type TokenNames = Pick<ProvisioningClaims, 'fingerprint' | 'id'>;
+
+/** The content of a new list. */
+export const emptyRevocationList =
+  '# Revoked provisioning tokens. Add one with: slipway token revoke TOKEN_FILE --revoked-tokens THIS_FILE\n';
+
+/** About 100,000 entries with their comments. */
+export const maxRevocationListBytes = 16 * maxFileBytes.credential;
+
+/** Returns the canonical form of an entry, or undefined if it is invalid. */
+export function parseRevocationEntry(text: string): string | undefined {
+  const fingerprint = /^sha256:\s*([0-9a-f]{64})$/i.exec(text)?.[1];
+  if (fingerprint !== undefined) return `sha256:${fingerprint.toLowerCase()}`;
+  const id = /^jti:\s*([!-"$-~]{1,256})$/i.exec(text)?.[1];
+  return id === undefined ? undefined : `jti:${id}`;
+}
+
+export function isRevoked(list: RevocationList, { fingerprint, id }: TokenNames): boolean {
+  return list.size > 0 && (list.has(`sha256:${fingerprint}`) || list.has(`jti:${id}`));
+}
+
+/** @throws RevocationListError */
+export async function readRevocationList(path: string): Promise<RevocationList> {
+  const text = await readTextFileAsync(path, maxRevocationListBytes, { regularOnly: true }).catch(
+    (cause: unknown) => {
+      throw new RevocationListError(`${path} ${describeReadError(cause)}`, { cause });
+    },
+  );
+  const entries = new Set<string>();
+  for (const [index, line] of text.split(/\r\n|[\r\n]/).entries()) {
+    const content = (line.split('#', 1)[0] ?? '').trim();
+    if (content === '') continue;
+    const entry = parseRevocationEntry(content);
+    if (entry === undefined) {
+      throw new RevocationListError(
+        `${path}, line ${index + 1}: expected sha256:FINGERPRINT or jti:ID; add a token with \`slipway token revoke\``,
+      );
+    }
+    entries.add(entry);
+  }
+  return entries;
+}
+
+function describeReadError(error: unknown): string {
+  if (error instanceof TextFileError) return error.message;
+  if (errorCode(error) === 'ENOENT') return 'does not exist; if no token is revoked, create an empty file';
+  return `cannot be read: ${messageOf(error)}`;
+}
+
+export interface RevokedTokensOptions {
+  readonly clock: Clock;
+  readonly log: Pick<Logger, 'info' | 'warn'>;
+}
+
+const pollIntervalMs = 1_000;
+
+/** The file's current entries. Keeps the previous entries while the file is missing or invalid. */
+export class RevokedTokens {
+  readonly #path: string;
+  readonly #options: RevokedTokensOptions;
+  #entries: RevocationList;
+  /** The result of the last read, and the file's version before it. */
+  #lastRead: RevocationList;
+  #version: string;
+  #loggedProblem = '';
+  #timer: Timer | undefined;
+
+  private constructor(path: string, version: string, entries: RevocationList, options: RevokedTokensOptions) {
+    this.#path = path;
+    this.#version = version;
+    this.#entries = entries;
+    this.#lastRead = entries;
+    this.#options = options;
+    this.#schedulePoll();
+  }
+
+  /**
+   * Reads the file and starts polling it.
+   *
+   * @returns undefined if the setting is not set
+   * @throws ConfigError if the file is unusable
+   */
+  static async open(
+    path: string | undefined,
+    options: RevokedTokensOptions,
+  ): Promise<RevokedTokens | undefined> {
+    if (path === undefined) return undefined;
+    try {
+      return new RevokedTokens(path, await versionOf(path), await readRevocationList(path), options);
+    } catch (cause) {
+      if (!(cause instanceof RevocationListError)) throw cause;
+      throw new ConfigError('the revoked tokens', [{ path: 'revoked_tokens', message: cause.message }], {
+        cause,
+      });
+    }
+  }
+
+  has(token: TokenNames): boolean {
+    return isRevoked(this.#entries, token);
+  }
+
+  /** Checks the file now. Additions apply at once, and removals when a second check finds the file unchanged. */
+  async refresh(): Promise<void> {
+    const { log } = this.#options;
+    const version = await versionOf(this.#path);
+    if (version !== '' && version === this.#version) {
+      this.#entries = this.#lastRead;
+      return;
+    }
+    try {
+      this.#lastRead = await readRevocationList(this.#path);
+      // A file that is being rewritten lacks entries for a moment.
+      this.#entries = new Set([...this.#entries, ...this.#lastRead]);
+      this.#version = version;
+      this.#loggedProblem = '';
+      const fields = { event: 'revoked_tokens_reloaded', entries: this.#lastRead.size };
+      log.info(fields, `revoked_tokens ${this.#path} has changed and was read again`);
+    } catch (error) {
+      const problem = messageOf(error);
+      if (problem === this.#loggedProblem) return;
+      this.#loggedProblem = problem;
+      log.warn(
+        { event: 'revoked_tokens_invalid' },
+        `revoked_tokens: ${problem}; the previous list stays in use`,
+      );
+    }
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #schedulePoll(): void {
+    this.#timer = this.#options.clock.setTimer(pollIntervalMs, () => {
+      void this.refresh().then(() => {
+        if (this.#timer !== undefined) this.#schedulePoll();
+      });
+    });
+  }
+}
+
+/** Returns an empty string for a missing file, which the read then reports. */
+function versionOf(path: string): Promise<string> {
+  return fileVersion(path).catch(() => '');
+}
