@@ -34,6 +34,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./cluster/command.js')).defineCluster,
       ),
       entry(
+        'fleet',
+        'Show which nodes are done, which are failing, and why',
+        async () => (await import('./fleet/command.js')).defineFleet,
+      ),
+      entry(
         'hosts',
         "List the provisioner's hosts",
         async () => (await import('./hosts/list.js')).defineHosts,
@@ -74,14 +79,24 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./control/pause.js')).defineResume,
       ),
       entry(
-        'provision <ID>',
-        'Provision a host now',
+        'provision [ID]',
+        'Provision nodes now',
         async () => (await import('./control/hosts.js')).defineProvision,
       ),
       entry(
-        'reprovision <ID>',
-        'Return a configured node to provisioning mode',
+        'reprovision [ID]',
+        'Return configured nodes to provisioning mode',
         async () => (await import('./control/hosts.js')).defineReprovision,
+      ),
+      entry(
+        'restart [ID]',
+        "Restart nodes' agents",
+        async () => (await import('./control/hosts.js')).defineRestart,
+      ),
+      entry(
+        'shutdown [ID]',
+        "Stop nodes' agents",
+        async () => (await import('./control/hosts.js')).defineShutdown,
       ),
       entry(
         'release <ID>',

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 // Entry point of the `slipway` command. Adapts `process` to the Terminal interface that commands use.
 
+import { isatty } from 'node:tty';
 import { readTextStream } from '../shared/files/text-file.js';
 import { exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
 import { serviceNames } from './terminal.js';
@@ -26,6 +27,7 @@ process.exitCode = await runSlipway(args, {
   },
   err: (text) => void process.stderr.write(text),
   readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
+  ask: isatty(0) ? async (question) => (await import('./ask.js')).ask(question, process) : undefined,
   now: () => new Date(),
   env: process.env,
   columns: process.stdout.isTTY ? process.stdout.columns : undefined,

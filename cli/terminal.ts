@@ -11,6 +11,8 @@ export interface Terminal {
   err(text: string): void;
   /** Reads all of standard input. Throws a TextFileError if it has more than `maxBytes`. */
   readInput(maxBytes: number, options: TextOptions): Promise<string>;
+  /** Asks a question on standard error and returns the answer. Undefined if standard input is not a terminal. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
   now(): Date;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The terminal width, or undefined if standard output is not a terminal. */

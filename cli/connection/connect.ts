@@ -4,6 +4,7 @@ import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc
 import { NodeDiscoveryServiceClient } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { RefusalServiceClient } from '../../shared/gen/slipway/discovery/v1/refusals.js';
 import { ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import { FleetServiceClient } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
 import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
@@ -41,6 +42,15 @@ export function withProvisioner<T>(
   use: Use<ProvisionerServiceClient, T>,
 ): Promise<T> {
   return withClient(ProvisionerServiceClient, 'provisioner', options, terminal, use);
+}
+
+/** Calls `use` with a FleetService connection, then closes it. */
+export function withFleet<T>(
+  options: ConnectionOptions,
+  terminal: Terminal,
+  use: Use<FleetServiceClient, T>,
+): Promise<T> {
+  return withClient(FleetServiceClient, 'provisioner', options, terminal, use);
 }
 
 /** Calls `use` with a ProvisioningEventService connection, then closes it. */

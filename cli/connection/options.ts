@@ -1,11 +1,12 @@
 // Defines and resolves the connection options: address, TLS files and timeout. Flags override environment
 // variables.
 
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import { DurationError, durationMs } from '../../shared/config/durations.js';
+import { type Command, Option } from 'commander';
+import { durationMs } from '../../shared/config/durations.js';
 import { AddressError, parseHostPort } from '../../shared/net/addresses.js';
 import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
+import { parseTimeout } from '../text/option-parsers.js';
 
 export type Peer = 'provisioner' | 'discovery';
 
@@ -60,17 +61,6 @@ export function addConnectionOptions(command: Command, peer: Peer, timeout = '10
         .default(durationMs(timeout), timeout),
     )
     .optionsGroup('Options:');
-}
-
-function parseTimeout(text: string): number {
-  try {
-    const ms = durationMs(text);
-    if (ms > 0) return ms;
-  } catch (error) {
-    if (!(error instanceof DurationError)) throw error;
-    throw new InvalidArgumentError(`${error.message}.`);
-  }
-  throw new InvalidArgumentError('Expected a duration greater than zero.');
 }
 
 /** @throws UsageError naming the option or variable that is invalid or missing */

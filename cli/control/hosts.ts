@@ -1,21 +1,22 @@
-// The `slipway provision`, `reprovision` and `release` commands.
+// The `slipway provision`, `reprovision`, `restart`, `shutdown` and `release` commands.
 
 import type { Command } from 'commander';
+import { RestartNodeResponse, ShutdownNodeResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import {
   ProvisionHostResponse,
   ReleaseHostResponse,
   ReprovisionHostResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { withProvisioner } from '../connection/connect.js';
+import { withFleet, withProvisioner } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { printJson } from '../json/print.js';
+import { addRolloutOptions, hasRolloutFlags, type RolloutFlags, runRollout } from '../rollout/command.js';
+import type { OperationName } from '../rollout/operations.js';
 import type { Terminal } from '../terminal.js';
-import { provisionLine, releaseLine, reprovisionLine } from './lines.js';
+import { provisionLine, releaseLine, reprovisionLine, stopLine } from './lines.js';
 
 interface Options extends ConnectionOptions {
   readonly json?: true;
-  readonly address?: string;
-  readonly force?: true;
 }
 
 /** Longer than the default, because these calls may contact the node or wait for a run to end. */
@@ -23,51 +24,86 @@ const timeout = '1m';
 
 const addressHelp = "address of the node's agent; required if the provisioner does not know it";
 
-export function defineProvision(command: Command, terminal: Terminal): void {
+export function defineProvision(command: Command, terminal: Terminal, args: readonly string[]): void {
   command
-    .option('--address <HOST:PORT>', addressHelp)
     .option('--force', 'override a fence set by a provisioner whose clock was far ahead (FENCE_AHEAD)')
-    .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nEnds any hold or backoff, and exits once the host is queued or running.\n' +
+      '\nWith an ID, ends any hold or backoff, and exits once the host is queued or running.\n' +
         'To see the result, run: slipway events --follow --host ID',
     );
-  addConnectionOptions(command, 'provisioner', timeout).action(async (identity: string, options: Options) => {
+  defineOperation('provision', command, terminal, args, async (identity, options) => {
     const { address = '', force = false } = options;
     const response = await withProvisioner(options, terminal, ({ client, call }) =>
       call(client.provisionHost, { identity, address, force }),
     );
-    if (options.json === true) {
-      await printJson(
-        'slipway.provisioner.v1.ProvisionHostResponse',
-        ProvisionHostResponse,
-        response,
-        terminal,
-      );
-    } else {
-      terminal.out(`${provisionLine(identity, response)}\n`);
-    }
+    if (options.json === undefined) return terminal.out(`${provisionLine(identity, response)}\n`);
+    await printJson(
+      'slipway.provisioner.v1.ProvisionHostResponse',
+      ProvisionHostResponse,
+      response,
+      terminal,
+    );
   });
 }
 
-export function defineReprovision(command: Command, terminal: Terminal): void {
-  command.option('--address <HOST:PORT>', addressHelp).option('--json', 'print JSON');
-  addConnectionOptions(command, 'provisioner', timeout).action(async (identity: string, options: Options) => {
+export function defineReprovision(command: Command, terminal: Terminal, args: readonly string[]): void {
+  defineOperation('reprovision', command, terminal, args, async (identity, options) => {
     const response = await withProvisioner(options, terminal, ({ client, call }) =>
       call(client.reprovisionHost, { identity, address: options.address ?? '' }),
     );
-    if (options.json === true) {
-      await printJson(
-        'slipway.provisioner.v1.ReprovisionHostResponse',
-        ReprovisionHostResponse,
-        response,
-        terminal,
-      );
-    } else {
-      terminal.out(`${reprovisionLine(identity, response)}\n`);
-    }
+    if (options.json === undefined) return terminal.out(`${reprovisionLine(identity, response)}\n`);
+    await printJson(
+      'slipway.provisioner.v1.ReprovisionHostResponse',
+      ReprovisionHostResponse,
+      response,
+      terminal,
+    );
   });
+}
+
+export function defineRestart(command: Command, terminal: Terminal, args: readonly string[]): void {
+  defineOperation('restart', command, terminal, args, async (identity, options) => {
+    const response = await withFleet(options, terminal, ({ client, call }) =>
+      call(client.restartNode, { identity, address: options.address ?? '' }),
+    );
+    if (options.json === undefined) return terminal.out(`${stopLine(identity, response)}\n`);
+    await printJson('slipway.provisioner.v1.RestartNodeResponse', RestartNodeResponse, response, terminal);
+  });
+}
+
+export function defineShutdown(command: Command, terminal: Terminal, args: readonly string[]): void {
+  command.addHelpText('after', '\nSlipway cannot start an agent that it has shut down.');
+  defineOperation('shutdown', command, terminal, args, async (identity, options) => {
+    const response = await withFleet(options, terminal, ({ client, call }) =>
+      call(client.shutdownNode, { identity, address: options.address ?? '' }),
+    );
+    if (options.json === undefined) return terminal.out(`${stopLine(identity, response)}\n`);
+    await printJson('slipway.provisioner.v1.ShutdownNodeResponse', ShutdownNodeResponse, response, terminal);
+  });
+}
+
+/** Defines a command that sends one request for an ID, and is a rolling operation otherwise. */
+function defineOperation(
+  name: OperationName,
+  command: Command,
+  terminal: Terminal,
+  args: readonly string[],
+  single: (identity: string, options: RolloutFlags) => Promise<void>,
+): void {
+  command
+    .option('--address <HOST:PORT>', addressHelp)
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      '\nWith filters or --all, lists the nodes, asks for confirmation and works in batches.',
+    );
+  addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
+    (identity: string | undefined, flags: RolloutFlags) =>
+      identity === undefined || hasRolloutFlags(flags)
+        ? runRollout({ name, identity, flags, args }, terminal)
+        : single(identity, flags),
+  );
 }
 
 export function defineRelease(command: Command, terminal: Terminal): void {

@@ -1,4 +1,4 @@
-// Formats the one-line results of `slipway provision`, `reprovision` and `release`.
+// Formats the one-line results of the commands that act on one node.
 
 import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type {
@@ -28,6 +28,14 @@ export function reprovisionLine(identity: string, response: ReprovisionHostRespo
   const when = restartingIn === undefined ? 'soon' : `in ${formatWireDuration(restartingIn)}`;
   const detail = message === '' ? '' : `: ${printable(message)}`;
   return `${printable(identity)} restarts into provisioning mode ${when} (run ${printable(runId)})${detail}`;
+}
+
+/** Shows that the node accepted a restart or a shutdown. */
+export function stopLine(
+  identity: string,
+  { message, runId }: { readonly message: string; readonly runId: string },
+): string {
+  return `${printable(identity)}: ${printable(message)} (run ${printable(runId)})`;
 }
 
 /** Shows the host's previous state, and the outcome of its run if one was active. */

@@ -1,5 +1,6 @@
 // Describes each failure reason in a few words. Run "npm run docs" after a change, to update the manual.
 
+import type { RecordReason } from '../../services/provisioner/model/node-record.js';
 import type { FailureReason, UpgradeFailureReason } from '../../services/provisioner/model/outcome.js';
 
 export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReason, string>> = {
@@ -39,7 +40,18 @@ export const reasonMeanings: Readonly<Record<FailureReason | UpgradeFailureReaso
   HELPER_NOT_FOUND: 'the helper could not be started',
 };
 
+/** The reasons that only node records have. */
+const recordMeanings: Readonly<Record<RecordReason, string>> = {
+  CONFIRMATION_MISSED: 'the node did not confirm its configuration in time',
+  ACTIVATION_FAILED: 'the node could not activate its configuration and rolled it back',
+  NODE_GONE: 'the node stopped reporting before it was provisioned',
+};
+
+const meanings: ReadonlyMap<string, string> = new Map(
+  Object.entries({ ...reasonMeanings, ...recordMeanings }),
+);
+
 /** Returns an empty string if the reason is empty or unknown to this version. */
 export function describeReason(reason: string): string {
-  return Object.hasOwn(reasonMeanings, reason) ? reasonMeanings[reason as keyof typeof reasonMeanings] : '';
+  return meanings.get(reason) ?? '';
 }

@@ -1,6 +1,6 @@
 // The `slipway nodes` and `slipway discover` commands, which call the discovery service.
 
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { DiscoverResponse, ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { UsageError } from '../command-error.js';
 import { withDiscovery } from '../connection/connect.js';
@@ -10,6 +10,7 @@ import { openList, printPages } from '../json/list.js';
 import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
 import { count } from '../text/count.js';
+import { collectLabel } from '../text/option-parsers.js';
 import { viewOf } from '../text/view.js';
 import { listRefused } from './refused.js';
 import { nodeLines, nodeRow } from './rows.js';
@@ -75,10 +76,4 @@ async function listNodes(options: Options, terminal: Terminal): Promise<void> {
 
 function collect(text: string, before: readonly string[] = []): string[] {
   return [...before, text];
-}
-
-function collectLabel(text: string, before: Readonly<Record<string, string>> = {}): Record<string, string> {
-  const equals = text.indexOf('=');
-  if (equals < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
-  return { ...before, [text.slice(0, equals)]: text.slice(equals + 1) };
 }

@@ -16,6 +16,8 @@ export interface SlipwayResult {
 export interface SlipwayOptions {
   /** The content of standard input. */
   readonly input?: string;
+  /** The answer to any question. If omitted, standard input is not a terminal. */
+  readonly answer?: string;
   readonly now?: Date;
   readonly env?: Readonly<Record<string, string>>;
   /** The terminal width. If omitted, standard output is not a terminal. */
@@ -46,6 +48,7 @@ export async function slipway(argv: readonly string[], options: SlipwayOptions =
       options.onErr?.(err);
     },
     readInput: async () => options.input ?? '',
+    ask: options.answer === undefined ? undefined : async () => options.answer ?? '',
     now: () => options.now ?? new Date(),
     env: options.env ?? {},
     columns: options.columns,

@@ -1,0 +1,149 @@
+// The `slipway fleet` command.
+
+import { setTimeout } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { GetFleetTotalsResponse, NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { printable, printableJson } from '../../shared/telemetry/printable.js';
+import { CommandError, exitCodes } from '../command-error.js';
+import { withFleet } from '../connection/connect.js';
+import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
+import { jsonText } from '../json/print.js';
+import type { Terminal } from '../terminal.js';
+import { wholeNumberParser } from '../text/option-parsers.js';
+import { formatClock } from '../text/time.js';
+import { viewOf } from '../text/view.js';
+import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from './filter.js';
+import { RecordTable, totalsLine, totalsLines } from './lines.js';
+import { allRecords, type FleetConnection, recordPages } from './records.js';
+
+interface Options extends ConnectionOptions, FilterOptions {
+  readonly limit?: number;
+  readonly watch?: true;
+  readonly json?: true;
+}
+
+/** The default number of rows on a terminal, where more would push the totals off the screen. */
+const terminalRows = { once: 40, watch: 15 } as const;
+const watchIntervalMs = 1_000;
+const clearScreen = '\u001b[H\u001b[J';
+
+export function defineFleet(command: Command, terminal: Terminal): void {
+  addFilterOptions(command)
+    .option(
+      '--limit <N>',
+      `list at most N nodes (default: ${terminalRows.once} on a terminal, otherwise all)`,
+      wholeNumberParser(0, 100_000_000),
+    )
+    .option('--watch', 'refresh every second until stopped')
+    .option('--json', 'print JSON');
+  addConnectionOptions(command, 'provisioner').action((options: Options) =>
+    withFleet(options, terminal, (connection) => {
+      const show = options.watch ? watch : options.json ? printDocument : printTable;
+      return show(connection, options, terminal);
+    }),
+  );
+}
+
+function totalsOf({ client, call }: FleetConnection, options: Options): Promise<GetFleetTotalsResponse> {
+  return call(client.getFleetTotals, { filter: filterOf(options) });
+}
+
+async function printTable(connection: FleetConnection, options: Options, terminal: Terminal): Promise<void> {
+  const view = viewOf(terminal);
+  const totals = await totalsOf(connection, options);
+  if (totals.total === 0) {
+    terminal.err(hasFilter(options) ? 'no nodes match\n' : 'no nodes\n');
+    return;
+  }
+  const limit = options.limit ?? (view.columns === undefined ? Number.POSITIVE_INFINITY : terminalRows.once);
+  terminal.out(`${totalsLines(totals, view).join('\n')}\n${limit > 0 ? '\n' : ''}`);
+  const table = new RecordTable(view);
+  for await (const records of recordPages(connection, filterOf(options), limit)) {
+    terminal.out(textOf(table.lines(records)));
+    await terminal.drained();
+  }
+  if (options.limit === undefined && totals.total > limit) {
+    terminal.err(`${totals.total - limit} more; use a filter or --limit, or pipe the output to see all\n`);
+  }
+}
+
+/** Streams `{"totals": …, "records": […]}`. */
+async function printDocument(
+  connection: FleetConnection,
+  options: Options,
+  terminal: Terminal,
+): Promise<void> {
+  const json = await jsonConverters();
+  const indented = (value: unknown, margin: string) => jsonText(value).replaceAll('\n', `\n${margin}`);
+  const totals = json.totals(await totalsOf(connection, options));
+  terminal.out(`{\n  "totals": ${indented(totals, '  ')},\n  "records": [`);
+  let listed = 0;
+  for await (const records of recordPages(connection, filterOf(options), options.limit)) {
+    const items = records.map(
+      (record, index) => `${listed + index > 0 ? ',' : ''}\n    ${indented(json.record(record), '    ')}`,
+    );
+    terminal.out(items.join(''));
+    listed += records.length;
+    await terminal.drained();
+  }
+  terminal.out(`${listed > 0 ? '\n  ' : ''}]\n}\n`);
+}
+
+/** Redraws a terminal. Otherwise prints a line whenever the result changes. Outlasts a restart of the provisioner. */
+async function watch(connection: FleetConnection, options: Options, terminal: Terminal): Promise<void> {
+  const stop = new AbortController();
+  terminal.onStop(() => stop.abort());
+  const redraws = terminal.columns !== undefined && options.json === undefined;
+  let shown: string | undefined;
+  while (!stop.signal.aborted) {
+    try {
+      const text = await (redraws ? screenOf : changeLineOf)(connection, options, terminal);
+      const view = viewOf(terminal);
+      const time = options.json ? '' : `${formatClock(new Date(view.now), view)}  `;
+      if (redraws) terminal.out(`${clearScreen}${time}${text}`);
+      else if (text !== shown) terminal.out(`${time}${text}`);
+      shown = text;
+    } catch (error) {
+      if (shown === undefined || !(error instanceof CommandError) || error.exitCode !== exitCodes.unreachable)
+        throw error;
+      if (shown !== '') terminal.err(`slipway: ${printable(error.message)}; retrying\n`);
+      shown = '';
+    }
+    await terminal.drained();
+    await setTimeout(watchIntervalMs, undefined, { signal: stop.signal }).catch(() => {});
+  }
+}
+
+async function screenOf(connection: FleetConnection, options: Options, terminal: Terminal): Promise<string> {
+  const totals = await totalsOf(connection, options);
+  const records = await allRecords(connection, filterOf(options), options.limit ?? terminalRows.watch);
+  const view = viewOf(terminal);
+  const more =
+    totals.total > records.length && records.length > 0 ? [`${totals.total - records.length} more`] : [];
+  return textOf([...totalsLines(totals, view), '', ...new RecordTable(view).lines(records), ...more]);
+}
+
+async function changeLineOf(
+  connection: FleetConnection,
+  options: Options,
+  terminal: Terminal,
+): Promise<string> {
+  const totals = await totalsOf(connection, options);
+  if (options.json === undefined) return `${totalsLine(totals, viewOf(terminal))}\n`;
+  const json = await jsonConverters();
+  const records = await allRecords(connection, filterOf(options), options.limit ?? 0);
+  return `${printableJson(JSON.stringify({ totals: json.totals(totals), records: records.map(json.record) }))}\n`;
+}
+
+async function jsonConverters() {
+  const { toDocument } = await import('../json/document.js');
+  return {
+    totals: (totals: GetFleetTotalsResponse) =>
+      toDocument('slipway.provisioner.v1.GetFleetTotalsResponse', GetFleetTotalsResponse, totals),
+    record: (record: NodeRecord) => toDocument('slipway.provisioner.v1.NodeRecord', NodeRecord, record),
+  };
+}
+
+function textOf(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('');
+}

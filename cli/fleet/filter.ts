@@ -1,0 +1,54 @@
+// The flags that select node records, shared by `slipway fleet` and the rolling operations.
+
+import { type Command, InvalidArgumentError } from 'commander';
+import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { enumListParser } from '../text/enum-option.js';
+import { collectLabel } from '../text/option-parsers.js';
+
+export interface FilterOptions {
+  readonly state?: NodeState[];
+  readonly reason?: string[];
+  readonly match?: string;
+  readonly label?: Readonly<Record<string, string>>;
+}
+
+const states = 'waiting, running, awaiting-confirmation, confirmed, failed, deferred, shut-down';
+
+export function addFilterOptions(command: Command): Command {
+  return command
+    .optionsGroup('Filters (a node must match all):')
+    .option('--state <STATE,…>', `filter by state: ${states}`, enumListParser(NodeState))
+    .option('--reason <REASON,…>', 'filter by failure reason, such as HELPER_EXIT', collectReasons)
+    .option('--match <GLOB>', "filter by identity, such as 'web-*.example.net'", parseGlob)
+    .option('--label <NAME=VALUE>', 'filter by label (repeatable)', collectDistinctLabel)
+    .optionsGroup('Options:');
+}
+
+export function hasFilter({ state, reason, match, label }: FilterOptions): boolean {
+  return [state, reason, match, label].some((value) => value !== undefined);
+}
+
+export function filterOf(options: FilterOptions, identities: readonly string[] = []): NodeFilter {
+  const { state = [], reason = [], match = '', label = {} } = options;
+  return { states: state, reasons: reason, match, labels: label, identities: [...identities] };
+}
+
+function collectReasons(text: string, before: readonly string[] = []): string[] {
+  return [...before, ...text.split(',').map((word) => word.trim().toUpperCase().replaceAll('-', '_'))];
+}
+
+/** An empty pattern, as from an unset shell variable, would otherwise select every node. */
+function parseGlob(text: string, before: string | undefined): string {
+  if (text === '') throw new InvalidArgumentError("Expected a pattern, such as 'web-*'.");
+  if (before !== undefined) throw new InvalidArgumentError('Only one pattern is allowed.');
+  return text;
+}
+
+function collectDistinctLabel(
+  text: string,
+  before: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  const labels = collectLabel(text, before);
+  if (Object.entries(before).every(([name, value]) => labels[name] === value)) return labels;
+  throw new InvalidArgumentError('A node has one value for each label, so no node could match.');
+}

@@ -1,0 +1,118 @@
+// Formats the totals and the table of `slipway fleet`.
+
+import {
+  type GetFleetTotalsResponse,
+  type NodeRecord,
+  NodeState,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { describeReason } from '../describe/reasons.js';
+import { count } from '../text/count.js';
+import { enumName } from '../text/enum-name.js';
+import { colourise, plainText, type Style, type StyledText } from '../text/style.js';
+import { type Column, table } from '../text/table.js';
+import { formatDistance } from '../text/time.js';
+import type { View } from '../text/view.js';
+import { truncate } from '../text/wrap.js';
+
+const styles: Partial<Record<NodeState, Style>> = {
+  [NodeState.RUNNING]: 'busy',
+  [NodeState.AWAITING_CONFIRMATION]: 'busy',
+  [NodeState.CONFIRMED]: 'good',
+  [NodeState.FAILED]: 'bad',
+};
+
+const columns: readonly Column[] = [
+  { title: 'IDENTITY', noTruncate: true },
+  { title: 'STATE', noTruncate: true },
+  { title: 'SINCE', alignRight: true },
+  { title: 'REASON', noTruncate: true },
+  { title: 'FAILED', alignRight: true },
+  { title: 'RETRY IN', alignRight: true },
+  { title: 'ADDRESS', optional: true },
+  { title: 'VERSION', optional: true },
+  { title: 'MESSAGE', optional: true },
+];
+
+/** Returns the lower-case name, such as `awaiting confirmation`. */
+export function nodeStateName(state: NodeState): string {
+  return enumName(NodeState, state).toLowerCase().replaceAll('_', ' ');
+}
+
+/** Returns a line such as `12 nodes: 10 confirmed, 2 failed`. */
+export function totalsLine(
+  { total, states }: Pick<GetFleetTotalsResponse, 'total' | 'states'>,
+  view: View,
+): string {
+  const parts = states
+    .filter((entry) => entry.count > 0)
+    .map(({ state, count: nodes }) =>
+      colourise({ text: `${nodes} ${nodeStateName(state)}`, style: styles[state] }, view),
+    );
+  return `${count(total, 'node')}${total === 0 ? '' : `: ${parts.join(', ')}`}`;
+}
+
+/** Returns the totals by state, then one line for each failure reason. */
+export function totalsLines(totals: GetFleetTotalsResponse, view: View): string[] {
+  const countWidth = String(totals.reasons[0]?.count ?? '').length;
+  const reasonWidth = Math.max(0, ...totals.reasons.map(({ reason }) => printable(reason).length));
+  const reasons = totals.reasons.map(({ reason, count: nodes }) => {
+    const line = `  ${String(nodes).padStart(countWidth)} ${printable(reason).padEnd(reasonWidth)}  ${describeReason(reason)}`;
+    return truncate(line.trimEnd(), view.columns ?? line.length);
+  });
+  return [totalsLine(totals, view), ...reasons];
+}
+
+/** Formats a table page by page, so that the first rows appear at once. A column widens if a later page needs it. */
+export class RecordTable {
+  readonly #view: View;
+  /** The widest cell of each column so far. Empty before the first page. */
+  #widest: readonly StyledText[] = [];
+  #header = '';
+
+  constructor(view: View) {
+    this.#view = view;
+  }
+
+  /** Returns the page's lines, after a header if this is the first page or a column has appeared. */
+  lines(records: readonly NodeRecord[]): string[] {
+    if (records.length === 0) return [];
+    const rows = records.map((record) => rowOf(record, this.#view));
+    this.#widest = columns.map((_, index) =>
+      rows.reduce<StyledText>((widest, row) => longer(widest, row[index] ?? ''), this.#widest[index] ?? ''),
+    );
+    const [header = '', , ...lines] = table(columns, [this.#widest, ...rows], this.#view);
+    const titles = header.replaceAll(' ', '');
+    const isNew = titles !== this.#header;
+    this.#header = titles;
+    return isNew ? [header, ...lines] : lines;
+  }
+}
+
+/** Returns the first line of the record's message, made safe for a terminal. */
+export function shortMessage({ message }: Pick<NodeRecord, 'message'>): string {
+  return printable(message.trim().split('\n', 1)[0] ?? '');
+}
+
+function rowOf(record: NodeRecord, view: View): StyledText[] {
+  const { state, nextRetryAt, consecutiveFailures } = record;
+  const isRetryAhead = nextRetryAt !== undefined && nextRetryAt.getTime() > view.now;
+  const returned =
+    record.unexpectedReturnAt &&
+    `returned unrequested ${formatDistance(record.unexpectedReturnAt, view)} ago`;
+  return [
+    printable(record.identity),
+    { text: nodeStateName(state), style: styles[state] },
+    formatDistance(record.stateSince, view),
+    printable(record.reason),
+    consecutiveFailures === 0 ? '' : String(consecutiveFailures),
+    isRetryAhead ? formatDistance(nextRetryAt, view) : '',
+    printable(record.address),
+    printable(record.version),
+    { text: [returned, shortMessage(record)].filter(Boolean).join('; '), style: 'quiet' },
+  ];
+}
+
+function longer(a: StyledText, b: StyledText): StyledText {
+  return plainText(b).length > plainText(a).length ? b : a;
+}

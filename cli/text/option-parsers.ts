@@ -1,0 +1,35 @@
+// Commander parsers for labels, numbers and durations.
+
+import { InvalidArgumentError } from 'commander';
+import { DurationError, durationMs } from '../../shared/config/durations.js';
+
+/** Parses NAME=VALUE. Repeated options accumulate. */
+export function collectLabel(
+  text: string,
+  before: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  const equals = text.indexOf('=');
+  if (equals < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
+  return { ...before, [text.slice(0, equals)]: text.slice(equals + 1) };
+}
+
+/** Returns a parser for a whole number from `min` to `max`. */
+export function wholeNumberParser(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const number = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+    if (number >= min && number <= max) return number;
+    throw new InvalidArgumentError(`Expected a whole number from ${min} to ${max}.`);
+  };
+}
+
+/** Parses a duration greater than zero, and returns milliseconds. */
+export function parseTimeout(text: string): number {
+  try {
+    const ms = durationMs(text);
+    if (ms > 0) return ms;
+  } catch (error) {
+    if (!(error instanceof DurationError)) throw error;
+    throw new InvalidArgumentError(`${error.message}.`);
+  }
+  throw new InvalidArgumentError('Expected a duration greater than zero.');
+}

@@ -1,0 +1,79 @@
+// Tests the rolling operations with real processes, TLS and mock nodes.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { quoteWord } from '../../cli/launch/quote.js';
+import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
+import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
+
+test('reprovisions, restarts and shuts down nodes from their records after a restart', {
+  timeout: 300_000,
+}, async () => {
+  const folder = temporaryDirectory();
+  const helper = `${testHelper('breakable.sh')} ${quoteWord(folder)}`;
+  const stack = await prepareStack({
+    nodes: 5,
+    tls: 'required',
+    helper,
+    provisioner: { restart_splay: '0s' },
+  });
+  await stack.startAll();
+  await untilConfirmed(stack, 5);
+  await stack.end('provisioner');
+  await stack.start('provisioner');
+  const before = (await fleetOf(stack)).records;
+  const [first = '', second = ''] = before.map(({ identity }) => identity);
+  expect(before.filter(({ version, credentialExpiresAt }) => version === '' || !credentialExpiresAt)).toEqual(
+    [],
+  );
+
+  expect(await operate(stack, ['reprovision', first, '--dry-run'])).toMatchObject({ code: 0 });
+  expect(await operate(stack, ['reprovision', '--all'])).toMatchObject({ code: 2 });
+  expect(await operate(stack, ['reprovision', '--all'], { answer: '' })).toMatchObject({ code: 1 });
+  expect(await operate(stack, ['reprovision', '--match', 'absent*', '--yes'])).toMatchObject({ code: 3 });
+  expect((await fleetOf(stack)).records).toEqual(before);
+
+  const stop = new AbortController();
+  const onOut = (out: string) => void (out.includes('2/5, batch 2') && setImmediate(() => stop.abort()));
+  const interrupted = await operate(stack, ['reprovision', '--all', '--batch', '2'], {
+    answer: 'y',
+    stop: stop.signal,
+    onOut,
+  });
+  expect(interrupted.code).toBe(1);
+  const [, continuation = ''] = /^ {2}slipway (.+)$/m.exec(interrupted.out) ?? [];
+  expect(continuation).toBe(`reprovision --all --batch 2 --from ${before[4]?.identity}`);
+  expect(await operate(stack, continuation.split(' '), { answer: 'yes' })).toMatchObject({ code: 0 });
+  await untilConfirmed(stack, 5);
+  const disk = await nodesOnDisk(stack);
+  expect(stateProblems(disk)).toEqual([]);
+  expect([...disk.values()].map(({ configurations }) => configurations)).toEqual([2, 2, 2, 2, 2]);
+  const previous = readFileSync(join(folder, 'inputs'), 'utf8')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line).previous?.run_id);
+  expect(new Set(previous)).toEqual(
+    new Set([undefined, ...before.map(({ confirmedRunId }) => confirmedRunId)]),
+  );
+
+  const reprovisioned = (await fleetOf(stack)).records;
+  const restart = await operate(stack, ['restart', '--state', 'confirmed', '--yes']);
+  expect(restart).toMatchObject({ code: 0, out: expect.stringContaining('5 nodes: 5 restarted') });
+  for (const [index, record] of (await fleetOf(stack)).records.entries()) {
+    expect(record).toMatchObject({
+      state: 'NODE_STATE_CONFIRMED',
+      confirmedRunId: reprovisioned[index]?.confirmedRunId,
+    });
+    expect(record.bootId).not.toBe(reprovisioned[index]?.bootId);
+    expect(record.unexpectedReturnAt).toBeUndefined();
+  }
+
+  expect(await operate(stack, ['shutdown', first])).toMatchObject({ code: 0 });
+  const shutdown = JSON.parse((await operate(stack, ['shutdown', '--all', '--yes', '--json'])).out);
+  expect(shutdown.results).toContainEqual(expect.objectContaining({ identity: first, result: 'SKIPPED' }));
+  expect(shutdown.results).toContainEqual(expect.objectContaining({ identity: second, result: 'SUCCEEDED' }));
+  expect((await operate(stack, ['fleet', '--limit', '0'])).out).toBe('5 nodes: 5 shut down\n');
+});
