@@ -16,6 +16,7 @@ import { provisionerService } from './api/provisioner-service.js';
 import { recordedEvents } from './api/recorded-events.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
+import { openCluster } from './open-cluster.js';
 import { openStores } from './open-stores.js';
 import { prepareDataDir } from './store/local/data-dir.js';
 import { openTracer } from './tracing/open-tracer.js';
@@ -50,6 +51,8 @@ export async function createApp(
   const eventLog = stores.events;
   const events = provisioningEventService({ events: eventLog, clock, log });
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });
+  const cluster = openCluster(config, { store: stores.ownership, instance, trust, metrics, clock, log });
+  const { membership } = cluster;
   let server: RunningServer | undefined;
   let monitor: Monitor | undefined;
   const subscribers = () => events.subscribers;
@@ -68,6 +71,7 @@ export async function createApp(
       database: stores.database,
       recordStore: stores.records,
       recordedEvents: recordedEvents(eventLog),
+      membership: membership.isShared ? membership : undefined,
       subscribers,
       onReadinessChange,
     },
@@ -75,9 +79,14 @@ export async function createApp(
   );
 
   const phases = new ShutdownPhases(clock)
-    .add('runs', (leftMs) => provisioner.stopRuns(leftMs * runsShare))
+    .add('runs', (leftMs) => {
+      membership.beginLeaving();
+      return provisioner.stopRuns(leftMs * runsShare);
+    })
+    .add('partitions', () => membership.leave())
     .add('discovery, helpers and confirmations', () => provisioner.close())
     .add('api', (leftMs) => server?.stop(leftMs))
+    .add('cluster', () => cluster.close())
     .add('subscribers', () => events.close())
     .add('monitor', () => monitor?.close())
     .add('credentials', () => trust.close())
@@ -91,23 +100,27 @@ export async function createApp(
   try {
     // Restore the pause before the API can change it.
     await provisioner.pause.restore();
-    await provisioner.restore(allPartitions);
+    // In a cluster, each partition is restored when this member takes it over.
+    if (!membership.isShared) await provisioner.restore(allPartitions);
     server = await startServer({
       listen: config.listen,
-      services: [
-        provisionerService({
-          pause: provisioner.pause,
-          overview: provisioner.overview,
-          control: provisioner.control,
-          refusals: provisioner.refusals,
-          loadHistory: createHistoryLoader({ events: eventLog, instance, log }),
-          authenticator: trust.tls?.authenticator,
-          log,
-        }),
-        fleetService({ records: provisioner.records, control: provisioner.control, log }),
-        events,
-        refusalService(provisioner.refusals, log),
-      ],
+      services: cluster.serve(
+        [
+          provisionerService({
+            pause: provisioner.pause,
+            overview: provisioner.overview,
+            control: provisioner.control,
+            refusals: provisioner.refusals,
+            loadHistory: createHistoryLoader({ events: eventLog, instance, log }),
+            authenticator: trust.tls?.authenticator,
+            log,
+          }),
+          fleetService({ records: provisioner.records, control: provisioner.control, log }),
+          events,
+          refusalService(provisioner.refusals, log),
+        ],
+        provisioner.pause,
+      ),
       ...(trust.tls && {
         credentials: trust.tls.serverCredentials,
         authenticator: trust.tls.authenticator,
@@ -124,6 +137,7 @@ export async function createApp(
         log,
       });
     }
+    await cluster.join(server.address, provisioner.work);
     provisioner.start();
   } catch (error) {
     await stop();

@@ -42,6 +42,7 @@ export interface MemberConfig {
   readonly name: string;
   readonly advertise: string | undefined;
   readonly synchronousFailover: boolean;
+  readonly leaseMs: number;
 }
 
 /**
@@ -56,7 +57,7 @@ export function memberConfigOf(settings: ClusterSettings): MemberConfig | undefi
   if (!namePattern.test(name)) {
     throw problem('cluster.name', `is required: the host name ${JSON.stringify(name)} is not ${nameFormat}`);
   }
-  return { url, name, advertise, synchronousFailover };
+  return { url, name, advertise, synchronousFailover, leaseMs: settings.lease };
 }
 
 /** Returns a warning for each setting that has no effect without a database. */

@@ -11,11 +11,14 @@ import { SharedEventLog } from './events/log/shared-event-log.js';
 import type { DatabaseHealth } from './store/database-health.js';
 import { HighWaterMarkWriter, readHighWaterMark } from './store/local/high-water-mark.js';
 import { openStore } from './store/local/open.js';
+import { LocalOwnershipStore } from './store/local/ownership.js';
 import { PauseFile } from './store/local/pause-file.js';
 import { openRecordJournal } from './store/local/record-journal.js';
 import type { NodeRecordStore } from './store/node-record-store.js';
+import type { OwnershipStore } from './store/ownership-store.js';
 import type { PauseStore } from './store/pause-store.js';
 import { openPostgres } from './store/postgres/open.js';
+import { PostgresOwnershipStore } from './store/postgres/ownership.js';
 
 export interface Stores {
   readonly events: EventStore;
@@ -23,6 +26,7 @@ export interface Stores {
   /** Undefined if the stores need no server. */
   readonly database?: DatabaseHealth;
   readonly records: NodeRecordStore;
+  readonly ownership: OwnershipStore;
   /** Writes buffered events and closes all stores. */
   close(): Promise<void>;
 }
@@ -56,6 +60,7 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
   return {
     events,
     pause: new PauseFile(dataDir),
+    ownership: new LocalOwnershipStore(clock),
     records,
     close: async () => {
       await events.close();
@@ -69,17 +74,19 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
   const { data_dir: dataDir, site } = config;
   const { clock, log } = context;
   const postgres = await openPostgres({ ...member, site, log, seen: await readHighWaterMark(dataDir) });
+  const ownership = await PostgresOwnershipStore.open(postgres.database, member.leaseMs);
   const events = new SharedEventLog({ store: postgres.log, ...eventLogOptions(config, context) });
   const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock);
   return {
     events,
     pause: postgres.pause,
     records: postgres.records,
+    ownership,
     database: events.health,
     close: async () => {
       await events.close();
       await highWaterMark.close();
-      await postgres.close();
+      await Promise.all([ownership.close(), postgres.close()]);
     },
   };
 }

@@ -14,6 +14,8 @@ import type { Readiness } from '../../shared/telemetry/monitor.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { IdleStreams } from './call-home/idle-streams.js';
 import { Tunnels } from './call-home/tunnels.js';
+import { FleetWork, soleWork } from './cluster/fleet-work.js';
+import type { Membership, MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
 import { registerDatabaseMetrics } from './database-metrics.js';
 import { FanOut } from './events/fan-out.js';
@@ -30,6 +32,7 @@ import { createMeters, registerGauges } from './metrics.js';
 import type { Dial } from './model/node-agent.js';
 import type { ProvisionedEvent } from './model/node-event.js';
 import { isSettled } from './model/node-record.js';
+import { partitionOf } from './model/partition.js';
 import type { Tracer } from './model/trace.js';
 import { createDialer, createFirstContact, type DialerOptions } from './node-client/dialer.js';
 import { ByteBudget } from './operator/dry-run/byte-budget.js';
@@ -72,6 +75,8 @@ export interface Dependencies {
   readonly database?: DatabaseHealth | undefined;
   readonly recordStore: NodeRecordStore;
   readonly recordedEvents: RecordedEventSource;
+  /** Set in a cluster. Without it, this provisioner is responsible for every node. */
+  readonly membership?: Membership | undefined;
   /** Returns the number of open WatchEvents streams. */
   readonly subscribers: () => number;
   /** Called when readiness may have changed. */
@@ -97,6 +102,8 @@ export interface Provisioner {
   readonly refusals: SiteRefusals;
   /** The caller closes them, after the API and before the stores. */
   readonly records: NodeRecords;
+  /** Starts and stops the work on partitions as the membership gains and loses them. */
+  readonly work: MemberWork;
   readiness(): Readiness;
   /** Takes over the nodes of the partitions: loads their records, backoff, holds and pending confirmations. */
   restore(partitions: readonly number[]): Promise<void>;
@@ -115,6 +122,7 @@ export function createProvisioner(
   overrides: Overrides = {},
 ): Provisioner {
   const { instance, env, log, metrics, trust, eventLog, subscribers, onReadinessChange } = dependencies;
+  const { membership } = dependencies;
   const { clock = systemClock, random = systemRandom } = overrides;
   const { tls, tokens, enrolment, signing } = trust;
   const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
@@ -169,6 +177,7 @@ export function createProvisioner(
     events,
     pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
     timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs),
+    owns: (identity) => work?.isCurrent(identity) ?? true,
     pastRuns: new PastRuns(eventLog),
     isRecordedAsSettled: (identity, runId) => isSettled(records.get(identity), runId),
   });
@@ -216,6 +225,7 @@ export function createProvisioner(
     enrolment,
     tokens,
     tracer: dependencies.tracer,
+    hasLease: () => membership?.hasLease ?? true,
     newNonce: () => randomBytes(32),
     intervalMs: () => staleness.intervalMs,
     events,
@@ -232,6 +242,8 @@ export function createProvisioner(
     breaker,
     startRun: (task) => startRun({ ...task, previous: records.get(task.node.identity)?.confirmed }),
     isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
+    hasLease: () => work?.mayStartRuns ?? true,
+    isAssigned: (identity) => membership?.isAssigned(partitionOf(identity)) ?? true,
     onProvisioned: (event) => confirm(event, true),
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
     onRelease: (host) => recordFeed.handleRelease(host),
@@ -268,7 +280,8 @@ export function createProvisioner(
       event: (event) => {
         meters.sighted(event.type);
         overview.recordNodeEvent(event.type);
-        handleNodeEvent(event);
+        if (work === undefined) handleNodeEvent(event);
+        else work.handle(event);
       },
       skipped: (discovery, why) => {
         meters.sighted('INVALID');
@@ -353,6 +366,7 @@ export function createProvisioner(
       sightings,
       eventLog,
       database,
+      membership,
       breaker,
     });
   const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
@@ -375,6 +389,7 @@ export function createProvisioner(
     sightings,
     pause,
     readiness,
+    suspendedReason: () => membership?.suspendedReason,
     log: logStatus,
     credentials: () => credentialStates({ certificate: tls?.files, signer: signing, hasSigningToken }),
     clock,
@@ -398,15 +413,38 @@ export function createProvisioner(
     },
   });
 
+  // Takeover of partitions.
+  const restore = (partitions: readonly number[]) =>
+    restorePartitions({ records, fleet, confirmations, holdMs: config.hold, clock }, partitions);
+  const work: FleetWork | undefined =
+    membership &&
+    new FleetWork({
+      membership,
+      fleet,
+      confirmations,
+      staleness,
+      state: {
+        restore,
+        flush: () => dependencies.recordedEvents.committed().then(() => records.flush()),
+        forget: (partitions) => records.forget(partitions),
+      },
+      canWork: () => sightings.connected > 0,
+      refreshPause: () => pause.refresh(),
+      onLeaseChange: onReadinessChange,
+      deliver: handleNodeEvent,
+      confirm: (event) => confirm(event, true),
+      clock,
+    });
+
   return {
+    work: work ?? soleWork,
     pause,
     overview,
     control,
     refusals,
     records,
     readiness,
-    restore: (partitions) =>
-      restorePartitions({ records, fleet, confirmations, holdMs: config.hold, clock }, partitions),
+    restore,
     start: () => sightings.start(),
     stopRuns: async (graceMs) => {
       stopping = true;

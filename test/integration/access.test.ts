@@ -11,7 +11,7 @@ import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { discoveryAccess, registryAccess } from '../../services/discovery/api/access.js';
 import { agentAccess } from '../../services/mock-node/api/access.js';
-import { eventsAccess, provisionerAccess } from '../../services/provisioner/api/access.js';
+import { eventsAccess, peerAccess, provisionerAccess } from '../../services/provisioner/api/access.js';
 import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import type { Access } from '../../shared/grpc/server/access.js';
@@ -37,6 +37,7 @@ const registry = 'slipway.discovery.v1.NodeRegistryService';
 const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
 const fleet = 'slipway.provisioner.v1.FleetService';
+const peers = 'slipway.provisioner.v1.PeerService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
 
 const table: Readonly<Record<string, Requirement>> = {
@@ -62,6 +63,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${fleet}/GetFleetTotals`]: readers,
   [`${fleet}/RestartNode`]: operators,
   [`${fleet}/ShutdownNode`]: operators,
+  [`${peers}/Forward`]: ['provisioner'],
   [`${provisioner}/GetStatus`]: readers,
   [`${provisioner}/ListHosts`]: readers,
   [`${provisioner}/GetHost`]: readers,
@@ -104,6 +106,7 @@ test('the access rules of the services match the table', () => {
     [registry, registryAccess],
     [agent, agentAccess],
     [events, eventsAccess],
+    [peers, peerAccess],
     [provisioner, provisionerAccess],
   ] as const) {
     for (const [name, requirement] of Object.entries(access)) given[`${service}/${name}`] = requirement;

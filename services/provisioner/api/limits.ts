@@ -31,3 +31,6 @@ export const eventsLimits: LimitTable = {
   WatchEvents: { maxCalls: maxWatches, reason: 'WATCHES_LIMIT' },
   ListEvents: paged,
 };
+
+/** slipway.provisioner.v1.PeerService. The member that forwards a call has applied that RPC's own limits. */
+export const peerLimits: LimitTable = { Forward: { maxCalls: 1024, maxRequestBytes: 128 << 10 } };

@@ -22,6 +22,7 @@ export interface FleetWorkOptions {
   readonly canWork: () => boolean;
   /** Reads the shared pause, which may have changed while this member had no lease. */
   readonly refreshPause: () => Promise<void>;
+  readonly onLeaseChange: () => void;
   /** Applies a discovery event to the fleet and the confirmations. */
   readonly deliver: (event: NodeEvent) => void;
   /** Applies a report to the confirmations only. */
@@ -75,6 +76,7 @@ export class FleetWork implements MemberWork {
     this.#purgeTimer?.cancel();
     this.#hasResumed = false;
     this.#leaseChanges += 1;
+    this.#options.onLeaseChange();
     if (!isValid) {
       fleet.leaseChanged();
       return;

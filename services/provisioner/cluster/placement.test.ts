@@ -3,16 +3,19 @@ import { expect, it } from 'vitest';
 import { allPartitions } from '../model/partition.js';
 import { candidatesOf, shareOf } from './placement.js';
 
-it('gives every partition to one member, and moves only the share of a member that leaves', () => {
+it('gives every partition to one member, in equal shares, and moves few others if a member leaves', () => {
   const lists = fc.uniqueArray(fc.stringMatching(/^[a-z0-9.-]{1,8}$/), { minLength: 2, maxLength: 5 });
   fc.assert(
     fc.property(lists, (names) => {
       const all = names.flatMap((name) => [...shareOf(name, names)]);
       expect(all.sort((a, b) => a - b)).toEqual(allPartitions);
       const rest = names.slice(1);
-      for (const name of rest) {
-        expect([...shareOf(name, rest)]).toEqual(expect.arrayContaining([...shareOf(name, names)]));
-      }
+      const moved = rest.flatMap((name) => {
+        const [before, after] = [shareOf(name, names), shareOf(name, rest)];
+        expect(before.size).toBeLessThanOrEqual(Math.ceil(allPartitions.length / names.length));
+        return [...before].filter((partition) => !after.has(partition));
+      });
+      expect(moved.length).toBeLessThan(allPartitions.length / 10);
     }),
     { seed: 1, numRuns: 10 },
   );

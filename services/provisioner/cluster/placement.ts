@@ -1,8 +1,9 @@
-// Assigns partitions to members by rendezvous hashing, so that a member that joins or leaves moves only its own share.
+// Assigns partitions to members by rendezvous hashing with bounded loads. A member that joins or leaves moves little
+// more than its own share, and no member gets more than an equal share, which would limit the cluster's throughput.
 
 import { createHash } from 'node:crypto';
 import type { Member } from '../model/member.js';
-import { allPartitions } from '../model/partition.js';
+import { allPartitions, partitionCount } from '../model/partition.js';
 
 /** Returns the names of the members that should own partitions. */
 export function candidatesOf(members: readonly Pick<Member, 'name' | 'state'>[]): string[] {
@@ -13,13 +14,21 @@ export function candidatesOf(members: readonly Pick<Member, 'name' | 'state'>[])
 
 /** Returns the partitions that `name` should own. All versions in a cluster must compute the same result. */
 export function shareOf(name: string, candidates: readonly string[]): Set<number> {
-  if (!candidates.includes(name)) return new Set();
-  const others = candidates.filter((other) => other !== name);
-  return new Set(
-    allPartitions.filter((partition) =>
-      others.every((other) => weight(other, partition) < weight(name, partition)),
-    ),
-  );
+  const bids = candidates
+    .flatMap((member) =>
+      allPartitions.map((partition) => ({ member, partition, weight: weight(member, partition) })),
+    )
+    .sort((a, b) => (a.weight > b.weight ? -1 : 1));
+  const maxShare = Math.ceil(partitionCount / candidates.length);
+  const owners = new Map<number, string>();
+  const shares = new Map<string, number>();
+  for (const { member, partition } of bids) {
+    const share = shares.get(member) ?? 0;
+    if (owners.has(partition) || share === maxShare) continue;
+    owners.set(partition, member);
+    shares.set(member, share + 1);
+  }
+  return new Set(allPartitions.filter((partition) => owners.get(partition) === name));
 }
 
 function weight(name: string, partition: number): string {

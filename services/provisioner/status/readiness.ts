@@ -1,6 +1,7 @@
 // Derives the provisioner's readiness from the state of its components.
 
 import type { Readiness } from '../../../shared/telemetry/monitor.js';
+import type { Membership } from '../cluster/membership.js';
 import type { EventStore } from '../events/log/event-store.js';
 import type { Breaker } from '../fleet/breaker.js';
 import type { Sightings } from '../sightings/sightings.js';
@@ -12,6 +13,7 @@ export interface ReadinessSources extends Pick<CredentialSources, 'certificate' 
   readonly sightings: Pick<Sightings, 'disconnectedReason'>;
   readonly eventLog: Pick<EventStore, 'status'>;
   readonly database?: Pick<DatabaseHealth, 'outage'> | undefined;
+  readonly membership?: Pick<Membership, 'suspendedReason'> | undefined;
   readonly breaker: Pick<Breaker, 'status'>;
 }
 
@@ -22,7 +24,10 @@ export function readinessOf(sources: ReadinessSources): Readiness {
   const unavailable = outage === undefined ? undefined : `the database is unavailable: ${outage}`;
   const why = stopping
     ? 'stopping'
-    : (certificate?.expiryMessage ?? unavailable ?? sightings.disconnectedReason);
+    : (certificate?.expiryMessage ??
+      unavailable ??
+      sources.membership?.suspendedReason ??
+      sightings.disconnectedReason);
   if (why !== undefined) return { ready: false, why };
   const { failing, error } = eventLog.status;
   const { open, reason } = breaker.status;

@@ -26,5 +26,12 @@ export async function openTestDatabase(url: string, site = 'default'): Promise<D
 
 /** Returns the settings of a member that uses the database at `url`. */
 export function memberAt(url: string, over: Partial<MemberConfig> = {}): MemberConfig {
-  return { url: new Secret(url), name: 'test', advertise: undefined, synchronousFailover: false, ...over };
+  return {
+    url: new Secret(url),
+    name: 'test',
+    advertise: undefined,
+    synchronousFailover: false,
+    leaseMs: 3_000,
+    ...over,
+  };
 }

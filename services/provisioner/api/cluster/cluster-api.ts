@@ -5,7 +5,9 @@ import { unary } from '../../../../shared/grpc/server/handler.js';
 import { serviceName } from '../../../../shared/grpc/server/reflection.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
+import type { OperatorPause } from '../../fleet/pause.js';
 import { listClusterHosts } from './cluster-hosts.js';
+import { changeClusterPause, pauseFollower } from './cluster-pause.js';
 import { getClusterStatus } from './cluster-status.js';
 import type { LocalMethod } from './local-method.js';
 import { callOwner } from './owner-call.js';
@@ -13,12 +15,13 @@ import { peerService } from './peer-service.js';
 import { type Cluster, RoutedCall } from './routed-call.js';
 import { type Route, routes } from './routes.js';
 
-const mergers = { STATUS: getClusterStatus, HOSTS: listClusterHosts } as const;
+const mergers = { STATUS: getClusterStatus, HOSTS: listClusterHosts, PAUSE: changeClusterPause } as const;
 
 /** Returns the services with routing added, and the service through which members call each other. */
 export function clusterApi(
   services: readonly ServedService[],
   cluster: Cluster,
+  pause: OperatorPause,
   log: Logger,
 ): ServedService[] {
   const methods = new Map<string, LocalMethod>();
@@ -28,7 +31,8 @@ export function clusterApi(
       const route = routes[serviceName(service.definition)]?.[name] as Route<unknown> | undefined;
       if (route === undefined || route.to === 'ANY') continue;
       const method = { definition, route, handler: implementation[name] as LocalMethod['handler'] };
-      methods.set(definition.path, method);
+      const isPause = route.to === 'ALL' && route.merge === 'PAUSE';
+      methods.set(definition.path, isPause ? { ...method, handler: pauseFollower(pause, log) } : method);
       implementation[name] = routingHandler(method, cluster, log);
     }
     return { ...service, implementation };

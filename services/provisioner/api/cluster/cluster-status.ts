@@ -10,10 +10,7 @@ import { fromDuration, toTimestamp } from '../../../../shared/grpc/time.js';
 import type { Member } from '../../model/member.js';
 import { partitionCount } from '../../model/partition.js';
 import { PeerError } from './peers.js';
-import type { RoutedCall } from './routed-call.js';
-
-/** Status is needed most when a member is in trouble, so it does not wait long for one. */
-const memberTimeoutMs = 2_000;
+import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
 
 /** A member that does not answer is listed with its error, and is left out of the totals. */
 export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Promise<GetStatusResponse> {
@@ -23,7 +20,7 @@ export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Pro
     if (member.instance === self.instance) return { status: own };
     if (member.state === 'DOWN') return {};
     try {
-      return { status: await call.at(member, Math.min(memberTimeoutMs, call.leftMs * 0.8)) };
+      return { status: await call.at(member, memberTimeoutMs(call)) };
     } catch (error) {
       if (error instanceof PeerError || error instanceof RpcError) return { error: error.message };
       throw error;

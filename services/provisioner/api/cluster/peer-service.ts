@@ -19,6 +19,7 @@ import { clip } from '../../../../shared/text.js';
 import type { Membership } from '../../cluster/membership.js';
 import { peerAccess } from '../access.js';
 import { invalid } from '../arguments.js';
+import { peerLimits } from '../limits.js';
 import { callLocally, type LocalMethod } from './local-method.js';
 import { isExecutableHere, keyOf } from './owner-call.js';
 
@@ -60,7 +61,7 @@ export function peerService(
     forward: (call, callback) =>
       unary(log, (request: ForwardRequest) => execute(request, call))(call, callback),
   };
-  return { definition: PeerServiceService, implementation, access: peerAccess };
+  return { definition: PeerServiceService, implementation, access: peerAccess, limits: peerLimits };
 }
 
 function decode({ definition }: LocalMethod, bytes: Uint8Array): unknown {

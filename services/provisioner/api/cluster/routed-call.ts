@@ -85,3 +85,8 @@ export class RoutedCall<Response = unknown> {
 export function livePeers({ view, self }: Pick<Membership, 'view' | 'self'>): Member[] {
   return view.members.filter(({ instance, state }) => instance !== self.instance && state !== 'DOWN');
 }
+
+/** Returns how long a call waits for a member whose answer it can do without. */
+export function memberTimeoutMs({ leftMs }: Pick<RoutedCall, 'leftMs'>): number {
+  return Math.min(3_000, leftMs * 0.8);
+}

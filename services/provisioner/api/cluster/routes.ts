@@ -1,6 +1,7 @@
 // Lists which member of a cluster executes each RPC.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
+import type { RefusalServiceService } from '../../../../shared/gen/slipway/discovery/v1/refusals.js';
 import type { FleetServiceService } from '../../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type {
   ProvisionerServiceService,
@@ -10,8 +11,8 @@ import type {
 export type Route<Request, Response = unknown> =
   /** The member that received the call answers it, from the shared stores. */
   | { readonly to: 'ANY' }
-  /** Every member answers for its own hosts, and the responses are merged. */
-  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' }
+  /** Every member takes part, and `merge` names the function that coordinates them. */
+  | { readonly to: 'ALL'; readonly merge: 'STATUS' | 'HOSTS' | 'PAUSE' }
   /**
    * The host's owner executes the call. A call that `changes` something needs the owner's lease, and is not repeated
    * if it may have been executed. If `identity` returns undefined, any member answers.
@@ -41,8 +42,8 @@ const provisioner: Routes<typeof ProvisionerServiceService> = {
   getStatus: { to: 'ALL', merge: 'STATUS' },
   listHosts: { to: 'ALL', merge: 'HOSTS' },
   getHost: { ...read, label: ({ host, ...rest }, owner) => ({ ...rest, host: host && { ...host, owner } }) },
-  pause: any,
-  resume: any,
+  pause: { to: 'ALL', merge: 'PAUSE' },
+  resume: { to: 'ALL', merge: 'PAUSE' },
   provisionHost: change,
   reprovisionHost: change,
   releaseHost: change,
@@ -59,8 +60,11 @@ const fleet: Routes<typeof FleetServiceService> = {
   shutdownNode: change,
 };
 
+const refusals: Routes<typeof RefusalServiceService> = { listRefusals: read };
+
 /** Routes by service name. Any member answers the calls of other services. */
 export const routes: Readonly<Record<string, Readonly<Record<string, Route<never>>>>> = {
   'slipway.provisioner.v1.ProvisionerService': provisioner,
   'slipway.provisioner.v1.FleetService': fleet,
+  'slipway.discovery.v1.RefusalService': refusals,
 };

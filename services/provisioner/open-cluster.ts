@@ -1,0 +1,70 @@
+// Makes a provisioner a member of its cluster. Without `cluster.url`, it is the only member and forwards nothing.
+
+import { hostname } from 'node:os';
+import type { Clock } from '../../shared/async/clock.js';
+import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
+import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
+import type { ServedService } from '../../shared/grpc/server/server.js';
+import { formatHostPort, parseHostPort, parseIp } from '../../shared/net/addresses.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import type { Metrics } from '../../shared/telemetry/metrics.js';
+import { clusterApi } from './api/cluster/cluster-api.js';
+import { peerService } from './api/cluster/peer-service.js';
+import { Peers } from './api/cluster/peers.js';
+import { Membership, type MemberWork } from './cluster/membership.js';
+import { registerClusterMetrics } from './cluster/metrics.js';
+import type { ProvisionerConfig } from './config.js';
+import type { OperatorPause } from './fleet/pause.js';
+import type { OwnershipStore } from './store/ownership-store.js';
+import type { Trust } from './trust.js';
+
+export interface ClusterContext {
+  readonly store: OwnershipStore;
+  readonly instance: string;
+  readonly trust: Trust;
+  readonly metrics: Metrics;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export interface OpenCluster {
+  readonly membership: Membership;
+  /** Returns the services to serve, so that they answer for the whole cluster. */
+  serve(services: readonly ServedService[], pause: OperatorPause): ServedService[];
+  /**
+   * @param bound the address on which the API listens
+   * @throws StartError if a live instance has the same name, or the store fails
+   */
+  join(bound: string, work: MemberWork): Promise<void>;
+  close(): Promise<void>;
+}
+
+export function openCluster(config: ProvisionerConfig, context: ClusterContext): OpenCluster {
+  const { trust, metrics, clock, log } = context;
+  const name = config.member?.name ?? hostname();
+  const membership = new Membership({ ...context, name, leaseMs: config.cluster.lease });
+  const peers = new Peers({
+    membership,
+    credentials: trust.tls
+      ? serviceCredentials(trust.tls.files, 'provisioner', clock)
+      : insecureNodeCredentials(clock),
+    observe: registerClusterMetrics(metrics, membership),
+  });
+  return {
+    membership,
+    serve: (services, pause) =>
+      membership.isShared
+        ? clusterApi(services, { membership, peers, clock }, pause, log)
+        : [...services, peerService(new Map(), membership, log)],
+    join: (bound, work) => membership.join(config.member?.advertise ?? reachableAddress(bound), work),
+    close: async () => {
+      peers.close();
+      await membership.close();
+    },
+  };
+}
+
+function reachableAddress(bound: string): string {
+  const { host, port } = parseHostPort(bound);
+  return parseIp(host)?.range() === 'unspecified' ? formatHostPort(hostname(), port) : bound;
+}
