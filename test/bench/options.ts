@@ -16,6 +16,7 @@ export const benchmarkNames = [
   'registry',
   'growth',
   'overload',
+  'cluster',
 ] as const;
 
 export type BenchmarkName = (typeof benchmarkNames)[number];
@@ -72,6 +73,8 @@ Benchmarks:
   registry     Measure discovery's report throughput and memory with 1000, 10000 and 50000 nodes
   growth       Measure CPU per node and memory while provisioning 1000, 5000, 20000 and 50000 nodes
   overload     Make all nodes report at once, then test recovery from an outage of each service
+  cluster      Measure takeover after SIGKILL, throughput of 1, 2 and 3 provisioners with a slow helper,
+               and CPU per node with PostgreSQL against the embedded store
 
 Options:
   --nodes N             Number of nodes (default: 3000)
@@ -183,8 +186,8 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 
 /** Flags that apply only to some benchmarks. The other benchmarks reject them instead of ignoring them. */
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
-  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload'],
-  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers'],
+  nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster'],
+  rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster'],
   sizes: ['watch', 'subscribers', 'registry', 'growth'],
   outage: ['overload'],
   steady: ['overload'],

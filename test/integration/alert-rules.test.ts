@@ -23,6 +23,11 @@ const healthy: Readonly<Record<string, Values>> = {
   'up{job="slipway-provisioner",instance="p:7421"}': '1x300',
   'up{job="slipway-discovery",instance="d:7411"}': '1x300',
   [provisionerSeries('paused')]: '0x300',
+  [provisionerSeries('cluster_partitions_owned')]: '256x300',
+  [provisionerSeries('cluster_lease_valid')]: '1x300',
+  [provisionerSeries('cluster_lease_lapses_total')]: '0x300',
+  [provisionerSeries('cluster_members', 'state="DOWN"')]: '0x300',
+  [provisionerSeries('cluster_forwarded_total', 'result="UNREACHABLE"')]: '0x300',
   [provisionerSeries('hosts', 'state="BACKING_OFF"')]: '0x300',
   [provisionerSeries('oldest_queued_seconds')]: '20x300',
   [provisionerSeries('discovery_connected')]: '1x300',
@@ -75,6 +80,26 @@ const cases: readonly Case[] = [
     title: 'the database is lost every minute',
     overrides: { [provisionerSeries('database_outages_total')]: '0+1x300' },
     fires: ['DatabaseUnstable'],
+  },
+  {
+    title: 'the database is down',
+    overrides: { [provisionerSeries('cluster_lease_valid')]: '1x290 0x10' },
+    fires: ['PartitionsUnowned'],
+  },
+  {
+    title: 'a member is down and another has taken over',
+    overrides: { [provisionerSeries('cluster_members', 'state="DOWN"')]: '0x290 1x10' },
+    fires: ['MemberDown'],
+  },
+  {
+    title: 'the lease lapses every minute',
+    overrides: { [provisionerSeries('cluster_lease_lapses_total')]: '0+1x300' },
+    fires: ['LeaseLapses'],
+  },
+  {
+    title: 'calls to a member keep failing',
+    overrides: { [provisionerSeries('cluster_forwarded_total', 'result="UNREACHABLE"')]: '0+1x300' },
+    fires: ['MemberUnreachable'],
   },
   {
     title: 'discovery has no watchers',

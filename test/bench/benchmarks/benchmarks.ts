@@ -2,6 +2,7 @@
 
 import type { BenchmarkName, BenchOptions } from '../options.js';
 import { measureBare } from './bare.js';
+import { measureCluster } from './cluster.js';
 import { measureGrowth } from './growth.js';
 import { measureHelper } from './helper.js';
 import { measureOverload } from './overload.js';
@@ -31,4 +32,5 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   registry: measureRegistry,
   growth: measureGrowth,
   overload: measureOverload,
+  cluster: measureCluster,
 };
