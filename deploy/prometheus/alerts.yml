@@ -56,6 +56,53 @@ groups:
             rejects the provisioner's certificate.
           manual: docs/guides/operate.md#health-checks
 
+      - alert: SlipwayPartitionsUnowned
+        expr: >-
+          sum by (site) (slipway_provisioner_cluster_partitions_owned * slipway_provisioner_cluster_lease_valid) < 256
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Provisioners in site {{ $labels.site }} work on only {{ $value }} of 256 partitions"
+          description: >-
+            The nodes of the other partitions wait. "slipway cluster" shows each member's problem. Usually PostgreSQL is
+            down or unreachable. This rule needs every member to be a Prometheus target.
+          manual: docs/guides/run-a-cluster.md#failures
+
+      - alert: SlipwayMemberDown
+        expr: max by (site) (slipway_provisioner_cluster_members{state="DOWN"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} provisioners in site {{ $labels.site }} have stopped sending heartbeats"
+          description: >-
+            The other members have taken over. "slipway cluster" names the member. Check that it is running and can
+            reach PostgreSQL.
+          manual: docs/guides/run-a-cluster.md#failures
+
+      - alert: SlipwayLeaseLapses
+        expr: increase(slipway_provisioner_cluster_lease_lapses_total[15m]) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "Provisioner {{ $labels.instance }} in site {{ $labels.site }} keeps losing its cluster lease"
+          description: >-
+            Each lapse cancels runs. Check the latency of PostgreSQL and the provisioner's CPU, or raise "cluster.lease".
+          manual: docs/guides/run-a-cluster.md#failures
+
+      - alert: SlipwayMemberUnreachable
+        expr: increase(slipway_provisioner_cluster_forwarded_total{result="UNREACHABLE"}[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Provisioner {{ $labels.instance }} in site {{ $labels.site }} cannot call another member"
+          description: >-
+            Provisioning continues, but API calls about that member's hosts fail. "slipway cluster" shows the error.
+            Check "cluster.advertise" and the firewall.
+          manual: docs/guides/run-a-cluster.md#one-api
+
       - alert: SlipwayPausedLong
         expr: slipway_provisioner_paused == 1
         for: 4h
