@@ -7,6 +7,21 @@ import type { Interruption } from '../model/outcome.js';
 const fail = { kind: 'FAIL', failure: dropped } as const;
 const hang = { kind: 'HANG' } as const;
 
+it.each([
+  { during: 'getInventory', outcome: { kind: 'CANCELLED', cause: 'NO_LEASE' } },
+  { during: 'configure', outcome: { kind: 'PROVISIONED' } },
+] as const)(
+  'a run ends as $outcome.kind if the lease lapses unnoticed in $during',
+  async ({ during, outcome }) => {
+    let hasLease = true;
+    const harness = new RunHarness({ hasLease: () => hasLease });
+    const result = await harness.runAnd(during, () => {
+      hasLease = false;
+    });
+    expect(result.outcome).toMatchObject(outcome);
+  },
+);
+
 describe('an interruption', () => {
   it('ends the run without a call if it comes before the first one', async () => {
     const harness = new RunHarness();

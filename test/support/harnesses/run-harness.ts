@@ -39,6 +39,7 @@ export interface RunHarnessOptions {
   readonly features?: Partial<RunFeatures>;
   readonly upgrades?: Partial<UpgradeSettings>;
   readonly enrolment?: Partial<Enrolment>;
+  readonly hasLease?: () => boolean;
 }
 
 export class RunHarness {
@@ -78,6 +79,7 @@ export class RunHarness {
         error: ({ err }: { err: unknown }) => this.faults.push(err),
       },
       intervalMs: () => intervalMs,
+      hasLease: options.hasLease ?? (() => true),
       fences: new Fences(this.clock),
       confirmations: this.confirmations,
       tokens: () => (options.tokens ?? ['s3cret']).map((token) => new Secret(token)),
