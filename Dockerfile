@@ -16,6 +16,7 @@ COPY tsconfig.json tsconfig.build.json ./
 COPY shared shared
 COPY services services
 COPY cli cli
+COPY packaging/dashboard.ts packaging/dashboard.ts
 RUN npm run build
 
 FROM node:24-bookworm-slim AS runtime

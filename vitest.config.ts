@@ -64,6 +64,7 @@ export default defineConfig({
       project('faults', ['test/faults/{processes,sites}/**/*.test.ts'], serial),
       project('fleets', ['test/fleets/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
       project('cluster', ['test/cluster/**/*.test.ts'], { ...serial, testTimeout: 600_000 }),
+      project('browser', ['test/browser/**/*.test.ts'], serial),
       project('package', ['test/package/**/*.test.ts'], {
         ...serial,
         testTimeout: 600_000,

@@ -63,6 +63,11 @@ export const commandTable: readonly CommandGroup[] = [
         'List discovered nodes in provisioning mode',
         async () => (await import('./nodes/commands.js')).defineNodes,
       ),
+      entry(
+        'ui',
+        'Open a live dashboard in the browser',
+        async () => (await import('./ui/command.js')).defineUi,
+      ),
     ],
   },
   {

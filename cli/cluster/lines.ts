@@ -79,13 +79,15 @@ function share({ partitions }: Member, cluster: ClusterStatus): string {
   return `${Math.round((100 * partitions) / Math.max(cluster.partitions, 1))}%`;
 }
 
-function problemOf({ state, status, error }: Member): string | undefined {
+/** Returns undefined if the member is healthy. */
+export function problemOf({ state, status, error }: Member): string | undefined {
   if (state === MemberState.DOWN) return 'down';
   if (error !== '') return `left out of the totals: ${printable(error)}`;
   if (status?.ready === false) return `not ready: ${printable(status.notReadyBecause)}`;
   return status?.breakerOpen ? 'its helper is failing' : undefined;
 }
 
-function unownedNote({ unownedPartitions: unowned }: ClusterStatus): string[] {
+/** Returns one line if any partition has no owner. */
+export function unownedNote({ unownedPartitions: unowned }: ClusterStatus): string[] {
   return unowned === 0 ? [] : [`${count(unowned, 'partition')} without an owner; their nodes wait`];
 }

@@ -38,7 +38,7 @@ type ClientClass<Client> = new (
 /** Calls `use` with a ProvisionerService connection, then closes it. */
 export function withProvisioner<T>(
   options: ConnectionOptions,
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'env' | 'err'>,
   use: Use<ProvisionerServiceClient, T>,
 ): Promise<T> {
   return withClient(ProvisionerServiceClient, 'provisioner', options, terminal, use);
@@ -85,7 +85,7 @@ async function withClient<Client extends { close(): void }, T>(
   Class: ClientClass<Client>,
   peer: Peer,
   options: ConnectionOptions,
-  terminal: Terminal,
+  terminal: Pick<Terminal, 'env' | 'err'>,
   use: Use<Client, T>,
 ): Promise<T> {
   const target = resolveTarget(peer, options, terminal);
@@ -106,7 +106,7 @@ async function withClient<Client extends { close(): void }, T>(
 }
 
 /** Imports the certificate code only if TLS is used, because it dominates the startup time. */
-async function identityFor(target: Target, terminal: Terminal): Promise<Identity> {
+async function identityFor(target: Target, terminal: Pick<Terminal, 'err'>): Promise<Identity> {
   const { tls, peer } = target;
   if (tls === undefined) return { credentials: credentials.createInsecure(), close: () => {} };
   return (await import('./identity.js')).openIdentity(tls, peer, terminal);

@@ -17,12 +17,16 @@ export interface Identity {
 }
 
 /** @throws UsageError naming each option whose file cannot be used */
-export async function openIdentity(paths: TlsPaths, peer: Peer, terminal: Terminal): Promise<Identity> {
+export async function openIdentity(
+  paths: TlsPaths,
+  peer: Peer,
+  terminal: Pick<Terminal, 'err'>,
+): Promise<Identity> {
   const files = await openFiles(paths, terminal);
   return { credentials: serviceCredentials(files, peer), close: () => files.close() };
 }
 
-async function openFiles(paths: TlsPaths, terminal: Terminal): Promise<TlsFiles> {
+async function openFiles(paths: TlsPaths, terminal: Pick<Terminal, 'err'>): Promise<TlsFiles> {
   const log = warningsTo(terminal);
   try {
     return await TlsFiles.open(paths, { clock: systemClock, log, usages: ['clientAuth'] });
@@ -36,7 +40,7 @@ async function openFiles(paths: TlsPaths, terminal: Terminal): Promise<TlsFiles>
 }
 
 /** Prints warnings and errors about the TLS files, and drops info messages such as reloads. */
-function warningsTo(terminal: Terminal): TlsFilesOptions['log'] {
+function warningsTo(terminal: Pick<Terminal, 'err'>): TlsFilesOptions['log'] {
   const warn = (...args: readonly unknown[]) => {
     const message = args.filter((arg) => typeof arg === 'string').join(' ');
     terminal.err(`slipway: ${printable(message)}\n`);

@@ -16,7 +16,7 @@ const stallTimeoutMs = 60_000;
 const pollIntervalMs = 200;
 
 /** Returns a configured stack in `directory` that has not been started yet. */
-export function prepareDemo({ nodes, helper, insecure }: DemoOptions, directory: string): Promise<Stack> {
+export function prepareDemo({ nodes, helper, insecure, ui }: DemoOptions, directory: string): Promise<Stack> {
   // Short enough to retry failed nodes soon, and long enough that a large fleet's sightings do not starve its runs.
   const interval = `${Math.max(5, Math.ceil(nodes / 100))}s`;
   return Stack.prepare({
@@ -27,7 +27,16 @@ export function prepareDemo({ nodes, helper, insecure }: DemoOptions, directory:
     discovery: { interval, max_reports_per_second: Math.max(500, nodes) },
     // Effectively disables the circuit breaker, so that a failing helper is reported instead of stalling the demo.
     provisioner: { interval, helper_breaker: 1_000_000 },
+    ...(ui && { swarm: mixedFleetFlags(nodes) }),
   });
+}
+
+/** Makes some nodes unhealthy, and spreads the boots over up to a minute so that there is something to watch. */
+function mixedFleetFlags(nodes: number): string[] {
+  return [
+    ...['--personas', 'healthy=80,slow=13,flapping=2,dead=3,lying=1.5,cloned=0.5'],
+    ...['--start-within', `${Math.min(60, Math.ceil(nodes / 5))}s`],
+  ];
 }
 
 /**

@@ -21,7 +21,14 @@ test('parses every flag', () => {
   expect(parseDemoOptions(['--help'])).toBeUndefined();
 });
 
+test('shows a larger fleet with --ui', () => {
+  expect(parseDemoOptions(['--ui'])).toMatchObject({ nodes: 400, ui: { port: 0, open: true } });
+  expect(parseDemoOptions(['--ui', '--port', '7450', '--no-open'])?.ui).toEqual({ port: 7450, open: false });
+});
+
 test.each([
+  [['--port', '7450'], '--ui'],
+  [['--ui', '--port', '65536'], '--port 65536'],
   [['--nodes', '0'], '--nodes 0'],
   [['--nodes', '20001'], '--nodes 20001'],
   [['--nodes', '1e3'], '--nodes 1e3'],

@@ -1,6 +1,7 @@
 // Parses the demo's command line.
 
 import { parseArgs } from 'node:util';
+import { parsePort } from '../ui/port.js';
 
 export interface DemoOptions {
   /** From 1 to 20,000. */
@@ -11,6 +12,15 @@ export interface DemoOptions {
   readonly keep: boolean;
   /** Disables TLS, tokens and keys. */
   readonly insecure: boolean;
+  /** Set with `--ui`. */
+  readonly ui?: DemoUi;
+}
+
+export interface DemoUi {
+  /** 0 selects a free port. */
+  readonly port: number;
+  /** Opens a browser. */
+  readonly open: boolean;
 }
 
 /** The command line is invalid. */
@@ -18,17 +28,20 @@ export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep] [--insecure]
+export const usage = `usage: slipway demo [--nodes N] [--helper COMMAND] [--keep] [--insecure] [--ui [--port N] [--no-open]]
        npm run demo -- [the same flags]
 
 Starts discovery, the provisioner and simulated nodes on loopback, and shows progress until every node is
 confirmed. Uses TLS and tokens, with certificates and keys generated for this demo. Exits with 0 if every
 node was confirmed, and with 1 otherwise.
 
-  --nodes N           number of nodes, 1 to 20000 (default: 25)
+  --nodes N           number of nodes, 1 to 20000 (default: 25, or 400 with --ui)
   --helper COMMAND    helper to run, such as "python3 /path/to/helper.py" (default: the minimal example)
   --keep              keep the services running at the end, until Ctrl-C
   --insecure          disable TLS, tokens and keys
+  --ui                show the dashboard while nodes arrive, some of them unhealthy; exit with 0 at Ctrl-C
+  --port N            the dashboard's port (default: a free one)
+  --no-open           do not open a browser
   --help              show this help
 `;
 
@@ -40,12 +53,24 @@ node was confirmed, and with 1 otherwise.
 export function parseDemoOptions(args: readonly string[]): DemoOptions | undefined {
   const values = read(args);
   if (values.help) return undefined;
-  const nodes = /^\d{1,5}$/.test(values.nodes) ? Number(values.nodes) : 0;
+  const { nodes: text = values.ui ? '400' : '25' } = values;
+  const nodes = /^\d{1,5}$/.test(text) ? Number(text) : 0;
   if (nodes < 1 || nodes > 20_000) {
-    throw new UsageError(`--nodes ${values.nodes}: expected a whole number from 1 to 20000`);
+    throw new UsageError(`--nodes ${text}: expected a whole number from 1 to 20000`);
   }
   if (values.helper?.trim() === '') throw new UsageError('--helper: expected a command line');
-  return { nodes, helper: values.helper, keep: values.keep, insecure: values.insecure };
+  return { nodes, helper: values.helper, keep: values.keep, insecure: values.insecure, ...uiOptions(values) };
+}
+
+function uiOptions(values: ReturnType<typeof read>): Pick<DemoOptions, 'ui'> {
+  if (!values.ui) {
+    if (values.port !== undefined || values['no-open'])
+      throw new UsageError('--port and --no-open need --ui');
+    return {};
+  }
+  const port = parsePort(values.port ?? '0');
+  if (port === undefined) throw new UsageError(`--port ${values.port}: expected a port from 0 to 65535`);
+  return { ui: { port, open: !values['no-open'] } };
 }
 
 function read(args: readonly string[]) {
@@ -53,10 +78,13 @@ function read(args: readonly string[]) {
     return parseArgs({
       args: [...args],
       options: {
-        nodes: { type: 'string', default: '25' },
+        nodes: { type: 'string' },
         helper: { type: 'string' },
         keep: { type: 'boolean', default: false },
         insecure: { type: 'boolean', default: false },
+        ui: { type: 'boolean', default: false },
+        port: { type: 'string' },
+        'no-open': { type: 'boolean', default: false },
         help: { type: 'boolean', default: false },
       },
     }).values;

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import type { Stack } from '../launch/stack.js';
 import { followDemo, prepareDemo } from './demo.js';
 import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.js';
-import { type DemoResult, summaryLines } from './summary.js';
+import { summaryLines } from './summary.js';
 
 /**
  * Runs the demo in this process, using its standard streams and signals.
  *
- * @returns the exit code: 0 if every node was confirmed, 1 if not, 2 for invalid arguments
+ * @returns the exit code: 0 if every node was confirmed or the dashboard was stopped, 1 if not, 2 for invalid arguments
  */
 export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
   const options = readOptions(args);
@@ -19,22 +19,28 @@ export async function runDemo(args: readonly string[]): Promise<0 | 1 | 2> {
   const directory = mkdtempSync(join(tmpdir(), 'slipway-demo-'));
   const stack = await prepareDemo(options, directory);
   const stop = stopOnSignals(stack);
-  let result: DemoResult | undefined;
+  let succeeded = false;
   try {
     printLine(
       `starting discovery, the provisioner and ${options.nodes} nodes; logs and state are in ${directory}`,
     );
-    await stack.startAll(stop);
-    result = await followDemo(stack, options.nodes, process.stdout, stop);
-    for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8')))
-      printLine(line);
-    if (options.keep && !stop.aborted) await keepRunning(stack, stop);
+    if (options.ui !== undefined) {
+      await (await import('./dashboard.js')).showDashboard(stack, options.ui, stop);
+      succeeded = true;
+    } else {
+      await stack.startAll(stop);
+      const result = await followDemo(stack, options.nodes, process.stdout, stop);
+      for (const line of summaryLines(result, readFileSync(stack.logFile('provisioner'), 'utf8')))
+        printLine(line);
+      succeeded = result.progress.confirmed === options.nodes;
+      if (options.keep && !stop.aborted) await keepRunning(stack, stop);
+    }
   } catch (error) {
     if (!stop.aborted) process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   } finally {
     await stack.endAll();
   }
-  if (result?.progress.confirmed === options.nodes) {
+  if (succeeded) {
     rmSync(directory, { recursive: true, force: true });
     return 0;
   }

@@ -95,7 +95,10 @@ function queued({ cause, address }: HostQueued): string {
 }
 
 function stepFailed({ step, attempt, code, reason, message, willRetry, duration }: StepFailed): string {
-  const why = [code, reason].filter((part) => part !== '').map(printable);
+  // The message of a failed call already starts with its code.
+  const why = [message.startsWith(`${code}: `) ? '' : code, reason]
+    .filter((part) => part !== '')
+    .map(printable);
   const took = duration === undefined ? '' : ` after ${formatWireDuration(duration)}`;
   const summary = `${enumName(Step, step)}, attempt ${attempt}${took}: ${[why.join(' '), joinLines(message)].filter((part) => part !== '').join(': ')}`;
   return willRetry ? `${summary}; will retry` : summary;

@@ -37,7 +37,7 @@ export function refusalLines({ refusals }: ListRefusalsResponse, view: View): st
   const latestByReason = new Map(refusals.toReversed().map((each) => [each.reason, each]));
   return [
     ...table(columns, rows, view),
-    ...[...latestByReason.values()].flatMap((each) => ['', ...explanation(each, 0, view)]),
+    ...[...latestByReason.values()].flatMap((each) => ['', ...explanation(each, view)]),
   ];
 }
 
@@ -55,25 +55,35 @@ export function refusalSummaryLines(summary: RefusalSummary | undefined, view: V
   ];
 }
 
-/** Returns a paragraph for each of a host's refusals, except those that a later sighting has made obsolete. */
-export function hostRefusalLines({ host, refusals }: GetHostResponse, view: View): string[] {
+/** Returns a paragraph for each of {@link describeHostRefusals}. */
+export function hostRefusalLines(response: GetHostResponse, view: View): string[] {
+  return describeHostRefusals(response, view).flatMap(({ heading, details }) => [
+    '',
+    ...indented(heading, 0, view.columns).map((text) => colourise({ text, style: 'bad' }, view)),
+    ...details.flatMap((text) => indented(text, 2, view.columns)),
+  ]);
+}
+
+/** Describes each of a host's refusals, except those that a later sighting has made obsolete. */
+export function describeHostRefusals(
+  { host, refusals }: GetHostResponse,
+  view: View,
+): { readonly heading: string; readonly details: readonly string[] }[] {
   const sightedAt = host?.lastSightedAt?.getTime() ?? 0;
   return (refusals?.refusals ?? [])
     .filter(({ lastAt }) => (lastAt?.getTime() ?? 0) >= sightedAt)
-    .flatMap((each) => {
+    .map((each) => {
       const when = `${count(each.count, 'time')}, last ${formatTime(each.lastAt, view)}`;
       const heading = printable(`Refused by ${each.refusedBy} ${when}, from ${each.source}.`);
-      return [
-        '',
-        ...indented(heading, 0, view.columns).map((text) => colourise({ text, style: 'bad' }, view)),
-        ...explanation(each, 2, view),
-      ];
+      return { heading, details: sentencesOf(each) };
     });
 }
 
-function explanation({ reason, message, advice }: Refusal, margin: number, view: View): string[] {
-  return [
-    ...indented(printable(`${reason}: ${message}.`), margin, view.columns),
-    ...(advice === '' ? [] : indented(printable(`What to do: ${advice}.`), 2, view.columns)),
-  ];
+function explanation(refusal: Refusal, view: View): string[] {
+  return sentencesOf(refusal).flatMap((text, index) => indented(text, 2 * index, view.columns));
+}
+
+/** Returns the cause, followed by the advice if there is any. */
+function sentencesOf({ reason, message, advice }: Refusal): string[] {
+  return [`${reason}: ${message}.`, ...(advice === '' ? [] : [`What to do: ${advice}.`])].map(printable);
 }

@@ -1,8 +1,8 @@
 // Runs the checks and test suites in order, continues after failures, and ends with "N passed, N failed".
 //
 //   --quick          Run only the quick tier (`npm test`).
-//   --faults, --fleets, --cluster, --package, --containers, --machine
-//                    Also run these suites, which are slow or need a container engine.
+//   --faults, --fleets, --browser, --cluster, --package, --containers, --machine
+//                    Also run these suites, which are slow or need Chromium or a container engine.
 //   --results FILE   Save the results in FILE. Parts that it already lists are counted but not run again.
 
 import { spawnSync } from 'node:child_process';
@@ -53,7 +53,7 @@ const quickParts = [
   suite('smoke'),
 ];
 const fullParts = ['integration', 'e2e', 'e2e-serial'].map((name) => suite(name));
-const optionalSuites = ['faults', 'fleets', 'cluster', 'package', 'containers', 'machine'];
+const optionalSuites = ['faults', 'fleets', 'browser', 'cluster', 'package', 'containers', 'machine'];
 
 const { values } = parseArgs({
   options: {

@@ -44,6 +44,7 @@ afterAll(() => rmSync(workspace, { recursive: true, force: true }));
 
 test('the tarball contains no tests, untracked files or native code', () => {
   expect(packedFiles).toContain('dist/cli/main.js');
+  expect(packedFiles).toContain('dist/cli/ui/assets/index.html');
   expect(packedFiles.filter((path) => /^(dist\/)?test\/|\.test\.|\.node$/.test(path))).toEqual([]);
   expect(packedFiles.filter((path) => untrackedFiles.includes(path))).toEqual([]);
 });

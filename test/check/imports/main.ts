@@ -6,7 +6,7 @@ import { findImportProblems } from './rules.js';
 
 const paths = ['cli', 'services', 'shared']
   .flatMap((root) => readdirSync(root, { recursive: true, encoding: 'utf8' }).map((name) => join(root, name)))
-  .filter((path) => path.endsWith('.ts'))
+  .filter((path) => /\.tsx?$/.test(path))
   .sort();
 const problems = findImportProblems(new Map(paths.map((path) => [path, readFileSync(path, 'utf8')])));
 for (const problem of problems) process.stderr.write(`${problem}\n`);

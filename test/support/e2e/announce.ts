@@ -18,17 +18,19 @@ export interface Announced {
   readonly bootId?: string;
   /** host:port. */
   readonly address: string;
+  readonly labels?: Record<string, string>;
 }
 
 /** Reports STARTUP for each node to the stack's discovery. */
 export async function announce(stack: Stack, nodes: readonly Announced[]): Promise<void> {
   const registry = connectRegistry(stack);
-  for (const { identity, bootId = randomUUID(), address } of nodes) {
+  for (const { identity, bootId = randomUUID(), address, labels = {} } of nodes) {
     const report: Partial<NodeReport> = {
       type: ReportType.STARTUP,
       eventId: randomUUID(),
       identity,
       bootId,
+      labels,
       sequence: 1n,
       time: new Date(),
       ...parseHostPort(address),

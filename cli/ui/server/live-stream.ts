@@ -1,0 +1,102 @@
+// Sends server-sent events to one page. A page that reads slowly misses updates instead of buffering them.
+
+import type { ServerResponse } from 'node:http';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { type Event, EventType, type Gap } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { CommandError } from '../../command-error.js';
+import { inOrder } from '../../events/read.js';
+import { enumNames } from '../../text/enum-name.js';
+import type { View } from '../../text/view.js';
+import { type LiveMessage, liveEventRows } from '../protocol.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
+import { eventRow } from '../views/events.js';
+import { overviewOf } from '../views/overview.js';
+import { toHttpError } from './http.js';
+import type { Poller } from './poller.js';
+import { eventFilter } from './query-parameters.js';
+
+export interface LiveStreamOptions {
+  readonly api: ProvisionerApi;
+  readonly poller: Poller;
+  /** With `events`, the stream includes the events that match the other parameters. */
+  readonly query: URLSearchParams;
+  readonly view: () => View;
+  readonly clock: Clock;
+}
+
+const retryMs = 2000;
+
+/** Streams until the page disconnects. */
+export async function streamLive(response: ServerResponse, options: LiveStreamOptions): Promise<void> {
+  const { poller, query, view, clock } = options;
+  const closed = new AbortController();
+  const { signal } = closed;
+  response.once('close', () => closed.abort());
+  response.writeHead(200, { 'content-type': 'text/event-stream' }).write(`retry: ${retryMs}\n\n`);
+  const send = (message: LiveMessage) => void response.write(`data: ${JSON.stringify(message)}\n\n`);
+
+  let sentUntil = 0;
+  const unsent: (Event | Gap)[] = [];
+  const sendEvents = (items: readonly (Event | Gap)[], first: boolean) => {
+    const now = view();
+    send({ kind: 'events', first, rows: items.map((item) => eventRow(item, now)).reverse() });
+  };
+  const update = () => {
+    const { latest, history } = poller;
+    if (latest instanceof CommandError) send({ kind: 'unavailable', message: latest.message });
+    else send({ kind: 'overview', overview: overviewOf(latest, view()) });
+    const samples = history.after(sentUntil);
+    sentUntil = samples.at(-1)?.time ?? sentUntil;
+    if (samples.length > 0) send({ kind: 'samples', samples });
+    if (unsent.length > 0) sendEvents(unsent.splice(0), false);
+  };
+  send({ kind: 'eventTypes', types: enumNames(EventType).toSorted() });
+  update();
+  poller.subscribe(() => response.writableNeedDrain || update(), signal);
+
+  while (query.has('events') && !signal.aborted) {
+    try {
+      unsent.length = 0;
+      await followEvents(options, signal, {
+        newest: (items) => sendEvents(items, true),
+        added: (items) => {
+          unsent.push(...items);
+          unsent.splice(0, unsent.length - liveEventRows);
+        },
+      });
+    } catch (error) {
+      const message = toHttpError(error)?.message;
+      if (message === undefined) throw error;
+      if (!response.writableNeedDrain) send({ kind: 'eventsFailed', message });
+      await sleep(clock, retryMs, signal).catch(() => {});
+    }
+  }
+}
+
+/** Passes on the newest stored events and then each new one, oldest first. The watch reconnects by itself. */
+async function followEvents(
+  { api, query }: LiveStreamOptions,
+  stop: AbortSignal,
+  on: Record<'newest' | 'added', (items: readonly (Event | Gap)[]) => void>,
+): Promise<void> {
+  const filter = eventFilter(query);
+  // Reading the end of the log before the list leaves no hole between the list and the watch.
+  const { log } = await api.getStatus({});
+  const page = await api.listEvents({ filter, pageSize: liveEventRows, pageToken: '', newestFirst: true });
+  on.newest(inOrder(page));
+  const [end, newest] = [log?.logId === page.logId ? log.last : 0n, page.events[0]?.sequence ?? 0n];
+  await api.watchEvents({
+    start: { $case: 'after', value: { logId: page.logId, sequence: end > newest ? end : newest } },
+    filter,
+    stop,
+    drained: () => undefined,
+    watcher: {
+      events: (_, events) => on.added(events),
+      gap: (gap) => on.added([gap]),
+      // The poller reports outages.
+      disconnected: () => {},
+      reconnected: () => {},
+      reached: () => false,
+    },
+  });
+}

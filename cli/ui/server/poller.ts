@@ -1,0 +1,94 @@
+// Polls the provisioner once for all open pages, and keeps the history of the charts.
+
+import type { Clock, Timer } from '../../../shared/async/clock.js';
+import { CommandError } from '../../command-error.js';
+import type { ProvisionerApi } from '../provisioner-api.js';
+import { History } from '../views/history.js';
+import type { Snapshot } from '../views/overview.js';
+
+const watchedIntervalMs = 1000;
+const idleIntervalMs = 5000;
+/** The fleet counts as growing for this long after a new node. */
+const growthWindowMs = 10_000;
+const shownRefusals = 5;
+
+export class Poller {
+  readonly history = new History();
+  readonly #api: ProvisionerApi;
+  readonly #clock: Clock;
+  readonly #onBug: (error: unknown) => void;
+  readonly #listeners = new Set<() => void>();
+  #latest: Snapshot | CommandError = new CommandError('connecting to the provisioner');
+  /** Undefined during a poll. */
+  #timer: Timer | undefined;
+  #stopped = false;
+  #growingUntil = 0;
+
+  constructor(api: ProvisionerApi, clock: Clock, onBug: (error: unknown) => void) {
+    this.#api = api;
+    this.#clock = clock;
+    this.#onBug = onBug;
+  }
+
+  /** The result of the last poll. */
+  get latest(): Snapshot | CommandError {
+    return this.#latest;
+  }
+
+  /** Calls the listener after each poll, until the signal is aborted. */
+  subscribe(listener: () => void, signal: AbortSignal): void {
+    this.#listeners.add(listener);
+    signal.addEventListener('abort', () => this.#listeners.delete(listener), { once: true });
+    if (this.#listeners.size === 1) this.refresh();
+  }
+
+  start(): void {
+    if (this.#stopped) return;
+    const intervalMs = this.#listeners.size > 0 ? watchedIntervalMs : idleIntervalMs;
+    this.#timer = this.#clock.setTimer(intervalMs, () => this.refresh());
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** Polls now, unless a poll is in progress. */
+  refresh(): void {
+    if (this.#timer === undefined || this.#stopped) return;
+    this.#timer.cancel();
+    this.#timer = undefined;
+    void this.poll()
+      .catch((error: unknown) => this.#stopped || this.#onBug(error))
+      .then(() => this.start());
+  }
+
+  /** Polls once, and returns the failure if there is one. */
+  async poll(): Promise<CommandError | undefined> {
+    try {
+      const [status, totals] = await Promise.all([
+        this.#api.getStatus({}),
+        this.#api.getFleetTotals({ filter: undefined }),
+      ]);
+      const refusals =
+        status.refusals && (await this.#api.listRefusals({ identity: '', limit: shownRefusals }));
+      const now = this.#clock.now();
+      const before = this.#latest instanceof CommandError ? totals : this.#latest.totals;
+      if (totals.total > before.total) this.#growingUntil = now + growthWindowMs;
+      this.history.add(now, status);
+      this.#latest = {
+        status,
+        totals,
+        refusals,
+        confirmedPerSecond: this.history.recentConfirmationRate,
+        isGrowing: now < this.#growingUntil,
+      };
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      this.history.add(this.#clock.now(), undefined);
+      this.#latest = error;
+    }
+    for (const listener of this.#listeners) listener();
+    return this.#latest instanceof CommandError ? this.#latest : undefined;
+  }
+}

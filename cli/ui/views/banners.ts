@@ -1,0 +1,56 @@
+// Finds the conditions in the provisioner's status that need an operator's attention.
+
+import type {
+  GetStatusResponse,
+  PauseStatus,
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { unownedNote } from '../../cluster/lines.js';
+import { sentence } from '../../hosts/why.js';
+import { breakerLine, credentialLine, discoveryLines, logLines } from '../../status/dependencies.js';
+import type { StyledText } from '../../text/style.js';
+import { formatSince } from '../../text/time.js';
+import type { View } from '../../text/view.js';
+import type { Banner } from '../protocol.js';
+import { toned } from './tones.js';
+
+export function bannersOf(status: GetStatusResponse, view: View): Banner[] {
+  const { pause, breaker, credentials, discoveries, log, ready, notReadyBecause } = status;
+  const banners = [
+    ...pauseBanner(pause, view),
+    ...(status.cluster === undefined ? [] : unownedNote(status.cluster)).map(
+      (note): Banner => ({ title: 'The cluster is incomplete.', text: sentence(note), tone: 'bad' }),
+    ),
+    ...ifHighlighted("The helper's circuit breaker is open.", breakerLine(breaker, view)),
+    ...credentials.flatMap((credential) => {
+      const line = credentialLine(credential, view);
+      const isBad = toned(line).tone === 'bad';
+      return ifHighlighted(isBad ? 'A credential is unusable.' : 'A credential expires soon.', line);
+    }),
+    ...discoveries
+      .flatMap((discovery) => discoveryLines(discovery, view))
+      .flatMap((line) => ifHighlighted('Discovery is unreachable.', line)),
+    ...(log?.failing ? logLines(log) : [])
+      .slice(1, 2)
+      .flatMap((line) => ifHighlighted('Events are not being stored.', line)),
+  ];
+  if (ready || banners.some(({ tone }) => tone === 'bad') || pause?.paused) return banners;
+  return [
+    { title: 'The provisioner is not ready.', text: sentence(printable(notReadyBecause)), tone: 'bad' },
+    ...banners,
+  ];
+}
+
+/** `slipway status` highlights exactly the lines that need attention. */
+function ifHighlighted(title: string, line: StyledText): Banner[] {
+  const { text, tone } = toned(line);
+  return tone === 'neutral' ? [] : [{ title, text: sentence(text), tone }];
+}
+
+function pauseBanner(pause: PauseStatus | undefined, view: View): Banner[] {
+  if (pause?.paused !== true) return [];
+  const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
+  const message = pause.message === '' ? '' : `: ${printable(pause.message)}`;
+  const text = sentence(`Paused${by} ${formatSince(pause.since, view)}${message}`);
+  return [{ title: 'Provisioning is paused.', text, tone: 'warning' }];
+}

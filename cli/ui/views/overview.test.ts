@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { fromNoon, plainView } from '../../../test/support/views.js';
+import { overviewOf } from './overview.js';
+
+type Status = Parameters<typeof GetStatusResponse.fromPartial>[0];
+type Counts = Partial<Record<keyof typeof NodeState, number>>;
+
+function overview(status: Status, counts: Counts = {}, confirmedPerSecond = 0, isGrowing = false) {
+  const states = Object.entries(counts).map(([name, count]) => ({
+    state: NodeState[name as keyof Counts],
+    count,
+  }));
+  const total = states.reduce((sum, { count }) => sum + count, 0);
+  return overviewOf(
+    {
+      status: GetStatusResponse.fromPartial({ ready: true, ...status }),
+      totals: GetFleetTotalsResponse.fromPartial({ total, states }),
+      refusals: undefined,
+      confirmedPerSecond,
+      isGrowing,
+    },
+    plainView,
+  );
+}
+
+const busy = { CONFIRMED: 50, SHUT_DOWN: 5, WAITING: 100, RUNNING: 15, AWAITING_CONFIRMATION: 5, FAILED: 25 };
+
+test('estimates the finish from the nodes that are still in progress', () => {
+  expect(overview({}, busy, 2).progress).toEqual({
+    done: 55,
+    total: 200,
+    estimate: 'About 1 min left, finishing at 12:01:00',
+  });
+  expect(overview({}, busy, 2, true).progress.estimate).toMatch(/^Nodes are still arriving.* 1 min/);
+});
+
+test('gives no estimate without confirmations or during a pause', () => {
+  expect(overview({}, busy).progress.estimate).toBe('120 nodes in progress, no estimate yet');
+  expect(overview({ pause: { paused: true } }, busy, 2).progress.estimate).toBe(
+    'Paused with 120 nodes remaining',
+  );
+});
+
+test.each<[string, Status, string[]]>([
+  [
+    'a healthy provisioner',
+    { credentials: [{ usable: true, expiresAt: fromNoon(30 * 86_400) }], breaker: { failures: 1 } },
+    [],
+  ],
+  ['a pause', { ready: false, pause: { paused: true } }, ['Provisioning is paused.']],
+  ['an open breaker', { breaker: { open: true } }, ["The helper's circuit breaker is open."]],
+  [
+    'an expiring credential',
+    { credentials: [{ usable: true, expiresAt: fromNoon(3600) }] },
+    ['A credential expires soon.'],
+  ],
+  ['an unusable credential', { credentials: [{ usable: false }] }, ['A credential is unusable.']],
+  ['a lost discovery', { ready: false, discoveries: [{ connected: false }] }, ['Discovery is unreachable.']],
+  ['a failing event log', { log: { failing: true, lost: 3n } }, ['Events are not being stored.']],
+  ['another cause of not being ready', { ready: false }, ['The provisioner is not ready.']],
+])('shows the banners for %s', (_, status, titles) => {
+  expect(overview(status).banners.map(({ title }) => title)).toEqual(titles);
+});
+
+test("shows each cluster member's share and problem, and a banner for unowned partitions", () => {
+  const members = [
+    { name: 'a', state: MemberState.ACTIVE, partitions: 128 },
+    { name: 'b', state: MemberState.ACTIVE, partitions: 64, error: 'no reply' },
+    { name: 'c', state: MemberState.DOWN },
+  ];
+  const shown = overview({ cluster: { partitions: 256, unownedPartitions: 64, members } });
+  expect(shown.members).toMatchObject([
+    { name: 'a', share: 0.5, state: { text: 'Active', tone: 'good' }, problem: '' },
+    { name: 'b', share: 0.25, state: { tone: 'bad' }, problem: expect.stringContaining('no reply') },
+    { name: 'c', share: 0, state: { text: 'Down', tone: 'bad' }, problem: '' },
+  ]);
+  expect(shown.banners).toMatchObject([{ text: expect.stringContaining('64 partitions') }]);
+});

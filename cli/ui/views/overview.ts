@@ -1,0 +1,133 @@
+// Builds the overview from the provisioner's status, the fleet's totals and the recent refusals.
+
+import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { problemOf } from '../../cluster/lines.js';
+import { describeReason } from '../../describe/reasons.js';
+import { sentence } from '../../hosts/why.js';
+import { statusFields } from '../../status/lines.js';
+import { count } from '../../text/count.js';
+import { enumName } from '../../text/enum-name.js';
+import { formatClock, formatDistance, formatSpan } from '../../text/time.js';
+import type { View } from '../../text/view.js';
+import type { Member, Overview, Progress } from '../protocol.js';
+import { bannersOf } from './banners.js';
+import { stateNameOf } from './nodes.js';
+import { capitalise, factsOf, labelOf } from './tones.js';
+
+export interface Snapshot {
+  readonly status: GetStatusResponse;
+  readonly totals: GetFleetTotalsResponse;
+  /** Undefined if there are none. */
+  readonly refusals: ListRefusalsResponse | undefined;
+  readonly confirmedPerSecond: number;
+  /** True if new nodes have appeared in the last few seconds. */
+  readonly isGrowing: boolean;
+}
+
+const doneStates = [NodeState.CONFIRMED, NodeState.SHUT_DOWN];
+const activeStates = [NodeState.AWAITING_CONFIRMATION, NodeState.RUNNING, NodeState.WAITING];
+const blockedStates = [NodeState.DEFERRED, NodeState.FAILED];
+
+/** Fields of `slipway status` that another part of the overview shows. */
+const shownElsewhere = new Set([
+  'paused',
+  'hosts',
+  'per second',
+  'confirmed',
+  'failed',
+  'refused',
+  'cluster',
+]);
+
+export function overviewOf(snapshot: Snapshot, view: View): Overview {
+  const { status, totals } = snapshot;
+  const { site, caller, version, startedAt } = status;
+  const up = startedAt === undefined ? '' : `, up for ${formatDistance(startedAt, view)}`;
+  return {
+    site: printable(site),
+    caller: { name: printable(caller?.name ?? ''), canOperate: caller?.roles.includes('operator') ?? false },
+    paused: status.pause?.paused ?? false,
+    banners: bannersOf(status, view),
+    totals: [...doneStates, ...activeStates, ...blockedStates].map((state) => ({
+      ...stateNameOf(state),
+      count: countIn(totals, [state]),
+    })),
+    progress: progressOf(snapshot, view),
+    failures: totals.reasons.map(({ reason, count, advice }) => ({
+      reason: printable(reason),
+      count,
+      meaning: capitalise(describeReason(reason)) || printable(reason),
+      advice: advice && sentence(printable(advice)),
+    })),
+    refused: refusedOf(snapshot, view),
+    members: membersOf(status),
+    status: factsOf([
+      ['version', `${printable(version)}${up}`],
+      ...statusFields(status, view).filter(([name]) => !shownElsewhere.has(name)),
+    ]),
+  };
+}
+
+function countIn({ states }: GetFleetTotalsResponse, wanted: readonly NodeState[]): number {
+  return states.reduce((sum, each) => sum + (wanted.includes(each.state) ? each.count : 0), 0);
+}
+
+function progressOf(snapshot: Snapshot, view: View): Progress {
+  const { totals } = snapshot;
+  return { done: countIn(totals, doneStates), total: totals.total, estimate: estimateOf(snapshot, view) };
+}
+
+/** Failed and deferred nodes are not part of the estimate, because they may never finish. */
+function estimateOf({ status, totals, confirmedPerSecond, isGrowing }: Snapshot, view: View): string {
+  const [active, blocked] = [countIn(totals, activeStates), countIn(totals, blockedStates)];
+  if (active === 0)
+    return blocked === 0 ? 'All nodes are done' : `${count(blocked, 'node')} failed or deferred`;
+  if (status.pause?.paused) return `Paused with ${count(active, 'node')} remaining`;
+  if (confirmedPerSecond === 0) return `${count(active, 'node')} in progress, no estimate yet`;
+  const leftMs = Math.ceil(active / confirmedPerSecond) * 1000;
+  const [left, at] = [formatSpan(leftMs), formatClock(new Date(view.now + leftMs), view)];
+  if (isGrowing) return `Nodes are still arriving. The known ones finish in about ${left}, at ${at}`;
+  return `About ${left} left, finishing at ${at}`;
+}
+
+function refusedOf({ refusals: response }: Snapshot, view: View): Overview['refused'] {
+  const { refusals = [], summary } = response ?? {};
+  const omitted = (summary?.reasons ?? []).reduce((sum, { nodes }) => sum + nodes, 0) - refusals.length;
+  const notes = [
+    ...(omitted > 0 ? [`${omitted} more in the last hour. Run "slipway nodes --refused" to list them.`] : []),
+    ...(summary?.unavailable ?? []).map((why) => sentence(`Not included: ${printable(why)}`)),
+  ];
+  return {
+    nodes: refusals.map(({ identity, source, reason, message, advice, count, lastAt }) => ({
+      identity: printable(identity),
+      address: printable(source),
+      reason: printable(reason),
+      message: [message, advice]
+        .filter((text) => text !== '')
+        .map((text) => sentence(capitalise(printable(text))))
+        .join(' '),
+      count: Number(count),
+      last: `${formatDistance(lastAt, view)} ago`,
+    })),
+    note: notes.join(' '),
+  };
+}
+
+function membersOf({ cluster }: GetStatusResponse): Member[] {
+  return (cluster?.members ?? []).map((member) => {
+    const { name, address, state, partitions } = member;
+    const problem = problemOf(member);
+    const tone = state === MemberState.ACTIVE ? 'good' : 'neutral';
+    return {
+      name: printable(name),
+      address: printable(address),
+      state: { text: labelOf(enumName(MemberState, state)), tone: problem === undefined ? tone : 'bad' },
+      problem: problem === undefined || state === MemberState.DOWN ? '' : sentence(capitalise(problem)),
+      share: partitions / Math.max(cluster?.partitions ?? 0, 1),
+    };
+  });
+}

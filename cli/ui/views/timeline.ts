@@ -1,0 +1,115 @@
+// Builds the timeline of a run's steps from its events.
+
+import type { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import type { Run } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { fromDuration } from '../../../shared/grpc/time.js';
+import { printable } from '../../../shared/telemetry/printable.js';
+import { styledRunStatus } from '../../describe/outcomes.js';
+import { describeEvent } from '../../events/details.js';
+import { describeConfirmation, describeResult } from '../../hosts/run-history.js';
+import { sentence } from '../../hosts/why.js';
+import { enumName } from '../../text/enum-name.js';
+import { formatSpan, formatTime, formatWireDuration } from '../../text/time.js';
+import type { View } from '../../text/view.js';
+import type { RunTimeline, TimelineStep, Tone } from '../protocol.js';
+import { capitalise, toned } from './tones.js';
+
+/** All attempts at one step. Times are Unix milliseconds. */
+interface Span {
+  readonly step: Step;
+  readonly start: number;
+  end: number;
+  attempts: number;
+  tone: Tone;
+  /** True until the step succeeds or fails for the last time. */
+  open: boolean;
+  readonly errors: string[];
+}
+
+/** @param events the node's events, oldest first */
+export function runTimeline(run: Run, events: readonly Event[], view: View): RunTimeline {
+  const spans = spansOf(
+    events.filter(({ runId }) => runId === run.runId),
+    view,
+  );
+  const start = Math.min(run.startedAt?.getTime() ?? Number.POSITIVE_INFINITY, spans[0]?.start ?? view.now);
+  const end = Math.max(start + fromDuration(run.duration), spans.at(-1)?.end ?? start);
+  const isRunning = run.outcome === Outcome.UNSPECIFIED && !run.earlier;
+  if (isRunning) extendCurrentStep(spans, run.lastStep, start, end);
+  const length = Math.max(end - start, 1);
+  const steps = spans.map(
+    ({ step, tone, attempts, errors, ...span }): TimelineStep => ({
+      name: enumName(Step, step).toLowerCase().replaceAll('_', '-'),
+      tone,
+      offset: (span.start - start) / length,
+      width: (span.end - span.start) / length,
+      duration: formatSpan(span.end - span.start),
+      attempts,
+      errors,
+    }),
+  );
+  const notes = [describeResult(run), describeConfirmation(run, view)];
+  return {
+    id: printable(run.runId),
+    status: toned(styledRunStatus(run)),
+    started: formatTime(run.startedAt, view),
+    duration: formatWireDuration(run.duration),
+    notes: notes.filter((note) => note !== '').map((note) => sentence(capitalise(note))),
+    steps,
+  };
+}
+
+function spansOf(events: readonly Event[], view: View): Span[] {
+  const spans: Span[] = [];
+  for (const event of events) {
+    const { details, time } = event;
+    if (time === undefined || (details?.$case !== 'stepCompleted' && details?.$case !== 'stepFailed'))
+      continue;
+    const { step, duration } = details.value;
+    const end = time.getTime();
+    let span = spans.at(-1);
+    if (span?.step !== step || !span.open) {
+      span = {
+        step,
+        start: end - fromDuration(duration),
+        end,
+        attempts: 1,
+        tone: 'good',
+        open: true,
+        errors: [],
+      };
+      spans.push(span);
+    }
+    span.end = end;
+    if (details.$case === 'stepCompleted') {
+      span.attempts = details.value.tries;
+      span.open = false;
+      span.tone = span.errors.length > 0 ? 'warning' : 'good';
+    } else {
+      span.attempts = details.value.attempt;
+      span.open = details.value.willRetry;
+      span.tone = 'bad';
+      span.errors.push(describeEvent(event, view));
+    }
+  }
+  return spans;
+}
+
+/** A step in progress has no event yet, unless one of its attempts has failed. */
+function extendCurrentStep(spans: Span[], step: Step, runStart: number, now: number): void {
+  const last = spans.at(-1);
+  if (last?.step === step) {
+    if (last.open) Object.assign(last, { end: now, tone: 'active' });
+  } else if (step !== Step.UNSPECIFIED && !spans.some((span) => span.step === step)) {
+    spans.push({
+      step,
+      start: last?.end ?? runStart,
+      end: now,
+      attempts: 1,
+      tone: 'active',
+      open: true,
+      errors: [],
+    });
+  }
+}

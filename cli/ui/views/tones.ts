@@ -1,0 +1,40 @@
+// Converts the CLI's styled text and fields for the page.
+
+import type { Field } from '../../text/fields.js';
+import { plainText, type Style, type StyledText } from '../../text/style.js';
+import type { Fact, Tone, TonedText } from '../protocol.js';
+
+const tones: Readonly<Record<Style, Tone>> = {
+  good: 'good',
+  bad: 'bad',
+  busy: 'warning',
+  quiet: 'neutral',
+  title: 'neutral',
+};
+
+export function toned(styled: StyledText): TonedText {
+  const style = typeof styled === 'string' ? undefined : styled.style;
+  return { text: plainText(styled), tone: style === undefined ? 'neutral' : tones[style] };
+}
+
+/** Omits empty lines, and fields without lines. */
+export function factsOf(fields: readonly Field[]): Fact[] {
+  return fields
+    .map(([name, lines]) => ({
+      name,
+      lines: [lines]
+        .flat()
+        .map(toned)
+        .filter(({ text }) => text !== ''),
+    }))
+    .filter(({ lines }) => lines.length > 0);
+}
+
+export function capitalise(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** Turns an enum name such as `SHUT_DOWN` into `Shut down`. */
+export function labelOf(name: string): string {
+  return capitalise(name.toLowerCase().replaceAll('_', ' '));
+}

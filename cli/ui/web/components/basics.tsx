@@ -1,0 +1,113 @@
+// Small building blocks that several pages use.
+
+import type { ComponentChildren, JSX } from 'preact';
+import type { Fact, StateName, TonedText } from '../../protocol.js';
+import { href } from '../route.js';
+import { asSentence } from '../text.js';
+import { Icon, type IconName } from './icon.js';
+
+interface CardProps {
+  readonly title: string;
+  readonly aside?: ComponentChildren;
+  readonly children: ComponentChildren;
+}
+
+export function Card({ title, aside, children }: CardProps): JSX.Element {
+  return (
+    <section class="card" aria-label={title}>
+      <div class="card-head">
+        <h2>{title}</h2>
+        {aside}
+      </div>
+      {children}
+    </section>
+  );
+}
+
+export function Badge({ text, tone }: TonedText): JSX.Element {
+  return <span class={`badge ${tone}`}>{text}</span>;
+}
+
+export function StateBadge({ state }: { readonly state: StateName }): JSX.Element {
+  return (
+    <span class="badge" data-state={state.key}>
+      <span class="dot" />
+      {state.label}
+    </span>
+  );
+}
+
+export function NodeLink({ identity }: { readonly identity: string }): JSX.Element {
+  return <a href={href('node', { id: identity })}>{identity}</a>;
+}
+
+interface EmptyProps {
+  readonly icon: IconName;
+  readonly title: string;
+  readonly children?: ComponentChildren;
+}
+
+export function Empty({ icon, title, children }: EmptyProps): JSX.Element {
+  return (
+    <div class="empty">
+      <Icon name={icon} />
+      <strong>{title}</strong>
+      {children !== undefined && <p>{children}</p>}
+    </div>
+  );
+}
+
+/** Shown in place of data that has not arrived: the error if there is one, otherwise a loading indicator. */
+export function Pending({
+  what,
+  error,
+}: {
+  readonly what: string;
+  readonly error: string | undefined;
+}): JSX.Element {
+  if (error !== undefined) {
+    return (
+      <Empty icon="alert" title={`Cannot load ${what}`}>
+        {asSentence(error)}
+      </Empty>
+    );
+  }
+  return (
+    <div class="empty" aria-busy="true">
+      <span class="spinner" />
+      <p>Loading {what}…</p>
+    </div>
+  );
+}
+
+export function Facts({ facts }: { readonly facts: readonly Fact[] }): JSX.Element {
+  return (
+    <dl class="facts">
+      {facts.map(({ name, lines }) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>
+            {lines.map(({ text, tone }, index) => (
+              <p key={index} class={tone === 'neutral' ? undefined : `toned ${tone}`}>
+                {text}
+              </p>
+            ))}
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/** Each label links to the nodes that have it. */
+export function Labels({ labels }: { readonly labels: readonly string[] }): JSX.Element {
+  return (
+    <span class="labels">
+      {labels.map((label) => (
+        <a key={label} class="chip" title={label} href={href('nodes', { label })}>
+          {label}
+        </a>
+      ))}
+    </span>
+  );
+}

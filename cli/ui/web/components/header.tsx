@@ -1,0 +1,87 @@
+// The top bar: navigation, connection state, the caller, the theme switch, and pause or resume.
+
+import type { JSX } from 'preact';
+import type { Tone } from '../../protocol.js';
+import type { Connection, Live } from '../live.js';
+import { href, type PageName } from '../route.js';
+import type { Theme } from '../theme.js';
+import type { OnAction } from './action-dialog.js';
+import { Icon } from './icon.js';
+
+const links = [
+  ['overview', 'Overview'],
+  ['nodes', 'Nodes'],
+  ['events', 'Events'],
+] as const;
+
+const connectionLabels: Record<Connection['state'], readonly [string, Tone]> = {
+  connecting: ['Connecting', 'neutral'],
+  live: ['Live', 'good'],
+  unavailable: ['Disconnected', 'bad'],
+  lost: ['Disconnected', 'bad'],
+  expired: ['Disconnected', 'bad'],
+};
+
+interface HeaderProps {
+  readonly page: PageName;
+  readonly live: Live;
+  readonly theme: Theme;
+  readonly onToggleTheme: () => void;
+  readonly onAction: OnAction;
+}
+
+export function Header({ page, live, theme, onToggleTheme, onAction }: HeaderProps): JSX.Element {
+  const { overview } = live;
+  const [label, tone] = connectionLabels[live.connection.state];
+  const current = page === 'node' ? 'nodes' : page;
+  const themeLabel = `Switch to the ${theme === 'dark' ? 'light' : 'dark'} theme`;
+  return (
+    <header class="top">
+      <div class="top-content">
+        <a class="brand" href={href('overview')}>
+          <img src="icon.svg" alt="" width="26" height="26" />
+          Slipway
+          {overview !== undefined && <span class="site">{overview.site}</span>}
+        </a>
+        <nav aria-label="Main">
+          {links.map(([name, text]) => (
+            <a key={name} href={href(name)} aria-current={name === current ? 'page' : undefined}>
+              {text}
+            </a>
+          ))}
+        </nav>
+        <div class="tools">
+          <span class={`connection ${tone}`}>
+            <span class="dot" />
+            {label}
+          </span>
+          {overview !== undefined && (
+            <span class="caller" title="The name in your certificate">
+              <Icon name="user" /> {overview.caller.name}
+            </span>
+          )}
+          {overview?.caller.canOperate === false && <span class="badge neutral">Read-only</span>}
+          {onAction !== undefined && (
+            <button
+              type="button"
+              class={overview?.paused ? 'button primary' : 'button'}
+              onClick={() => onAction({ action: overview?.paused ? 'resume' : 'pause' })}
+            >
+              <Icon name={overview?.paused ? 'play' : 'pause'} />
+              {overview?.paused ? 'Resume' : 'Pause'}
+            </button>
+          )}
+          <button
+            type="button"
+            class="button square"
+            aria-label={themeLabel}
+            title={themeLabel}
+            onClick={onToggleTheme}
+          >
+            <Icon name={theme === 'dark' ? 'sun' : 'moon'} />
+          </button>
+        </div>
+      </div>
+    </header>
+  );
+}

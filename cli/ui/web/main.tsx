@@ -1,0 +1,6 @@
+// Entry point of the dashboard's page.
+
+import { render } from 'preact';
+import { App } from './app.js';
+
+render(<App />, document.body);

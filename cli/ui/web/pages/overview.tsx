@@ -1,0 +1,174 @@
+// The overview page: progress, totals, charts, failures, refused nodes and the provisioner's status.
+
+import type { JSX } from 'preact';
+import type { Member, Overview } from '../../protocol.js';
+import { Badge, Card, Empty, Facts, Pending } from '../components/basics.js';
+import { Chart, type Series } from '../components/chart.js';
+import type { Live } from '../live.js';
+import { href } from '../route.js';
+import { formatNumber } from '../text.js';
+import type { Theme } from '../theme.js';
+
+const throughput: readonly Series[] = [
+  { key: 'confirmed', label: 'Confirmed/s', state: 'confirmed' },
+  { key: 'failed', label: 'Failed/s', state: 'failed' },
+];
+const queue: readonly Series[] = [
+  { key: 'queued', label: 'Queued', state: 'waiting' },
+  { key: 'running', label: 'Running', state: 'running' },
+];
+
+export function OverviewPage({ live, theme }: { readonly live: Live; readonly theme: Theme }): JSX.Element {
+  const { overview, samples, connection } = live;
+  if (overview === undefined) {
+    const error = connection.state === 'connecting' ? undefined : 'it appears when the provisioner responds';
+    return (
+      <div class="card">
+        <Pending what="the overview" error={error} />
+      </div>
+    );
+  }
+  return (
+    <>
+      <h1 class="visually-hidden">Overview</h1>
+      <FleetProgress overview={overview} />
+      <div class="columns">
+        <Chart title="Throughput" series={throughput} samples={samples} theme={theme} />
+        <Chart title="Queue" series={queue} samples={samples} theme={theme} />
+      </div>
+      <div class="columns top-aligned">
+        <div class="stack">
+          <Failures failures={overview.failures} />
+          <Refused refused={overview.refused} />
+        </div>
+        <div class="stack">
+          {overview.members.length > 0 && <Members members={overview.members} />}
+          <Card title="Provisioner">
+            <Facts facts={overview.status} />
+          </Card>
+        </div>
+      </div>
+    </>
+  );
+}
+
+function FleetProgress({ overview: { progress, totals } }: { readonly overview: Overview }): JSX.Element {
+  const { done, total, estimate } = progress;
+  if (total === 0) {
+    return (
+      <div class="card">
+        <Empty icon="server" title="No nodes yet">
+          A node appears here when it starts the agent and reports to discovery.
+        </Empty>
+      </div>
+    );
+  }
+  // Rounded down, so that 100% means every node.
+  const percent = Math.floor((100 * done) / total);
+  return (
+    <section class="card fleet" aria-label="Progress">
+      <div class="fleet-head">
+        <p>
+          <span class="percent">{percent}%</span> {formatNumber(done)} of {formatNumber(total)}{' '}
+          {total === 1 ? 'node' : 'nodes'} done
+        </p>
+        <p class="muted">{estimate}</p>
+      </div>
+      <div class="progress" role="progressbar" aria-label="Nodes done" aria-valuenow={percent}>
+        {totals.map(
+          ({ key, count }) => count > 0 && <span key={key} data-state={key} style={{ flexGrow: count }} />,
+        )}
+      </div>
+      <div class="totals">
+        {totals.map(({ key, label, count }) => (
+          <a
+            key={key}
+            href={href('nodes', { state: key })}
+            data-state={key}
+            class={count === 0 ? 'zero' : undefined}
+          >
+            <span>
+              <span class="dot" />
+              {label}
+            </span>{' '}
+            <b>{formatNumber(count)}</b>
+          </a>
+        ))}
+      </div>
+    </section>
+  );
+}
+
+function Failures({ failures }: Pick<Overview, 'failures'>): JSX.Element {
+  return (
+    <Card
+      title="Failures by reason"
+      aside={failures.length > 0 && <span class="muted">Including nodes being retried</span>}
+    >
+      {failures.length === 0 && <Empty icon="check" title="No failed nodes" />}
+      <ul class="items">
+        {failures.map(({ reason, count, meaning, advice }) => (
+          <li key={reason}>
+            <div class="item-head">
+              <strong>{meaning}</strong>
+              <a href={href('nodes', { reason })}>
+                {formatNumber(count)} {count === 1 ? 'node' : 'nodes'}
+              </a>
+            </div>
+            <p class="muted">
+              <code class="toned bad">{reason}</code> {advice}
+            </p>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function Refused({ refused: { nodes, note } }: Pick<Overview, 'refused'>): JSX.Element {
+  return (
+    <Card title="Refused nodes" aside={<span class="muted">Last hour</span>}>
+      {nodes.length === 0 && note === '' && <Empty icon="check" title="No refused nodes" />}
+      <ul class="items">
+        {nodes.map(({ identity, address, reason, message, count, last }, index) => (
+          <li key={index}>
+            <div class="item-head">
+              <strong>
+                {identity} <span class="muted">{address}</span>
+              </strong>
+              <span class="muted">
+                {count === 1 ? 'once' : `${formatNumber(count)} times`}, {last}
+              </span>
+            </div>
+            <p class="muted">
+              <code class="toned warning">{reason}</code> {message}
+            </p>
+          </li>
+        ))}
+        {note !== '' && <li class="muted">{note}</li>}
+      </ul>
+    </Card>
+  );
+}
+
+function Members({ members }: { readonly members: readonly Member[] }): JSX.Element {
+  return (
+    <Card title="Cluster" aside={<span class="muted">Share of nodes</span>}>
+      <ul class="items">
+        {members.map(({ name, address, state, problem, share }) => (
+          <li key={name} class="member">
+            <strong>
+              {name} <span class="muted">{address}</span>
+            </strong>
+            <Badge {...state} />
+            <span class="track active">
+              <span class="bar" style={{ width: `${share * 100}%` }} />
+            </span>
+            <span class="took">{Math.round(share * 100)}%</span>
+            {problem !== '' && <p class="toned bad">{problem}</p>}
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}

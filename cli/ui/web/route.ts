@@ -1,0 +1,46 @@
+// Keeps the current page and its filters in the URL fragment, such as `#/nodes?state=failed`.
+
+import { useEffect, useState } from 'preact/hooks';
+
+export type PageName = 'overview' | 'nodes' | 'node' | 'events';
+
+export interface Route {
+  readonly page: PageName;
+  readonly query: URLSearchParams;
+}
+
+const pages: readonly PageName[] = ['overview', 'nodes', 'node', 'events'];
+
+function currentRoute(): Route {
+  const [, name, query] = /^#\/([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
+  return { page: pages.find((page) => page === name) ?? 'overview', query: new URLSearchParams(query) };
+}
+
+export function useRoute(): Route {
+  const [route, setRoute] = useState(currentRoute);
+  useEffect(() => {
+    const update = () => setRoute(currentRoute());
+    addEventListener('hashchange', update);
+    return () => removeEventListener('hashchange', update);
+  }, []);
+  return route;
+}
+
+/** Returns the link to a page. Empty parameters are omitted. */
+export function href(page: PageName, query: Record<string, string> | URLSearchParams = {}): string {
+  const text = String(
+    new URLSearchParams([...new URLSearchParams(query)].filter(([, value]) => value !== '')),
+  );
+  return `#/${page}${text === '' ? '' : `?${text}`}`;
+}
+
+/** Sets filters on the current page and returns to its first page of results, without a new history entry. */
+export function setFilters(changes: Record<string, string | readonly string[]>): void {
+  const { page, query } = currentRoute();
+  query.delete('page');
+  for (const [name, values] of Object.entries(changes)) {
+    query.delete(name);
+    for (const value of [values].flat()) query.append(name, value);
+  }
+  location.replace(href(page, query));
+}

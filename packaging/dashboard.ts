@@ -1,0 +1,28 @@
+// Bundles the dashboard's page into dist/cli/ui/assets, as part of `npm run build`.
+
+import { readFileSync } from 'node:fs';
+import { build } from 'esbuild';
+
+const source = 'cli/ui/web';
+
+/** The bundle contains these packages, whose licences require their notices in every copy. */
+const notices = ['preact', 'uplot'].map(
+  (name) => `/*! ${name}\n\n${readFileSync(`node_modules/${name}/LICENSE`, 'utf8').trim()}\n*/`,
+);
+
+await build({
+  entryPoints: [
+    { in: `${source}/main.tsx`, out: 'app' },
+    { in: `${source}/styles/app.css`, out: 'app' },
+    { in: `${source}/index.html`, out: 'index' },
+    { in: `${source}/icon.svg`, out: 'icon' },
+  ],
+  outdir: 'dist/cli/ui/assets',
+  loader: { '.html': 'copy', '.svg': 'copy' },
+  bundle: true,
+  minify: true,
+  format: 'esm',
+  target: 'es2022',
+  footer: { js: notices.join('\n') },
+  logLevel: 'warning',
+});

@@ -1,0 +1,238 @@
+// Uses the dashboard in Chromium as an operator and as a viewer would, against real services and mock nodes.
+
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { announce } from '../support/e2e/announce.js';
+import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
+import { launchChromium } from './chromium.js';
+import { expectText, markup, openPage, startSite, startUi } from './support.js';
+import { connectionFlags, startUiProcess } from './ui-process.js';
+
+const third = 'node-00003.swarm.local';
+
+let browser: Browser;
+beforeAll(async () => {
+  browser = await launchChromium();
+});
+afterAll(() => browser.close());
+
+const region = (page: Page, name: string) => page.getByRole('region', { name, exact: true });
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+const navigate = (page: Page, name: string) =>
+  page.getByRole('navigation').getByRole('link', { name }).click();
+const names = (page: Page) => expect.poll(() => page.locator('td.identity').allInnerTexts());
+
+async function confirm(page: Page, action: string): Promise<void> {
+  await button(page, action).click();
+  await page.getByRole('dialog').getByRole('button', { name: action }).click();
+}
+
+test('follows a fleet from empty to 100%, and pages and searches its nodes through the URL', async () => {
+  const { stack, repairHelper } = await startSite({ nodes: 60 });
+  repairHelper();
+  const page = await openPage(browser, (await startUi(stack)).url);
+  await page.getByText('No nodes yet').waitFor();
+
+  await stack.start('mock-node');
+  await expectText(region(page, 'Progress')).toMatch(
+    /^100% 60 of 60 nodes done All nodes are done Confirmed 60 /,
+  );
+  expect(await page.getByRole('progressbar').getAttribute('aria-valuenow')).toBe('100');
+  await expectText(region(page, 'Queue')).toContain('Queued 0 Running 0');
+
+  await page.getByRole('link', { name: 'Confirmed 60' }).click();
+  await names(page).toHaveLength(50);
+  await button(page, 'Next').click();
+  await names(page).toHaveLength(10);
+  await button(page, 'Previous').click();
+  await names(page).toHaveLength(50);
+
+  await page.keyboard.press('/');
+  await page.keyboard.type('00042');
+  await names(page).toEqual(['node-00042.swarm.local']);
+  expect(new URL(page.url()).hash).toBe('#/nodes?state=confirmed&search=00042');
+  await page.reload();
+  await names(page).toEqual(['node-00042.swarm.local']);
+  await page.getByLabel('State').selectOption('failed');
+  await page.getByText('No nodes match').waitFor();
+});
+
+test('finds a failed node and its reason, retries it, and reprovisions it', async () => {
+  const { stack, repairHelper } = await startSite();
+  await stack.start('mock-node');
+  const page = await openPage(browser, (await startUi(stack)).url);
+  const failures = region(page, 'Failures by reason');
+  await expectText(failures).toContain('The helper exited with an error 1 node HELPER_EXIT Fix the helper.');
+
+  await failures.getByRole('link', { name: '1 node' }).click();
+  await names(page).toEqual([third]);
+  await page.getByRole('link', { name: third }).click();
+  const [headline] = (await slipway(['why', third, ...connectionFlags(stack, 'viewer')])).out.split('\n');
+  expect(headline).toContain('failed at the helper step');
+  await expectText(region(page, 'Explanation').getByRole('heading')).toBe(headline);
+  await expectText(region(page, 'Explanation')).toContain('What to do: ');
+  await expectText(region(page, 'Runs')).toMatch(/FAILED HELPER_EXIT .* identify \d.* helper .*no rack for/);
+
+  repairHelper();
+  await confirm(page, 'Retry now');
+  await expectText(page.getByRole('status')).toMatch(/is (queued|running)/);
+  await expectText(region(page, 'Explanation')).toMatch(/was provisioned at .* and confirmed/);
+  await expectText(region(page, 'Runs')).toMatch(/PROVISIONED .* configure .* restart .* FAILED HELPER_EXIT/);
+
+  await confirm(page, 'Reprovision');
+  await expect.poll(() => page.locator('summary', { hasText: 'PROVISIONED' }).count()).toBe(2);
+});
+
+test("pauses and resumes with the keyboard, and shows the provisioner's refusal of a retry", async () => {
+  const { stack } = await startSite();
+  await stack.start('mock-node');
+  const page = await openPage(browser, `${(await startUi(stack)).url}#/node?id=${third}`);
+  await expectText(region(page, 'Explanation')).toContain('failed at the helper step');
+  const pause = async () =>
+    JSON.parse((await slipway(['status', '--json', ...connectionFlags(stack, 'viewer')])).out).pause;
+
+  await button(page, 'Pause').press('Enter');
+  await page.getByRole('dialog').press('Escape');
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  expect(await pause()).toMatchObject({ paused: false });
+
+  // The focus has returned to the button.
+  await page.keyboard.press('Enter');
+  await page.getByRole('dialog').waitFor();
+  await page.keyboard.type('switch upgrade\n');
+  await expectText(page.locator('.banners')).toMatch(
+    /^Provisioning is paused\. Paused by .*: switch upgrade\.$/,
+  );
+  expect(await pause()).toMatchObject({ paused: true, message: 'switch upgrade' });
+
+  await confirm(page, 'Retry now');
+  await expectText(page.getByRole('dialog').getByRole('alert')).toMatch(/^The request failed: .*paused/);
+  await button(page, 'Cancel').click();
+
+  await confirm(page, 'Resume');
+  await expectText(page.locator('.banners')).toBe('');
+  expect(await pause()).toMatchObject({ paused: false });
+});
+
+test('reconnects after the provisioner restarts without repeating events, and reports its own server stopping', async () => {
+  const { stack, repairHelper } = await startSite();
+  repairHelper();
+  const ui = await startUi(stack);
+  const page = await openPage(browser, `${ui.url}#/events?type=PAUSED`);
+  const pauseOnce = async (message: string) => {
+    await slipway(['pause', message, ...connectionFlags(stack, 'operator')]);
+    await slipway(['resume', ...connectionFlags(stack, 'operator')]);
+  };
+  await page.getByText('No recent events').waitFor();
+  await pauseOnce('before');
+  await expectText(page.locator('td.details')).toMatch(/: before$/);
+
+  await stack.end('provisioner', 'SIGKILL');
+  await expectText(page.getByRole('alert')).toBe('Disconnected from the provisioner.');
+  expect(await button(page, 'Pause').count()).toBe(0);
+  await stack.start('provisioner');
+  await pauseOnce('after');
+  await expectText(page.locator('td.details')).toMatch(/^by [^:]+: after by [^:]+: before$/);
+  await expectText(page.locator('.connection')).toBe('Live');
+
+  await stack.start('mock-node');
+  await page.getByLabel('Type').selectOption('NODE_CONFIRMED');
+  await names(page).toHaveLength(4);
+  await page.getByRole('searchbox').fill('node-00003');
+  await names(page).toEqual([third]);
+  await button(page, 'History').click();
+  await page.getByText('Newest first').waitFor();
+  await names(page).toEqual([third]);
+
+  expect(await ui.stop()).toBe(0);
+  await expectText(page.getByRole('alert')).toBe('slipway ui is not responding.');
+  await startUi(stack, 'operator', ['--port', new URL(ui.url).port]);
+  await expectText(page.getByRole('alert')).toBe('This URL has expired.');
+});
+
+test('offers a viewer no actions, and fits every page on a narrow screen in the dark theme', async () => {
+  const { stack } = await startSite();
+  await stack.start('mock-node');
+  const { url } = await startUi(stack, 'viewer');
+  const page = await openPage(browser, url, { viewport: { width: 375, height: 700 }, colorScheme: 'dark' });
+  const overflow = () => page.evaluate('document.documentElement.scrollWidth > innerWidth');
+  await expectText(region(page, 'Progress')).toMatch(/^75% 3 of 4 nodes done 1 node failed or deferred/);
+  await page.getByText('Read-only').waitFor();
+  expect(await overflow()).toBe(false);
+
+  await navigate(page, 'Nodes');
+  await names(page).toHaveLength(4);
+  expect(await overflow()).toBe(false);
+  await page.getByRole('link', { name: third }).click();
+  await region(page, 'Runs').waitFor();
+  expect(await page.getByRole('button', { name: /Pause|Resume|Retry|Reprovision/ }).count()).toBe(0);
+  expect(await overflow()).toBe(false);
+  await page.getByRole('link', { name: 'View events' }).click();
+  await names(page).toContain(third);
+  expect(await overflow()).toBe(false);
+
+  await button(page, 'Switch to the light theme').click();
+  await page.reload();
+  await button(page, 'Switch to the dark theme').waitFor();
+});
+
+test("shows markup in a node's labels and in errors as text", async () => {
+  const { stack } = await startSite({ tls: 'insecure' });
+  await stack.start('mock-node');
+  const deadAgent = createServer((socket) => socket.resetAndDestroy()).listen(0, '127.0.0.1');
+  onTestFinished(() => void deadAgent.close());
+  await once(deadAgent, 'listening');
+  const address = `127.0.0.1:${(deadAgent.address() as AddressInfo).port}`;
+  await announce(stack, [{ identity: 'labelled.example.net', address, labels: { '<b>rack</b>': markup } }]);
+  const label = `<b>rack</b>=${markup}`;
+  const page = await openPage(browser, `${(await startUi(stack)).url}#/nodes`, {
+    viewport: { width: 1400, height: 800 },
+  });
+  const injected = () => page.locator('main').locator('img, script, td b, .chip b').count();
+
+  await expectText(page.getByRole('row', { name: third })).toContain(markup);
+  await page.getByRole('link', { name: label }).click();
+  await names(page).toEqual(['labelled.example.net']);
+  expect(await injected()).toBe(0);
+  await page.getByRole('link', { name: 'labelled.example.net' }).click();
+  await expectText(region(page, 'Labels')).toContain(label);
+  expect(await injected()).toBe(0);
+
+  for (const route of [`node?id=${third}`, 'events?type=failed-runs']) {
+    await page.goto(new URL(`#/${route}`, page.url()).href);
+    await page.reload();
+    await expectText(page.getByRole('main')).toContain(markup);
+    expect(await injected()).toBe(0);
+  }
+});
+
+test('lists a refused node with the cause, and explains it on its page', async () => {
+  const { stack } = await startSite();
+  await startAnotherSwarm(stack, {
+    name: 'tokenless',
+    nodes: 1,
+    flags: ['--ca', join(stack.trust?.certificates ?? '', 'ca.pem')],
+  });
+  const { url } = await startUi(stack);
+  const page = await openPage(browser, url);
+  const refused = region(page, 'Refused nodes');
+  await expectText(refused).toMatch(
+    /tokenless.* TOKEN_INVALID The report was sent without a provisioning token/,
+  );
+  const identity = (await refused.locator('strong').textContent())?.split(' ')[0];
+  await page.goto(`${url}#/node?id=${identity}`);
+  await expectText(page.getByRole('main')).toMatch(/Node not found .*refused it .*TOKEN_INVALID/);
+});
+
+test('slipway demo --ui shows healthy and failing nodes, and exits with 0 when interrupted', async () => {
+  const demo = await startUiProcess(['demo', '--ui', '--no-open', '--nodes', '30']);
+  onTestFinished(async () => void (await demo.stop()));
+  const page = await openPage(browser, demo.url);
+  await expectText(region(page, 'Progress')).toMatch(/Confirmed [1-9]/);
+  await expectText(region(page, 'Failures by reason')).toContain('UNREACHABLE');
+  expect(await demo.stop()).toBe(0);
+});
