@@ -7,6 +7,7 @@ import {
   Host,
   type Run,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { routeOf } from '../../shared/model/route.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { describeRunMessage, outcomeName, styledRunStatus } from '../describe/outcomes.js';
 import { styledState } from '../describe/states.js';
@@ -39,6 +40,7 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
           ),
         ],
         ['address', printable(shown.address)],
+        ['route', shown.address === '' ? '' : routeOf(shown.address)],
         ['boot', printable(shown.bootId)],
         ['version', printable(shown.version)],
         ['certificate', Buffer.from(shown.certificateSha256).toString('hex')],

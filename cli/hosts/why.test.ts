@@ -307,6 +307,7 @@ state        held, for 30 s, since 11:59:30
 until        in 30 s, at 12:00:30
 waiting for  the hold to end, in 30 s, at 12:00:30
 address      10.0.0.7:7430
+route        direct
 certificate  ${'ab'.repeat(32)}
 discovery    d:7412
 last run     PROVISIONED

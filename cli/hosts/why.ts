@@ -8,6 +8,7 @@ import {
   type Run,
   type Wait,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { routeOf } from '../../shared/model/route.js';
 import { stateName } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
 import { hostRefusalLines } from '../nodes/refusal-lines.js';
@@ -58,7 +59,8 @@ function paragraph(heading: string, body: readonly string[], style: Style, view:
 }
 
 function stateLines(host: Host, waits: readonly Wait[], view: View): string[] {
-  const text = describeState(host, waits, view);
+  const route = host.address === '' ? '' : `Route: ${routeOf(host.address)}.`;
+  const text = `${describeState(host, waits, view)} ${route}`.trim();
   return text === '' ? [] : indented(text, 0, view.columns);
 }
 

@@ -126,7 +126,12 @@ describe('slipway init', () => {
       content: site.read('provisioning.jwt'),
     });
     expect(config.path).toBe('/etc/slipway/agent.yaml');
-    expect(parse(config.content)).toEqual({ discovery: '[2001:db8::1]:7410', jwt_file: token.path });
+    expect(parse(config.content)).toEqual({
+      discovery: '[2001:db8::1]:7410',
+      jwt_file: token.path,
+      call_home: true,
+      call_home_keep_open: true,
+    });
   });
 
   test('prints commands that a shell parses to absolute paths', async () => {

@@ -50,13 +50,18 @@ cert_allowed_names: []
 export function agentYaml(network: SiteNetwork): string {
   // The provisioner dials the source address of the agent's reports, which is 127.0.0.1 for all of 127.0.0.0/8.
   const source = network.listenHost === '::1' ? '::1' : '127.0.0.1';
-  const listen = network.isLoopback ? `listen: ${address(source, ports.agent)}\n` : '';
+  const listen = network.isLoopback
+    ? `# Used only without call_home.\nlisten: ${address(source, ports.agent)}\n`
+    : '';
   return `# An agent for trying the site on this machine. It needs no root and writes only below this directory.
 # The configuration for other machines is in ${sitePaths.userData}.
 
 discovery: ${yamlValue(network.reportAddress)}
-${listen}jwt_file: ${sitePaths.token}
-config_dir: node
+jwt_file: ${sitePaths.token}
+# Hold a stream to discovery instead of listening, and keep it for operator commands.
+call_home: true
+call_home_keep_open: true
+${listen}config_dir: node
 state_dir: agent-state
 `;
 }
@@ -78,6 +83,9 @@ write_files:
     content: |
       discovery: ${yamlValue(network.reportAddress)}
       jwt_file: /etc/slipway/provisioning.jwt
+      # The node needs only outbound connections. Its stream stays open for operator commands.
+      call_home: true
+      call_home_keep_open: true
       # To let the helper configure a service, allow its directory and add hooks. For example:
       # allowed_paths: [/etc/nginx/conf.d]
       # hooks:

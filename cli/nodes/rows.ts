@@ -1,6 +1,7 @@
 // Formats the table of `slipway nodes`.
 
 import { type Node, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.js';
+import { routeOf } from '../../shared/model/route.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { enumName } from '../text/enum-name.js';
 import { type Column, table } from '../text/table.js';
@@ -15,6 +16,7 @@ const columns: readonly Column[] = [
   { title: 'SEEN', alignRight: true },
   { title: 'SOURCE' },
   { title: 'COMPONENT' },
+  { title: 'ROUTE', noTruncate: true },
   { title: 'LABELS' },
 ];
 
@@ -33,6 +35,7 @@ export function nodeRow(node: Node, view: View): string[] {
     formatDistance(node.lastSeen, view),
     enumName(NodeSource, node.source).toLowerCase(),
     printable(node.component),
+    routeOf(node.address),
     printable(
       Object.entries(node.labels)
         .map((pair) => pair.join('='))

@@ -1,6 +1,7 @@
 // Defines the agent's settings and their defaults.
 
 import { z } from 'zod';
+import { parseProxyUrl } from '../../shared/agent/call-home/connect-proxy.js';
 import { logFields } from '../../shared/config/common.js';
 import { expectedButGot } from '../../shared/config/describe.js';
 import {
@@ -11,6 +12,7 @@ import {
   listOf,
   oneOrList,
   path,
+  secret,
   text,
 } from '../../shared/config/fields.js';
 import type { DeepReadonly } from '../../shared/config/freeze.js';
@@ -18,6 +20,7 @@ import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/
 import { rule } from '../../shared/config/rule.js';
 import { rolePatterns } from '../../shared/config/tls-settings.js';
 import { parseIdentity } from '../../shared/model/identity.js';
+import { AddressError } from '../../shared/net/addresses.js';
 import { isWithin } from './platform/paths.js';
 
 /** Accepts IPv4 and IPv6 connections. */
@@ -55,6 +58,17 @@ const allowedDirectory = path().refine(
   'expected a directory without "*" or "~", which are not expanded; its subdirectories are included',
 );
 
+// Read as a secret, so that an error never shows the password.
+const proxy = secret().transform((url, context) => {
+  try {
+    return parseProxyUrl(url.reveal());
+  } catch (error) {
+    if (!(error instanceof AddressError)) throw error;
+    context.addIssue({ code: 'custom', message: error.message });
+    return z.NEVER;
+  }
+});
+
 const hook = text('a shell command (put true and false in quotes)').optional();
 
 export const agentSchema = z
@@ -74,6 +88,8 @@ export const agentSchema = z
     call_home: flag().default(false),
     /** Keep the stream after the node is configured, so that operator commands can reach it. */
     call_home_keep_open: flag().default(false),
+    /** The HTTP CONNECT proxy through which the node calls home. */
+    proxy: proxy.optional(),
     /** The host that the provisioner should dial, if discovery has trust_advertised_host set. */
     advertise_host: text('a host name or an IP address', /^[\w.:-]{1,253}$/).optional(),
     labels: labels.default({}),
@@ -107,6 +123,11 @@ export const agentSchema = z
     rule<Readonly<{ config_dir: string; state_dir: string }>>(['config_dir', 'state_dir'], (config) =>
       isWithin(config.config_dir, config.state_dir)
         ? 'must be outside state_dir, which a configuration cannot write to'
+        : undefined,
+    ),
+    rule<Readonly<{ proxy?: unknown; call_home: boolean }>>(['proxy', 'call_home'], (config) =>
+      config.proxy !== undefined && !config.call_home
+        ? 'needs call_home: true, because the provisioner cannot dial a node through its proxy'
         : undefined,
     ),
   );

@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net';
 import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js';
 import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.js';
+import { connectThrough } from '../../shared/agent/call-home/connect-proxy.js';
 import type { BootCertificate } from '../../shared/agent/reports/boot-certificate.js';
 import { RegistryClient } from '../../shared/agent/reports/registry-client.js';
 import type { Registry } from '../../shared/agent/reports/report.js';
@@ -38,13 +39,21 @@ export class Reporting {
   constructor(options: ReportingOptions) {
     this.#options = options;
     const { config, anchor, clock, log } = options;
+    const { proxy } = config;
     for (const address of config.discovery) {
       const failures = new ReportFailureLog(clock, (message) =>
         log.warn({ event: 'report_failed', discovery: address }, message),
       );
-      const credentials = registryCredentials(anchor, clock);
+      const credentials = registryCredentials(
+        anchor,
+        clock,
+        proxy && ((socket) => connectThrough(socket, proxy, address, clock)),
+      );
       const common = { address, credentials, lingerMs: 0, clock, onFailure: failures.record.bind(failures) };
-      if (config.call_home) this.#callHome.push(new CallHomeClient({ ...common, streamsPerConnection: 1 }));
+      if (config.call_home)
+        this.#callHome.push(
+          new CallHomeClient({ ...common, proxyAddress: proxy?.address, streamsPerConnection: 1 }),
+        );
       else this.#direct.push({ address, client: new RegistryClient(common) });
     }
   }

@@ -47,8 +47,8 @@ export interface Dependencies {
 /** Conflict probes get this multiple of probe_concurrency, because nodes are waiting for their results. */
 const conflictProbeFactor = 8;
 
-/** The share of the report rate that nodes may use while they wait for a call-home stream. */
-const waitingShare = 0.5;
+/** Nodes that wait for a call-home stream retry at this total rate, which is about what discovery can relay. */
+const maxAttemptsPerSecond = 250;
 
 /** The interval is divided into slots of about this length. */
 const slotMs = 100;
@@ -90,7 +90,7 @@ export class Discovery {
       maxStreams: config.max_streams,
       maxKeepOpenStreams: config.max_keep_open_streams,
       idleTimeoutMs: config.stream_idle_timeout,
-      attemptsPerSecond: config.max_reports_per_second * waitingShare,
+      attemptsPerSecond: Math.min(config.max_reports_per_second / 2, maxAttemptsPerSecond),
       emit: (event) => {
         this.events.append(event);
         logEvent(log, event);

@@ -17,6 +17,7 @@ export const missedHeartbeats = 3;
 /** The stable reasons for which discovery refuses a tunnel. */
 export const tunnelRefusals = [
   'NO_STREAM',
+  'NODE_RECONNECTING',
   'NODE_WAITING',
   'NODE_CLOSED',
   'NODE_REBOOTED',

@@ -42,6 +42,8 @@ export interface BenchOptions {
   readonly fleet: FleetOptions;
   /** Value of the mock node's --personas flag. If undefined, all nodes are healthy. */
   readonly personas: string | undefined;
+  /** For provision --call-home: the flags that make the swarm call home. */
+  readonly callHome?: readonly string[];
   /** Number of measurements per side. */
   readonly rounds: number;
   /** For overload: the duration of each outage and of the steady phase. */
@@ -87,6 +89,9 @@ Options:
   --groups LIST         TLS key exchange groups as in tls.groups, such as X25519 (default: the system's)
   --features LIST       none, or a comma-separated list of jwt and ed25519 (default: none)
   --personas LIST       provision: persona weights as in the mock node's --personas; skips bare
+  --call-home           provision: compare nodes that call home with nodes that are dialled; skips bare
+  --streams-per-connection N
+                        With --call-home: nodes per connection to discovery; a real node has its own (default: 50)
   --rounds N            Measurements per side; the median is reported (default: 3)
   --outage DURATION     overload: duration of each service's outage (default: 30s)
   --steady DURATION     overload: duration of the steady phase (default: 30s)
@@ -118,7 +123,11 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     if (value === undefined) problems.push(`${what}: expected ${expected}`);
     return value ?? fallback;
   };
-  const number = (flag: 'nodes' | 'workers' | 'rounds' | 'warm', max: number, fallback: number) => {
+  const number = (
+    flag: 'nodes' | 'workers' | 'rounds' | 'warm' | 'streams-per-connection',
+    max: number,
+    fallback: number,
+  ) => {
     const text = values[flag];
     if (text === undefined) return fallback;
     return required(`--${flag} ${text}`, parseCount(text, max), `a whole number from 1 to ${max}`, fallback);
@@ -152,6 +161,10 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
     problems.push(`--sizes ${values.sizes}: expected comma-separated numbers from 1 to 200000`);
   if (measure !== undefined) problems.push(...unsupportedFlags(measure, values));
   if (values.personas !== undefined) problems.push(...validatePersonas(values.personas));
+  if (values['call-home'] && values.personas !== undefined)
+    problems.push('--call-home: cannot be combined with --personas');
+  if (!values['call-home'] && values['streams-per-connection'] !== undefined)
+    problems.push('--streams-per-connection: needs --call-home');
   const defaults = measure === 'growth' ? largeFleet : smallFleet;
   const helper = helperKinds.find((kind) => kind === (values.helper ?? defaults.helper));
   const options: BenchOptions = {
@@ -168,6 +181,13 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
       features: { jwt: features.length > 0, ed25519: features.includes('ed25519') },
     },
     personas: values.personas,
+    ...(values['call-home'] && {
+      callHome: [
+        '--call-home',
+        '--streams-per-connection',
+        String(number('streams-per-connection', 100, 50)),
+      ],
+    }),
     rounds: number('rounds', 100, 3),
     outageMs: duration('outage'),
     steadyMs: duration('steady'),
@@ -196,6 +216,7 @@ const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   'long-rest': ['growth'],
   warm: ['growth'],
   personas: ['provision'],
+  'call-home': ['provision'],
 };
 
 function unsupportedFlags(measure: BenchmarkName, values: Readonly<Record<string, unknown>>): string[] {
@@ -233,6 +254,8 @@ function read(args: readonly string[]) {
         'long-rest': { type: 'string' },
         warm: { type: 'string' },
         personas: { type: 'string' },
+        'call-home': { type: 'boolean' },
+        'streams-per-connection': { type: 'string' },
         rounds: { type: 'string' },
         outage: { type: 'string' },
         steady: { type: 'string' },

@@ -9,9 +9,19 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { discoveryAccess, registryAccess } from '../../services/discovery/api/access.js';
+import {
+  callHomeAccess,
+  discoveryAccess,
+  registryAccess,
+  tunnelAccess,
+} from '../../services/discovery/api/access.js';
 import { agentAccess } from '../../services/mock-node/api/access.js';
-import { eventsAccess, peerAccess, provisionerAccess } from '../../services/provisioner/api/access.js';
+import {
+  eventsAccess,
+  fleetAccess,
+  peerAccess,
+  provisionerAccess,
+} from '../../services/provisioner/api/access.js';
 import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import type { Access } from '../../shared/grpc/server/access.js';
@@ -34,6 +44,8 @@ const operators = ['operator'] as const;
 const discovery = 'slipway.discovery.v1.NodeDiscoveryService';
 const refusals = 'slipway.discovery.v1.RefusalService';
 const registry = 'slipway.discovery.v1.NodeRegistryService';
+const callHome = 'slipway.discovery.v1.CallHomeService';
+const tunnels = 'slipway.discovery.v1.NodeTunnelService';
 const agent = 'slipway.node.v1.NodeAgentService';
 const events = 'slipway.provisioner.v1.ProvisioningEventService';
 const fleet = 'slipway.provisioner.v1.FleetService';
@@ -46,6 +58,9 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${discovery}/Discover`]: ['operator', 'provisioner'],
   [`${refusals}/ListRefusals`]: watchers,
   [`${registry}/Report`]: 'TOKEN',
+  [`${callHome}/CallHome`]: 'TOKEN',
+  [`${tunnels}/OpenTunnel`]: ['provisioner'],
+  [`${tunnels}/ReleaseStream`]: ['provisioner'],
   [`${agent}/Identify`]: 'OPEN',
   [`${agent}/GetJwt`]: 'PROOF',
   [`${agent}/GenerateEd25519Key`]: 'PROOF',
@@ -104,8 +119,11 @@ test('the access rules of the services match the table', () => {
     [discovery, discoveryAccess],
     [refusals, refusalAccess],
     [registry, registryAccess],
+    [callHome, callHomeAccess],
+    [tunnels, tunnelAccess],
     [agent, agentAccess],
     [events, eventsAccess],
+    [fleet, fleetAccess],
     [peers, peerAccess],
     [provisioner, provisionerAccess],
   ] as const) {
@@ -248,7 +266,8 @@ test('each caller gets the access in the table, and each rejection has a reason 
     const provisionerClient = clientOf(api, caller);
     const results: Record<string, string> = {};
     for (const rpc of served) {
-      const client = rpc.path.startsWith(discovery) ? discoveryClient : provisionerClient;
+      const client =
+        rpc.path.startsWith(discovery) || rpc.path.startsWith(tunnels) ? discoveryClient : provisionerClient;
       const { result, messages, error } = await callRpc(client, rpc);
       results[rpc.path] = result;
       if (result === 'PASSED') continue;

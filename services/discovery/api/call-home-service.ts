@@ -55,6 +55,7 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
   #boot: Pick<Report, 'identity' | 'bootId' | 'certificateSha256'> | undefined;
   #keepOpen = false;
   #isOpen = true;
+  #endCause: 'CLOSED' | 'LOST' = 'LOST';
 
   constructor(options: CallHomeServiceOptions, call: DuplexCall<CallHomeResponse>) {
     const { clock, heartbeatMs } = options;
@@ -93,17 +94,20 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
         if (message.value.data.length > maxFrameBytes)
           throw invalid(`a frame exceeds ${maxFrameBytes} bytes`);
         return this.#stream.receive(message.value);
+      case 'goodbye':
+        this.#endCause = 'CLOSED';
+        return this.#call.end();
       case undefined:
         // A later version of the agent may send other messages.
         return;
     }
   }
 
-  ended(error: RpcError | undefined): void {
+  ended(): void {
     this.#isOpen = false;
     this.#helloTimer.cancel();
     if (this.#boot === undefined) return;
-    this.#options.switchboard.streamEnded(this.#boot, this.#stream, error === undefined ? 'CLOSED' : 'LOST');
+    this.#options.switchboard.streamEnded(this.#boot, this.#stream, this.#endCause);
   }
 
   async #onHello({ report: request, nonceSignature, keepOpen, repeated }: Hello): Promise<void> {

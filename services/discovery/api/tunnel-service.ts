@@ -35,6 +35,7 @@ const maxIdleMs = 86_400_000;
 
 const refusals: Readonly<Record<TunnelRefusal, readonly [code: status, explanation: string]>> = {
   NO_STREAM: [status.UNAVAILABLE, 'holds no stream to discovery'],
+  NODE_RECONNECTING: [status.UNAVAILABLE, 'has lost its stream to discovery'],
   NODE_WAITING: [status.UNAVAILABLE, "is waiting for a place in discovery's pool of streams (max_streams)"],
   NODE_CLOSED: [status.FAILED_PRECONDITION, 'has closed its stream to discovery'],
   NODE_REBOOTED: [status.FAILED_PRECONDITION, 'has rebooted'],

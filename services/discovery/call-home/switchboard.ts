@@ -127,7 +127,10 @@ export class Switchboard {
     const caller = this.#callerFor(lease);
     caller.reports++;
     const hadPlace = this.#pool.has(caller);
-    if (!this.#takePlace(caller, lease, keepOpen)) return this.#refuse(caller, lease, reply);
+    if (!this.#takePlace(caller, lease, keepOpen)) {
+      if (caller.stream === stream) caller.stream = undefined;
+      return this.#refuse(caller, lease, reply);
+    }
     const previous = caller.stream;
     caller.stream = stream;
     if (previous !== undefined && previous !== stream) {
@@ -250,9 +253,14 @@ export class Switchboard {
     const lease = this.#options.registry.leaseOf(identity);
     if (lease === undefined) return 'NO_STREAM';
     if (caller === undefined) {
-      return bootId !== undefined && lease.replaced?.bootId === bootId ? 'NODE_REBOOTED' : 'NO_STREAM';
+      // After a restart, discovery does not know which boot the holder replaced. A live holder is then evidence enough.
+      const holder = this.find(lease);
+      const isLive =
+        holder?.stopping === false && (holder.stream !== undefined || this.#now() <= holder.dueAt);
+      const isReplaced = bootId !== undefined && (isLive || lease.replaced?.bootId === bootId);
+      return isReplaced ? 'NODE_REBOOTED' : 'NO_STREAM';
     }
-    if (this.#hasPlace(caller)) return 'NO_STREAM';
+    if (this.#hasPlace(caller)) return 'NODE_RECONNECTING';
     if (lease.phase !== 'PROVISIONING') return 'NODE_CLOSED';
     return this.#now() <= caller.dueAt ? 'NODE_WAITING' : 'NO_STREAM';
   }

@@ -64,11 +64,10 @@ export class Tunnels {
       const result = await this.#openAtAny(round, target, signal);
       if (result instanceof TunnelSocket) return result.asSocket();
       const askedAll = round.length >= instances().length;
-      // Only a missing stream is worth waiting for. Another instance may know an outdated state of the node.
-      const known = result[sighted === undefined ? 0 : round.findIndex(isSame(sighted))];
-      const isFinal =
-        known?.reason === 'NODE_WAITING' || (known?.reason === 'NODE_CLOSED' && round.length === 1);
-      const final = result.find(({ reason }) => reason === 'NODE_REBOOTED') ?? (isFinal ? known : undefined);
+      const final = finalRefusal(
+        result,
+        round.length === 1 ? 0 : round.findIndex((each) => each.address === sighted?.address),
+      );
       if (askedAll && (final !== undefined || clock.monotonic() + pollMs >= deadline)) {
         throw final ?? mostSpecific(result);
       }
@@ -193,8 +192,18 @@ function targetOf({ identity = '', bootId = '', anyBoot = false }: NodeAddress):
   return { identity, bootId: anyBoot ? '' : bootId };
 }
 
-function isSame(instance: DiscoveryInstance): (other: DiscoveryInstance) => boolean {
-  return (other) => other.address === instance.address;
+/**
+ * Returns the refusal that makes waiting pointless, if there is one.
+ *
+ * @param trusted the index of the instance that last had the stream. The others may know an outdated state.
+ */
+function finalRefusal(refusals: readonly RpcError[], trusted: number): RpcError | undefined {
+  if (refusals.some(({ reason }) => reason === 'NODE_RECONNECTING')) return undefined;
+  const rebooted = refusals.find(({ reason }) => reason === 'NODE_REBOOTED');
+  const known = refusals[trusted];
+  return (
+    rebooted ?? (known?.reason === 'NODE_WAITING' || known?.reason === 'NODE_CLOSED' ? known : undefined)
+  );
 }
 
 /** @param error undefined if discovery did not answer */

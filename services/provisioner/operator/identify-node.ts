@@ -2,6 +2,7 @@
 
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
 import {
   type Contact,
@@ -68,7 +69,8 @@ export async function withIdentifiedNode<T>(
     }
     return await act({ agent, found, address, certificateSha256: certificateSha256() });
   } catch (error) {
-    throw error instanceof NodeCallError ? identifyError(address, error) : error;
+    if (!(error instanceof NodeCallError)) throw error;
+    throw callHomeError(identity, address, error) ?? identifyError(address, error);
   } finally {
     contact?.agent.close();
   }
@@ -76,6 +78,16 @@ export async function withIdentifiedNode<T>(
 
 function knownContact(dial: Dial, node: NodeAddress): Contact {
   return { agent: dial(node), certificateSha256: () => node.certificateSha256 };
+}
+
+/** Returns undefined unless the node calls home and could not be reached. */
+function callHomeError(identity: Identity, address: string, error: NodeCallError): ControlError | undefined {
+  const { failure } = error;
+  if (!isCallHome(address) || failure.kind !== 'NOT_SENT') return undefined;
+  const message =
+    `${identity} calls home and is not reachable: ${failure.message}. A configured node is reachable only with ` +
+    'call_home_keep_open, and within max_keep_open_streams. To reprovision it, run "slipway agent reset" on the node';
+  return new ControlError('UNREACHABLE', 'UNREACHABLE', message, { cause: error });
 }
 
 function identifyError(address: string, error: NodeCallError): ControlError {

@@ -1,6 +1,7 @@
 // The entry point for operator requests: provision, reprovision, restart, shutdown, release and helper dry runs.
 
 import type { Identity } from '../../../shared/model/identity.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import type { ReleaseResult } from '../fleet/operator-requests.js';
 import { type ContactedBoot, reprovisioned, shutDown } from '../records/changes.js';
 import type { NodeRecords } from '../records/node-records.js';
@@ -80,7 +81,7 @@ export class OperatorControl {
       signal,
     );
     const record = records.get(identity);
-    if (record !== undefined && record.source !== 'REPORTED') {
+    if (record !== undefined && record.source !== 'REPORTED' && !isCallHome(result.boot.address)) {
       const store = (boot: ContactedBoot | undefined) =>
         records.update(identity, ({ run }) => (run?.runId === record.run?.runId ? boot : undefined));
       // If polling fails, the record keeps the old boot, and the operator sees that the node did not return.

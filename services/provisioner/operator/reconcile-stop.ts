@@ -3,6 +3,7 @@
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import { type CallFailure, type CallLimits, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import { describe, isTransient, showsAnotherCertificate } from '../run/retry/retry-policy.js';
 import { getRunStatus } from '../run/retry/run-status.js';
@@ -70,7 +71,10 @@ async function checkNewBoot(
   let agent: NodeAgent | undefined;
   try {
     const limits: CallLimits = { timeoutMs: options.identifyTimeoutMs, signal };
-    ({ agent } = options.firstContact(identified.address));
+    const { address, certificateSha256 } = identified;
+    agent = isCallHome(address)
+      ? options.dial({ identity: identified.found.identity, address, certificateSha256, anyBoot: true })
+      : options.firstContact(address).agent;
     const found = await agent.identify(limits);
     if (found.identity !== identified.found.identity) throw unsettledError(lost, last);
     if (!found.provisioning) return { kind: 'BOOTED' };

@@ -18,6 +18,7 @@ export function recordedLocation(record: NodeRecord | undefined): NodeLocation |
     address,
     certificateSha256,
     ...(bootId !== '' && { bootId }),
+    ...(certificateSha256 === '' && { anyBoot: true }),
     ...(discovery && { discovery }),
   };
   return { kind: 'KNOWN', node };

@@ -66,9 +66,14 @@ export type RegistryAnchor =
  * Returns credentials for node reports, without a client certificate. Discovery's certificate must chain to
  * the anchor and contain the URI SAN `slipway:role:discovery`.
  *
+ * @param prepare runs on each new TCP connection before TLS, for example to pass a proxy
  * @throws Error if the anchor's PEM contains no certificate
  */
-export function registryCredentials(anchor: RegistryAnchor, clock: Clock = systemClock): ChannelCredentials {
+export function registryCredentials(
+  anchor: RegistryAnchor,
+  clock: Clock = systemClock,
+  prepare?: (socket: Socket) => Promise<void>,
+): ChannelCredentials {
   const contextOf = memoizeLast((caPem: string) =>
     createSecureContext({ minVersion, ...trustOptions(caPem) }),
   );
@@ -81,19 +86,22 @@ export function registryCredentials(anchor: RegistryAnchor, clock: Clock = syste
     // Parse it here, because OpenSSL accepts text without a certificate as an empty CA list.
     new X509Certificate(anchor.caPem);
     contextOf(anchor.caPem);
-    return new GuardedCredentials(clock, (connection) =>
-      handshake(connection, connection.socket, anchor.caPem),
-    );
+    return new GuardedCredentials(clock, async (connection) => {
+      await prepare?.(connection.socket);
+      return handshake(connection, connection.socket, anchor.caPem);
+    });
   }
   const pinned = new PinnedCa(anchor);
   return new GuardedCredentials(clock, async (connection) => {
     let { socket } = connection;
+    await prepare?.(socket);
     let caPem = pinned.pem;
     if (caPem === undefined) {
       const { remoteAddress: host, remotePort: port } = socket;
       caPem = await pinned.fetch(socket, clock, handshakeTimeoutMs);
       // The first connection was unverified and only fetched the CA, so open a new one.
       socket = await dial(host, port, connection.guard);
+      await prepare?.(socket);
     }
     try {
       const secured = await handshake(connection, socket, caPem);

@@ -24,8 +24,8 @@ export interface DuplexCall<Res> {
 export interface DuplexHandler<Req> {
   /** An exception ends the call. If it returns a promise, no message is read until that has settled. */
   message(message: Req): void | Promise<void>;
-  /** Called exactly once. `error` is undefined if either side ended the stream normally. */
-  ended(error: RpcError | undefined): void;
+  /** Called exactly once. A broken connection cannot always be told from a normal end. */
+  ended(): void;
 }
 
 /** The memory that a queued message takes besides its payload, so that tiny messages are bounded too. */
@@ -48,7 +48,7 @@ export function duplexStream<Req, Res>(
       context.finish();
       if (error === undefined) call.end();
       else call.emit('error', toStatus(error));
-      handler.ended(error);
+      handler.ended();
     };
     const fail = (error: unknown) => {
       if (error instanceof RpcError) return end(error);
@@ -67,8 +67,7 @@ export function duplexStream<Req, Res>(
     };
     const handler = start({ context, connection: () => connectionOf(call), send, end });
     context.signal.addEventListener('abort', () => fail(context.signal.reason));
-    // A broken connection also ends the readable side. grpc-js reports the cancellation just after that.
-    call.once('end', () => setImmediate(end));
+    call.once('end', () => end());
     call.on('data', (message: Req) => {
       if (!isOpen) return;
       try {

@@ -2,6 +2,7 @@
 
 import type { BenchmarkName, BenchOptions } from '../options.js';
 import { measureBare } from './bare.js';
+import { measureCallHome } from './call-home.js';
 import { measureCluster } from './cluster.js';
 import { measureGrowth } from './growth.js';
 import { measureHelper } from './helper.js';
@@ -25,7 +26,7 @@ export type Benchmark = (
 
 export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   bare: measureBare,
-  provision: measureProvision,
+  provision: (options, ...rest) => (options.callHome ? measureCallHome : measureProvision)(options, ...rest),
   helper: measureHelper,
   watch: measureWatch,
   subscribers: measureSubscribers,

@@ -18,13 +18,15 @@ export interface SwarmOptions {
   /** Values of the mock node's --personas and --identity flags. */
   readonly personas?: string | undefined;
   readonly identity?: string;
+  /** Any further flags. */
+  readonly flags?: readonly string[];
 }
 
 /** Starts the nodes. They report to the stack's discovery port, on which the bare registry may listen instead. */
 export async function startSwarm(
   stack: Stack,
   { nodes, withinMs, tls }: FleetOptions,
-  { personas, identity }: SwarmOptions = {},
+  { personas, identity, flags = [] }: SwarmOptions = {},
 ): Promise<RunningSwarm> {
   const { ports, trust } = stack;
   const logFile = join(stack.directory, 'mock-node.log');
@@ -38,6 +40,7 @@ export async function startSwarm(
     ...(trust ? ['--jwt-file', trust.provisioningToken] : []),
     ...(personas === undefined ? [] : ['--personas', personas]),
     ...(identity === undefined ? [] : ['--identity', identity]),
+    ...flags,
   ];
   const swarm: ServiceProcess = await launch({ service: 'mock-node', args, logFile });
   return {

@@ -55,7 +55,11 @@ test("every call except Identify requires the provisioner's certificate from the
   await site.provisioner.stop();
   await slipway(['certs', 'dev', join(site.root, 'foreign')]);
   const { port } = await freePorts(['port']);
-  const settings = { SLIPWAY_IDENTITY: 'n1', SLIPWAY_LISTEN: `127.0.0.1:${port}` };
+  const settings = {
+    SLIPWAY_IDENTITY: 'n1',
+    SLIPWAY_CALL_HOME: 'false',
+    SLIPWAY_LISTEN: `127.0.0.1:${port}`,
+  };
   const first = site.agent(settings);
   await first.logged(/reported to discovery/);
   await first.stop();

@@ -14,11 +14,17 @@ type Env = Readonly<Record<string, string>>;
 
 export const timeoutMs = 90_000;
 
+/** @param wrapper a command that executes the program in its own process, such as `ip netns exec NAME` */
+function commandOf(args: readonly string[], wrapper: readonly string[]): [program: string, args: string[]] {
+  const [program = '', ...rest] = [...wrapper, process.execPath, builtFile('cli/main.js'), ...args];
+  return [program, rest];
+}
+
 /** Runs a `slipway` command to its end. */
-export function slipway(args: readonly string[], env: Env = {}) {
+export function slipway(args: readonly string[], env: Env = {}, wrapper: readonly string[] = []) {
   return new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
     const options = { env: { ...process.env, ...env } };
-    execFile(process.execPath, [builtFile('cli/main.js'), ...args], options, (error, stdout, stderr) =>
+    execFile(...commandOf(args, wrapper), options, (error, stdout, stderr) =>
       resolve({ code: error?.code ?? 0, stdout, stderr }),
     );
   });
@@ -30,8 +36,8 @@ export class Service {
   readonly exited: Promise<number | string>;
   output = '';
 
-  constructor(args: readonly string[], env: Env) {
-    this.#child = spawn(process.execPath, [builtFile('cli/main.js'), ...args], {
+  constructor(args: readonly string[], env: Env, wrapper: readonly string[] = []) {
+    this.#child = spawn(...commandOf(args, wrapper), {
       env: { ...process.env, ...env },
     });
     for (const stream of [this.#child.stdout, this.#child.stderr]) {

@@ -76,7 +76,7 @@ export async function runLocalSteps(variant: Variant, local: LocalFault): Promis
       rpc_timeout: '2s',
       helper_timeout: fault === 'hang' ? '4s' : '60s',
     },
-    swarm: [],
+    swarm: variant.swarm ?? [],
   });
   const signing = new SigningFile(scenario);
   if (local === 'FAULT') await runFault(fault, scenario, signing);

@@ -46,7 +46,7 @@ async function run(variant: Variant, scenarioSteps: readonly FaultStep[]): Promi
     interval: intervalFor(variant),
     provisioner: timeoutsFor(variant, scenarioSteps),
     // Keep nodes down long enough that they cannot report their result before the disruption.
-    swarm: isHeldAfter ? ['--down-time', '3s'] : [],
+    swarm: [...(isHeldAfter ? ['--down-time', '3s'] : []), ...(variant.swarm ?? [])],
   });
   const gates = isHeldAfter ? waitBefore(scenario, lastCalls) : new Map<FaultStep, Gate>();
   await scenario.startNodes();

@@ -40,6 +40,8 @@ export interface Variant {
   readonly disruption?: Disruption;
   /** The fault for HELPER and CREDENTIALS. If unset, the variant skips those steps. */
   readonly local?: LocalFault;
+  /** Extra flags for the mock node. */
+  readonly swarm?: readonly string[];
   /** The cells that differ from the matrix. */
   readonly overrides?: Readonly<Partial<Record<FaultStep, ProcessCell>>>;
 }

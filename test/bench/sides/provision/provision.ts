@@ -36,6 +36,8 @@ export interface ProvisionOptions {
   /** Number of confirmations to wait for. Defaults to all nodes; some personas are never confirmed. */
   readonly confirmed?: number;
   readonly personas?: string | undefined;
+  /** Extra flags for the mock node. */
+  readonly swarmFlags?: readonly string[];
   /** Unless this is `ALL`, latency is measured from when a node was queued instead of from its first report. */
   readonly discoveryRetention?: EventRetention;
   readonly keep: boolean;
@@ -59,6 +61,7 @@ export async function withProvisioned<T>(
   {
     fleet,
     personas,
+    swarmFlags = [],
     keep,
     beforeNodes,
     afterNodes,
@@ -83,7 +86,7 @@ export async function withProvisioned<T>(
     const services: Components = { discovery: () => [discovery.pid], provisioner: () => [provisioner.pid] };
     const atStart = new UsageMeter(services).now;
     if (warmNodes > 0) await warmUp(stack, { ...fleet, nodes: warmNodes });
-    const running = await startSwarm(stack, fleet, { personas });
+    const running = await startSwarm(stack, fleet, { personas, flags: swarmFlags });
     swarm = running;
     const parts: Components = {
       ...services,

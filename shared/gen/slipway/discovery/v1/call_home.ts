@@ -74,6 +74,9 @@ export interface CallHomeRequest {
     | //
     /** A DATA, ACK or CLOSE frame. */
     { $case: "frame"; value: Frame }
+    | //
+    /** The last message of a boot. */
+    { $case: "goodbye"; value: Goodbye }
     | undefined;
 }
 
@@ -138,6 +141,13 @@ export interface ReportAccepted {
 export interface Heartbeat {
   /** Increases with each heartbeat of a stream. The echo has the same number. */
   number: number;
+}
+
+/**
+ * Ends the stream. Without it, discovery keeps the node's place for 3 s, because it cannot tell a closed stream
+ * from a broken one.
+ */
+export interface Goodbye {
 }
 
 /** One unit of a tunnel. Each end may send 262,144 bytes more than the other end has acknowledged. */
@@ -212,6 +222,9 @@ export const CallHomeRequest: MessageFns<CallHomeRequest> = {
       case "frame":
         Frame.encode(message.message.value, writer.uint32(34).fork()).join();
         break;
+      case "goodbye":
+        Goodbye.encode(message.message.value, writer.uint32(42).fork()).join();
+        break;
     }
     return writer;
   },
@@ -261,6 +274,14 @@ export const CallHomeRequest: MessageFns<CallHomeRequest> = {
             message.message = { $case: "frame", value: Frame.decode(reader, reader.uint32()) };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.message = { $case: "goodbye", value: Goodbye.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -300,6 +321,12 @@ export const CallHomeRequest: MessageFns<CallHomeRequest> = {
       case "frame": {
         if (object.message?.value !== undefined && object.message?.value !== null) {
           message.message = { $case: "frame", value: Frame.fromPartial(object.message.value) };
+        }
+        break;
+      }
+      case "goodbye": {
+        if (object.message?.value !== undefined && object.message?.value !== null) {
+          message.message = { $case: "goodbye", value: Goodbye.fromPartial(object.message.value) };
         }
         break;
       }
@@ -705,6 +732,49 @@ export const Heartbeat: MessageFns<Heartbeat> = {
   fromPartial(object: DeepPartial<Heartbeat>): Heartbeat {
     const message = createBaseHeartbeat();
     message.number = object.number ?? 0;
+    return message;
+  },
+};
+
+function createBaseGoodbye(): Goodbye {
+  return {};
+}
+
+export const Goodbye: MessageFns<Goodbye> = {
+  encode(_: Goodbye, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Goodbye {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGoodbye();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<Goodbye>): Goodbye {
+    return Goodbye.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<Goodbye>): Goodbye {
+    const message = createBaseGoodbye();
     return message;
   },
 };
@@ -1183,11 +1253,12 @@ export const NodeTunnelServiceService = {
    *
    * A refusal carries a google.rpc.ErrorInfo with one of these reasons:
    *
-   *   NO_STREAM       UNAVAILABLE          this instance has no stream from the boot; it may be reconnecting
-   *   NODE_WAITING    UNAVAILABLE          the boot is alive and waits for a place in the pool of streams
-   *   NODE_CLOSED     FAILED_PRECONDITION  the boot has stopped, or is configured and holds no stream
-   *   NODE_REBOOTED   FAILED_PRECONDITION  another boot has replaced this one
-   *   TUNNELS_LIMIT   RESOURCE_EXHAUSTED   the stream already carries 8 tunnels
+   *   NO_STREAM          UNAVAILABLE          this instance knows no live stream of the node
+   *   NODE_RECONNECTING  UNAVAILABLE          the boot's stream has just broken
+   *   NODE_WAITING       UNAVAILABLE          the boot is alive and waits for a place in the pool of streams
+   *   NODE_CLOSED        FAILED_PRECONDITION  the boot has stopped, or is configured and holds no stream
+   *   NODE_REBOOTED      FAILED_PRECONDITION  another boot holds the identity
+   *   TUNNELS_LIMIT      RESOURCE_EXHAUSTED   the stream already carries 8 tunnels
    */
   openTunnel: {
     path: "/slipway.discovery.v1.NodeTunnelService/OpenTunnel" as const,
@@ -1221,11 +1292,12 @@ export interface NodeTunnelServiceServer extends UntypedServiceImplementation {
    *
    * A refusal carries a google.rpc.ErrorInfo with one of these reasons:
    *
-   *   NO_STREAM       UNAVAILABLE          this instance has no stream from the boot; it may be reconnecting
-   *   NODE_WAITING    UNAVAILABLE          the boot is alive and waits for a place in the pool of streams
-   *   NODE_CLOSED     FAILED_PRECONDITION  the boot has stopped, or is configured and holds no stream
-   *   NODE_REBOOTED   FAILED_PRECONDITION  another boot has replaced this one
-   *   TUNNELS_LIMIT   RESOURCE_EXHAUSTED   the stream already carries 8 tunnels
+   *   NO_STREAM          UNAVAILABLE          this instance knows no live stream of the node
+   *   NODE_RECONNECTING  UNAVAILABLE          the boot's stream has just broken
+   *   NODE_WAITING       UNAVAILABLE          the boot is alive and waits for a place in the pool of streams
+   *   NODE_CLOSED        FAILED_PRECONDITION  the boot has stopped, or is configured and holds no stream
+   *   NODE_REBOOTED      FAILED_PRECONDITION  another boot holds the identity
+   *   TUNNELS_LIMIT      RESOURCE_EXHAUSTED   the stream already carries 8 tunnels
    */
   openTunnel: handleBidiStreamingCall<OpenTunnelRequest, OpenTunnelResponse>;
   /**
@@ -1242,11 +1314,12 @@ export interface NodeTunnelServiceClient extends Client {
    *
    * A refusal carries a google.rpc.ErrorInfo with one of these reasons:
    *
-   *   NO_STREAM       UNAVAILABLE          this instance has no stream from the boot; it may be reconnecting
-   *   NODE_WAITING    UNAVAILABLE          the boot is alive and waits for a place in the pool of streams
-   *   NODE_CLOSED     FAILED_PRECONDITION  the boot has stopped, or is configured and holds no stream
-   *   NODE_REBOOTED   FAILED_PRECONDITION  another boot has replaced this one
-   *   TUNNELS_LIMIT   RESOURCE_EXHAUSTED   the stream already carries 8 tunnels
+   *   NO_STREAM          UNAVAILABLE          this instance knows no live stream of the node
+   *   NODE_RECONNECTING  UNAVAILABLE          the boot's stream has just broken
+   *   NODE_WAITING       UNAVAILABLE          the boot is alive and waits for a place in the pool of streams
+   *   NODE_CLOSED        FAILED_PRECONDITION  the boot has stopped, or is configured and holds no stream
+   *   NODE_REBOOTED      FAILED_PRECONDITION  another boot holds the identity
+   *   TUNNELS_LIMIT      RESOURCE_EXHAUSTED   the stream already carries 8 tunnels
    */
   openTunnel(): ClientDuplexStream<OpenTunnelRequest, OpenTunnelResponse>;
   openTunnel(options: Partial<CallOptions>): ClientDuplexStream<OpenTunnelRequest, OpenTunnelResponse>;

@@ -1,0 +1,161 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { newBootId, parseIdentity } from '../../../shared/model/identity.js';
+import { silentLogger } from '../../../shared/telemetry/logger.js';
+import { Metrics } from '../../../shared/telemetry/metrics.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { FakeProber } from '../../../test/support/fakes/fake-prober.js';
+import { discoverySchema } from '../config.js';
+import { Discovery } from '../discovery.js';
+import type { Report, ReportType } from '../model/announcement.js';
+import { NodeStream } from './node-stream.js';
+
+async function start(settings: Readonly<Record<string, unknown>>) {
+  const clock = new FakeClock();
+  const discovery = new Discovery(
+    discoverySchema.parse({ tls: { mode: 'insecure' }, ...settings }),
+    {
+      clock,
+      prober: new FakeProber(),
+      lookup: async () => [],
+      readText: async () => '',
+      busyMs: () => 0,
+      tokens: undefined,
+    },
+    new Metrics({ site: 'test', service: 'discovery', processMetrics: false }),
+    silentLogger(),
+  );
+  const events: string[] = [];
+  const append = discovery.events.append.bind(discovery.events);
+  discovery.events.append = (event) => {
+    events.push(`${event.type} ${event.node.identity}`);
+    return append(event);
+  };
+  await discovery.start();
+  onTestFinished(() => discovery.stop());
+  const { switchboard, intake, registry } = discovery;
+
+  /** Creates a boot that echoes heartbeats. */
+  const boot = (name: string) => {
+    const id = { identity: parseIdentity(name) ?? expect.fail(), bootId: newBootId(), certificateSha256: '' };
+    let sequence = 0n;
+    let stream: NodeStream | undefined;
+    const newStream = () => {
+      const created: NodeStream = new NodeStream(
+        {
+          sendFrame: () => {},
+          sendHeartbeat: (number) => created.receiveEcho(number),
+          dismiss: () => (stream = undefined),
+          abort: () => expect.fail('the stream was aborted'),
+        },
+        clock,
+        15_000,
+      );
+      return created;
+    };
+    return {
+      ...id,
+      isHeld: () => stream !== undefined,
+      report: async (type: ReportType = 'ALIVE', { keepOpen = false, from = '192.0.2.1' } = {}) => {
+        const texts = { component: '', version: '', host: '', digest: '', configurationDigest: '' };
+        const fields = { eventId: newBootId(), sequence: ++sequence, port: 0, labels: {}, runId: undefined };
+        const report: Report = { ...id, ...texts, ...fields, type };
+        const outcome = await intake.submit(report, from);
+        if (outcome.kind !== 'ACCEPTED') throw new Error(outcome.message);
+        const used = stream ?? newStream();
+        const admission = switchboard.admit(used, report, outcome.reply, keepOpen);
+        stream = admission.held ? used : undefined;
+        return admission;
+      },
+      lose: () => {
+        switchboard.streamEnded(id, stream ?? expect.fail(), 'LOST');
+        stream = undefined;
+      },
+      tunnel: () => switchboard.openTunnel(id, { send: () => {}, close: () => {} }),
+    };
+  };
+  /** Advances the clock while the given boots report every ten seconds. */
+  const pass = async (seconds: number, ...reporting: ReturnType<typeof boot>[]) => {
+    for (let passed = 0; passed < seconds; passed += 10) {
+      await clock.advance(10_000);
+      for (const node of reporting) await node.report();
+    }
+  };
+  const snapshot = () => [...switchboard.offered(registry.live())].map(({ identity }) => identity);
+  return { clock, events, switchboard, registry, boot, pass, snapshot };
+}
+
+test('offers a node only while it holds a stream, and tells a waiting node when to try again', async () => {
+  const { events, switchboard, boot, pass, snapshot } = await start({ max_streams: 1 });
+  const [first, second] = [boot('n1'), boot('n2')];
+  await first.report('STARTUP');
+  expect(await second.report('STARTUP')).toEqual({ held: false, nextReportMs: 1000 });
+  await pass(60, first, second);
+  expect(events).toEqual(['STARTUP n1', 'SIGHTED n1']);
+  expect(snapshot()).toEqual(['n1']);
+  expect(second.tunnel()).toBe('NODE_WAITING');
+
+  switchboard.release(first, 3_600_000);
+  expect(first.isHeld()).toBe(false);
+  await pass(130, first, second);
+  expect(events.slice(2)).toEqual(['STARTUP n2', 'SIGHTED n2', 'SIGHTED n2']);
+});
+
+test('a stream does not give way while it has a tunnel, and does after stream_idle_timeout', async () => {
+  const { switchboard, boot, pass } = await start({ max_streams: 1, stream_idle_timeout: '1m' });
+  const [first, second] = [boot('n1'), boot('n2')];
+  await first.report();
+  const tunnel = first.tunnel();
+  switchboard.release(first, 1000);
+  await pass(120, second, first);
+  expect([first.isHeld(), second.isHeld()]).toEqual([true, false]);
+  if (typeof tunnel !== 'string') tunnel.close();
+  await pass(50, second, first);
+  expect(first.isHeld()).toBe(true);
+  await pass(30, second, first);
+  expect([first.isHeld(), second.isHeld()]).toEqual([false, true]);
+});
+
+test('keeps the place of a lost stream for a moment, also if the node returns from another address', async () => {
+  const { clock, events, boot } = await start({ max_streams: 1 });
+  const [first, second] = [boot('n1'), boot('n2')];
+  await first.report();
+  first.lose();
+  expect(first.tunnel()).toBe('NODE_RECONNECTING');
+  expect((await second.report()).held).toBe(false);
+  expect((await first.report('ALIVE', { from: '192.0.2.9' })).held).toBe(true);
+  first.lose();
+  await clock.advance(5000);
+  expect((await second.report()).held).toBe(true);
+  expect(events).not.toContain('CONFLICT n1');
+});
+
+test('holds configured nodes only with keep-open and in their own pool, and renews their leases', async () => {
+  const { registry, boot, pass } = await start({ max_streams: 1, max_keep_open_streams: 1 });
+  const [closing, kept, excess, waiting] = [boot('n1'), boot('n2'), boot('n3'), boot('n4')];
+  await closing.report('PROVISIONED');
+  await kept.report('PROVISIONED', { keepOpen: true });
+  await excess.report('PROVISIONED', { keepOpen: true });
+  await waiting.report();
+  expect([closing, kept, excess, waiting].map((node) => node.isHeld())).toEqual([false, true, false, true]);
+  expect(closing.tunnel()).toBe('NODE_CLOSED');
+  await pass(900);
+  expect(registry.configuredCount).toBe(1);
+  // The last node stopped reporting, so it lost its lease and with it its stream.
+  expect([kept.isHeld(), waiting.isHeld()]).toEqual([true, false]);
+});
+
+test('a waiting node keeps its identity while it reports, and loses it to a new boot when it stops', async () => {
+  const { clock, events, registry, boot } = await start({ max_streams: 1 });
+  await boot('n0').report();
+  const [incumbent, newcomer] = [boot('n1'), boot('n1')];
+  await incumbent.report();
+  await newcomer.report();
+  await clock.advance(1000);
+  await incumbent.report();
+  await clock.advance(200);
+  expect(events.at(-1)).toBe('CONFLICT n1');
+  await newcomer.report();
+  await clock.advance(10_000);
+  expect(registry.leaseOf(newcomer.identity)?.bootId).toBe(newcomer.bootId);
+  expect(incumbent.tunnel()).toBe('NODE_REBOOTED');
+});

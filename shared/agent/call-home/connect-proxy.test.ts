@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { AddressError } from '../../net/addresses.js';
+import { parseProxyUrl } from './connect-proxy.js';
+
+test.for([
+  ['http://proxy.example.net:3128', 'proxy.example.net:3128', undefined],
+  ['HTTP://Proxy.Example.NET/', 'proxy.example.net:80', undefined],
+  ['http://[2001:db8::1]:8080', '[2001:db8::1]:8080', undefined],
+  ['http://edge:p%40ss%0D%0A@192.0.2.1:80', '192.0.2.1:80', 'edge:p@ss\r\n'],
+] as const)('parses %s', ([url, address, credentials]) => {
+  const proxy = parseProxyUrl(url);
+  expect([proxy.address, proxy.credentials?.reveal()]).toEqual([address, credentials]);
+});
+
+test.for([
+  'hunter2.example.net:3128',
+  'https://edge:hunter2@proxy.example.net',
+  'socks5://edge:hunter2@proxy.example.net:1080',
+  'http://edge:hunter2/x@proxy.example.net:3128',
+  'http://edge:1234#hunter2@proxy.example.net:3128',
+  'http://edge:hunter2%@proxy.example.net:3128',
+  'http://edge:hunter2@proxy.example.net:0',
+  `http://edge:${'hunter2'.repeat(300)}@proxy.example.net`,
+])('rejects a URL without repeating it (%#)', (url) => {
+  expect(() => parseProxyUrl(url)).toThrow(AddressError);
+  expect(() => parseProxyUrl(url)).not.toThrow(/hunter2/);
+});

@@ -1,0 +1,82 @@
+// Parses the URL of an HTTP proxy, and asks the proxy for a tunnel with CONNECT (RFC 9110, section 9.3.6).
+
+import { request } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Clock } from '../../async/clock.js';
+import { AddressError, parseHostPort } from '../../net/addresses.js';
+import { Secret } from '../../trust/secret.js';
+
+export interface HttpProxy {
+  /** host:port. */
+  readonly address: string;
+  /** `user:password` for Basic authentication. */
+  readonly credentials: Secret | undefined;
+}
+
+const maxUrlLength = 2048;
+const timeoutMs = 8000;
+
+/**
+ * Parses `http://[USER:PASSWORD@]HOST[:PORT]`. The user and password are percent-encoded.
+ *
+ * @throws AddressError whose message never includes the text, which may contain a password
+ */
+export function parseProxyUrl(text: string): HttpProxy {
+  const url = text.length <= maxUrlLength && URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol !== 'http:' || `${url.pathname}${url.search}${url.hash}` !== '/' || url.port === '0') {
+    throw new AddressError(
+      `expected http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, in at most ${maxUrlLength} characters; ` +
+        'percent-encode "/", "?", "#" and "%" in the password',
+    );
+  }
+  const address = `${url.hostname}:${url.port || 80}`;
+  parseHostPort(address);
+  if (url.username === '' && url.password === '') return { address, credentials: undefined };
+  try {
+    return { address, credentials: new Secret(decodeURIComponent(`${url.username}:${url.password}`)) };
+  } catch {
+    throw new AddressError('the user or password has invalid percent-encoding; write "%" as "%25"');
+  }
+}
+
+/**
+ * Turns a connection to the proxy into a connection to the target, which the proxy resolves.
+ *
+ * @param target host:port
+ * @throws Error if the proxy refuses or does not answer. The socket is then destroyed.
+ */
+export function connectThrough(
+  socket: Socket,
+  proxy: HttpProxy,
+  target: string,
+  clock: Clock,
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const basic = proxy.credentials && Buffer.from(proxy.credentials.reveal()).toString('base64');
+    const connect = request({
+      method: 'CONNECT',
+      path: target,
+      headers: { host: target, ...(basic !== undefined && { 'proxy-authorization': `Basic ${basic}` }) },
+      createConnection: () => socket,
+    });
+    const fail = (why: string) => {
+      timer.cancel();
+      reject(new Error(`the proxy ${proxy.address} did not connect to ${target}: ${why}`));
+      socket.destroy();
+    };
+    const timer = clock.setTimer(timeoutMs, () => fail(`no answer within ${timeoutMs / 1000} s`));
+    connect.on('error', (error) => fail(error.message));
+    connect.once('connect', ({ statusCode = 0 }) => {
+      if (statusCode < 200 || statusCode > 299)
+        return fail(`HTTP status ${statusCode}${hints[statusCode] ?? ''}`);
+      timer.cancel();
+      resolve();
+    });
+    connect.end();
+  });
+}
+
+const hints: Readonly<Record<number, string>> = {
+  403: '; allow CONNECT to this port in the proxy',
+  407: '; check the user and password in the proxy setting',
+};
