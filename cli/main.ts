@@ -3,8 +3,10 @@
 
 import { isatty } from 'node:tty';
 import { readTextStream } from '../shared/files/text-file.js';
-import { exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
+import { disableDebuggerSignal, exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
 import { serviceNames } from './terminal.js';
+
+disableDebuggerSignal(process);
 
 const args = process.argv.slice(2);
 

@@ -2,6 +2,7 @@
 
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { backoffMs } from '../../shared/async/backoff.js';
+import { maxTimerMs } from '../../shared/async/clock.js';
 import type {
   Event,
   EventFilter,
@@ -84,7 +85,7 @@ function watchOnce(
     // The server sends its first message immediately, so the timeout applies to that message.
     const timer = setTimeout(
       () => end(new RpcError(status.DEADLINE_EXCEEDED, 'no answer')),
-      target.timeoutMs,
+      Math.min(target.timeoutMs, maxTimerMs),
     );
     const end = (error: RpcError) => {
       clearTimeout(timer);

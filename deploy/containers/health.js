@@ -19,7 +19,11 @@ try {
 
 // No protobuf library is needed: the request is empty, and the second byte of the response is the status.
 function checkHealth(channelCredentials) {
-  const client = new Client(`127.0.0.1:${port}`, channelCredentials, { 'grpc.enable_http_proxy': 0 });
+  const client = new Client(`127.0.0.1:${port}`, channelCredentials, {
+    'grpc.enable_http_proxy': 0,
+    // Node.js 26 refuses an IP address as the TLS server name.
+    'grpc.ssl_target_name_override': 'localhost',
+  });
   return new Promise((resolve, reject) => {
     client.makeUnaryRequest(
       '/grpc.health.v1.Health/Check',

@@ -57,7 +57,7 @@ export async function createApp(
 
 async function start(
   config: AgentConfig,
-  { token, claims, caPem }: Credentials,
+  initial: Credentials,
   control: ControlSocket,
   baseLog: Logger,
   { env, clock = systemClock }: AgentDependencies,
@@ -72,7 +72,8 @@ async function start(
       baseLog.warn({ event: 'identity_derived' }, line),
     );
   const log = baseLog.child({ identity });
-  const ca = new SiteCa({ token, claims, caPem }, stateDir, log);
+  let credentials = initial;
+  let ca = new SiteCa(credentials, stateDir, log);
   const stopping = new AbortController();
   const { signal } = stopping;
 
@@ -86,7 +87,9 @@ async function start(
     log,
   });
 
-  const reporting = new Reporting({ config, anchor: ca.anchor, token, accept: server.accept, clock, log });
+  const newReporting = () =>
+    new Reporting({ config, anchor: ca.anchor, token: credentials.token, accept: server.accept, clock, log });
+  let reporting = newReporting();
 
   const running = new Lifecycle({
     boot: {
@@ -107,9 +110,9 @@ async function start(
     },
     credentialsFor: (certificate) => ({
       certificate,
-      token,
-      secret: claims.secret,
-      provisioningByDefault: claims.provisioningByDefault ?? false,
+      token: credentials.token,
+      secret: credentials.claims.secret,
+      provisioningByDefault: credentials.claims.provisioningByDefault ?? false,
       registry: reporting.forBoot(certificate),
     }),
     exitAfterUpgrade: config.exit_after_upgrade,
@@ -134,6 +137,21 @@ async function start(
     },
   });
 
+  let latest = initial;
+  const reload = async () => {
+    const next = await checkFiles(config, (warning) => log.warn({ event: 'config_warning' }, warning));
+    if (next.token.equals(latest.token) && next.caPem === latest.caPem) return;
+    latest = next;
+    // A boot's reports and proofs are bound to its token, so new credentials need a new boot.
+    running.beforeNextBoot(() => {
+      credentials = next;
+      ca = new SiteCa(next, stateDir, log);
+      reporting.close();
+      reporting = newReporting();
+      log.info({ event: 'credentials_reloaded' }, 'the token or the CA has changed and is in use');
+    });
+  };
+
   let exitCode = 0;
   const done = running.run().then((cause) => {
     if (cause === 'UPGRADED') exitCode = upgradedExitCode;
@@ -141,6 +159,7 @@ async function start(
   return {
     addresses: config.call_home ? {} : { agent: server.address },
     done,
+    reload,
     get exitCode() {
       return exitCode;
     },

@@ -38,7 +38,7 @@ export async function readCredentials(
   }
   if (claims.expiresAt !== undefined && claims.expiresAt * 1000 <= now) {
     const date = new Date(claims.expiresAt * 1000).toISOString();
-    warn(`jwt_file: the token expired at ${date}; replace it and restart the agent`);
+    warn(`jwt_file: the token expired at ${date}; replace it and reload the agent`);
   }
   await warnIfWorldReadable('jwt_file', config.jwt_file, { warn: (_fields, message) => warn(message) });
   return { token, claims, caPem };

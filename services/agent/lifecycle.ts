@@ -36,6 +36,8 @@ export class Lifecycle {
   #endCurrent: ((end: BootEnd) => void) | undefined;
   #tasks: (() => Promise<void>)[] = [];
   #startError: string | undefined;
+  /** True while an accepted stop or upgrade is about to end the boot. */
+  #isEnding = false;
 
   constructor(options: LifecycleOptions) {
     this.#options = options;
@@ -82,6 +84,12 @@ export class Lifecycle {
     });
   }
 
+  /** Like {@link betweenBoots}, but lets a pending stop or upgrade end the boot instead of interrupting it. */
+  beforeNextBoot(task: () => void): void {
+    this.#tasks.push(async () => task());
+    if (!this.#isEnding) this.#endCurrent?.('INTERRUPTED');
+  }
+
   async #runBoot(): Promise<BootEnd> {
     const { signal, credentialsFor, boot: options } = this.#options;
     const { clock, log } = options;
@@ -89,10 +97,10 @@ export class Lifecycle {
     const ended = new Promise<BootEnd>((resolve) => {
       end = resolve;
     });
-    let stopReported = false;
+    this.#isEnding = false;
     const reportStop = () => {
-      if (!stopReported) boot.reporter?.announceStop();
-      stopReported = true;
+      if (!this.#isEnding) boot.reporter?.announceStop();
+      this.#isEnding = true;
     };
 
     const certificate = await newBootCertificate(options.identity, clock.now());
@@ -104,8 +112,9 @@ export class Lifecycle {
       },
       onUpgradeAccepted: reportStop,
       onUpgradeFailed: () => {
-        stopReported = false;
+        this.#isEnding = false;
         boot.reporter?.resume();
+        if (this.#tasks.length > 0) end('INTERRUPTED');
       },
     });
     this.#startError = undefined;

@@ -11,7 +11,7 @@ import { type Listeners, startListeners } from './api/listeners.js';
 import { RefusedProofs } from './api/refused-proofs.js';
 import { bootCredentials } from './boot/boot-credentials.js';
 import { SwarmCallHome } from './boot/call-home.js';
-import { readCa, readNodeSecrets } from './boot/credential-files.js';
+import { readCredentialFiles } from './boot/credential-files.js';
 import { Registries } from './boot/registries.js';
 import type { MockNodeConfig } from './config.js';
 import type { ActiveFaults } from './faults/active-faults.js';
@@ -34,8 +34,6 @@ export interface MockNodeApp extends App {
   personaOf(index: number): AssignedPersona | undefined;
   /** The faults that are currently injected. */
   readonly faults: ActiveFaults;
-  /** Reloads the fault file, if there is one. */
-  readFaults(): Promise<void>;
 }
 
 /** The time allowed for the whole shutdown, and the part of it that nodes have to report SHUTDOWN. */
@@ -56,9 +54,8 @@ export async function createApp(
   overrides: MockNodeOverrides = {},
 ): Promise<MockNodeApp> {
   const { clock = systemClock, random = systemRandom } = overrides;
-  const { caFile, discovery } = config;
-  const secrets = readNodeSecrets(config, clock, log);
-  const caPem = caFile === undefined ? undefined : readCa(caFile);
+  const { discovery } = config;
+  let files = readCredentialFiles(config, clock, log);
   const root = await openRoot(config.directory);
   const personas = new SwarmPersonas(config.personas, random);
   if (personas.counts !== undefined)
@@ -112,13 +109,36 @@ export async function createApp(
     });
     const { release } = listeners;
     const registries =
-      discovery === undefined ? undefined : createRegistries(config, discovery, caPem, callHome, clock, log);
+      discovery === undefined
+        ? undefined
+        : createRegistries(config, discovery, files.caPem, callHome, clock, log);
     const { tls, shareCertificate } = config;
-    const newCredentials = bootCredentials({ ...secrets, tls, shareCertificate, registries, release, clock });
+    const issuer = () => bootCredentials({ ...files, tls, shareCertificate, registries, release, clock });
+    let issue = issuer();
+    const newCredentials: typeof issue = (...node) => issue(...node);
+    const reloadCredentials = () => {
+      const previous = files;
+      files = readCredentialFiles(config, clock, log);
+      if (files.digest === previous.digest) return;
+      registries?.useCa(files.caPem);
+      issue = issuer();
+      log.info({ event: 'credentials_reloaded' }, 'the credentials have changed; rebooting the nodes');
+      for (const index of config.identities.keys()) swarm?.node(index)?.crash();
+    };
     swarm = createSwarm(config, { newCredentials, root, personas, listeners, metrics, clock, random, log });
     const monitor = await startMonitorIfEnabled(config, swarm, metrics, log);
     const booting = swarm.start(config.startWithinMs);
-    return asApp({ swarm, personas, listeners, faultConfig, registries, monitor, booting, log });
+    return asApp({
+      swarm,
+      personas,
+      listeners,
+      faultConfig,
+      registries,
+      monitor,
+      booting,
+      reloadCredentials,
+      log,
+    });
   } catch (error) {
     faultConfig?.close();
     await listeners?.stop(0);
@@ -165,6 +185,7 @@ function asApp(parts: {
   readonly registries: Registries | undefined;
   readonly monitor: Monitor | undefined;
   readonly booting: Promise<void>;
+  readonly reloadCredentials: () => void;
   readonly log: Logger;
 }): MockNodeApp {
   const { swarm, personas, listeners, faultConfig, registries, monitor, booting, log } = parts;
@@ -184,7 +205,10 @@ function asApp(parts: {
     swarm,
     personaOf: (index) => personas.personaOf(index),
     faults: faultConfig.faults,
-    readFaults: () => faultConfig.readFile(),
+    reload: async () => {
+      await faultConfig.readFile();
+      parts.reloadCredentials();
+    },
     addresses: {
       ...(listeners.address !== '' && { nodes: listeners.address }),
       ...(monitor !== undefined && { monitor: monitor.address }),

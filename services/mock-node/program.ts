@@ -26,14 +26,7 @@ export async function runMockNode(process: NodeJS.Process): Promise<void> {
   log.info({ event: 'starting', version: productVersion(), node: process.version }, 'starting');
   for (const warning of warningsOf(config)) log.warn({ event: 'config_warning' }, warning);
   if (config.addressing === 'PORTS') warnIfFileLimitLow(2 * config.identities.length + 100, log);
-  let readFaults = async () => {};
-  if (config.faultFile !== undefined) process.on('SIGHUP', () => void readFaults());
-  const start = async () => {
-    const app = await createApp(config, log);
-    readFaults = app.readFaults;
-    return app;
-  };
-  await runProcess({ log, start }, process);
+  await runProcess({ log, start: () => createApp(config, log) }, process);
 }
 
 function readConfig(process: NodeJS.Process): MockNodeConfig | undefined {

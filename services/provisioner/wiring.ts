@@ -166,6 +166,7 @@ export function createProvisioner(
     networks: config.node_networks.map(parseCidr),
     tlsMode: config.tls.mode,
     clientCertificate: tls?.files,
+    handshakeMs: Math.max(config.identify_timeout, config.rpc_timeout),
     clock,
     observer: meters,
     onAddressRefused: (identity, ip, message) => refusals.addressRefused(identity, ip, message),

@@ -13,7 +13,8 @@ export interface Clock {
   setTimer(ms: number, callback: () => void): Timer;
 }
 
-const maxTimerMs = 2 ** 31 - 1;
+/** A longer delay makes setTimeout fire at once. */
+export const maxTimerMs = 2 ** 31 - 1;
 
 /** The real clock. */
 export const systemClock: Clock = {

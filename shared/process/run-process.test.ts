@@ -67,11 +67,11 @@ describe('runProcess', { timeout: 30_000 }, () => {
   });
 
   it('stops an app that was still starting when the signal came', async () => {
-    const slow = `(await new Promise((resolve) => { process.once('SIGUSR2', resolve); log.info('half'); }), ${idle})`;
+    const slow = `(await new Promise((resolve) => { process.once('SIGWINCH', resolve); log.info('half'); }), ${idle})`;
     const run = runScript(script(slow));
     await run.line('half');
     run.kill('SIGTERM');
-    run.kill('SIGUSR2');
+    run.kill('SIGWINCH');
     const { code, messages } = await run.end();
     expect({ code, messages }).toEqual({
       code: 0,

@@ -2,11 +2,12 @@
 
 import { sleep, systemClock } from '../async/clock.js';
 import { ConfigError } from '../config-error.js';
+import { messageOf } from '../errors.js';
 import { routeLibraryLog } from '../grpc/library-log.js';
 import { AddressError } from '../net/addresses.js';
 import { ListenError } from '../net/listen-error.js';
-import type { Logger } from '../telemetry/logger.js';
-import { stopSignals } from './early-signals.js';
+import type { Logger, ProcessLogger } from '../telemetry/logger.js';
+import { reloadSignals, stopSignals } from './early-signals.js';
 import { StartError } from './start-error.js';
 
 /** An application that runs until it is stopped. */
@@ -17,12 +18,14 @@ export interface App {
   readonly done?: Promise<void>;
   /** Read after the app has stopped. Default 0. */
   readonly exitCode?: number;
+  /** Called on a reload signal. Rereads the files that the app does not already poll. */
+  reload?(): Promise<void>;
   /** Resolves within the app's own grace period. */
   stop(): Promise<void>;
 }
 
 export interface ProcessOptions {
-  readonly log: Logger;
+  readonly log: ProcessLogger;
   start(): Promise<App>;
 }
 
@@ -32,7 +35,7 @@ const startGraceMs = 5000;
 /**
  * Runs the app until SIGTERM or SIGINT, then stops it and exits. A second signal or an uncaught error exits
  * immediately. The exit code is 0 for a clean stop; 1 for a crash, failed start or second signal; and 2 for
- * invalid configuration.
+ * invalid configuration. A reload signal reopens the log file and reloads the app.
  */
 export async function runProcess(options: ProcessOptions, process: NodeJS.Process): Promise<void> {
   const { log } = options;
@@ -58,7 +61,9 @@ export async function runProcess(options: ProcessOptions, process: NodeJS.Proces
 async function runUntilStopped({ log, start }: ProcessOptions, process: NodeJS.Process): Promise<number> {
   const stopRequested = firstSignal(log, process);
   const hung = stopRequested.then(() => sleep(systemClock, startGraceMs));
-  const app = await Promise.race([start(), hung]);
+  const starting = start();
+  handleReloads(log, starting, process);
+  const app = await Promise.race([starting, hung]);
   if (app === undefined) {
     log.warn(
       { event: 'start_aborted' },
@@ -72,6 +77,22 @@ async function runUntilStopped({ log, start }: ProcessOptions, process: NodeJS.P
   await app.stop();
   log.info({ event: 'stopped' }, 'stopped');
   return app.exitCode ?? 0;
+}
+
+/** Reloads run one at a time, and wait until the app has started. */
+function handleReloads(log: ProcessLogger, starting: Promise<App>, process: NodeJS.Process): void {
+  let ready = starting.catch(() => undefined);
+  const onSignal = (signal: NodeJS.Signals) => {
+    log.reopen();
+    log.info({ event: 'reload_requested', signal }, `${signal}: reopening the log and reloading credentials`);
+    ready = ready.then(async (app) => {
+      await app?.reload?.().catch((error: unknown) => {
+        log.warn({ event: 'reload_failed' }, `the previous credentials stay in use: ${messageOf(error)}`);
+      });
+      return app;
+    });
+  };
+  for (const signal of reloadSignals) process.on(signal, onSignal);
 }
 
 /** Resolves with the first stop signal and exits on the second. Replaces the handlers from early-signals.ts. */

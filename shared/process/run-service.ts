@@ -4,7 +4,7 @@
 import type { ConfigSource, Loaded } from '../config/load.js';
 import { withVariableOrigins } from '../config/origin.js';
 import { ConfigError } from '../config-error.js';
-import { createLogger, type Logger, type LoggerOptions } from '../telemetry/logger.js';
+import { createLogger, type Logger, type LoggerOptions, type ProcessLogger } from '../telemetry/logger.js';
 import { productVersion } from '../telemetry/version.js';
 import { useGroups } from '../tls/groups.js';
 import { parseCommand } from './arguments.js';
@@ -76,7 +76,7 @@ function loadOrExit<Config>(service: Service<Config>, file: string | undefined, 
   }
 }
 
-function loggerOrExit(options: LoggerOptions, process: NodeJS.Process): Logger {
+function loggerOrExit(options: LoggerOptions, process: NodeJS.Process): ProcessLogger {
   try {
     return createLogger(options);
   } catch (error) {

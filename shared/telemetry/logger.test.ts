@@ -94,7 +94,7 @@ describe('createLogger', () => {
     const script = `
       import { createLogger } from '${new URL('./logger.ts', import.meta.url).href}';
       const log = createLogger({ service: 'x', site: 'lab', level: 'info', logfile: '/dev/full' });
-      for (let line = 0; line < 20_000; line++) log.info('20,000 copies of this line do not fit in the log buffer');
+      for (let line = 0; line < 40_000; line++) log.info('40,000 copies of this line do not fit in the log buffer');
       process.exit(7);
     `;
     const { status, stderr } = spawnSync(

@@ -1,10 +1,10 @@
 // The pino logger for services: JSON lines that include the service and site. Fields with secret names are
 // redacted as a second line of defence; callers should still wrap secrets in `Secret`.
 
-import { writeSync } from 'node:fs';
-import { isatty } from 'node:tty';
 import pino from 'pino';
-import pretty from 'pino-pretty';
+import { prettyFactory } from 'pino-pretty';
+import { messageOf } from '../errors.js';
+import { LogWriter, logFile, standardStream } from './log-writer.js';
 import { doubleEscapeJson, printableJson } from './printable.js';
 
 /** `event` is a stable snake_case name that operators filter on. */
@@ -22,7 +22,7 @@ export interface LoggerOptions {
   readonly service: string;
   readonly site: string;
   readonly level: LogLevel;
-  /** `stdout`, or the path of a file to append to. */
+  /** `stdout`, `stderr`, or the path of a file to append to. */
   readonly logfile: string;
 }
 
@@ -49,20 +49,44 @@ const secretKeys: ReadonlySet<string> = new Set([
 /** pino looks up serializers by exact key, so list the spellings that child logger bindings may use. */
 const secretBindings = [...secretKeys, 'configuration_json', 'key_pem', 'private_key', 'server_jwt'];
 
-/** The buffer limit while the log cannot be written. */
-const maxBufferedBytes = 2 ** 20;
-
 /** Objects nested deeper than this are truncated. */
 const maxDepth = 6;
 
+/** The log of a whole process. */
+export interface ProcessLogger extends pino.Logger {
+  /** Opens the log file again, after it was rotated. Keeps the previous file if that fails. */
+  reopen(): void;
+}
+
 /**
- * Opens the log, pretty-printed if it goes to a terminal. Writes are synchronous: they take microseconds, and no
- * lines are lost on exit.
+ * Opens the log, pretty-printed if it goes to a terminal. A line is written at once if possible. A stalled reader
+ * or a full disk never blocks the process: lines are buffered, and are dropped and counted if the buffer fills.
  *
  * @throws a file system error if the log file cannot be opened
  */
-export function createLogger(options: LoggerOptions): pino.Logger {
-  return loggerTo(openDestination(options.logfile), options);
+export function createLogger(options: LoggerOptions): ProcessLogger {
+  const { logfile } = options;
+  const isStandard = logfile === 'stdout' || logfile === 'stderr';
+  const target = isStandard ? standardStream(logfile) : logFile(logfile);
+  const writer = new LogWriter(target, (dropped) =>
+    log.warn(
+      { event: 'log_lines_dropped', dropped },
+      `${dropped} log lines were dropped because the log could not be written`,
+    ),
+  );
+  process.once('exit', () => writer.flushAtExit());
+  const log = loggerTo(isStandard && process[logfile].isTTY ? prettyTo(writer) : writer, options);
+  const reopen = () => {
+    try {
+      target.reopen();
+    } catch (error) {
+      log.error(
+        { event: 'log_reopen_failed' },
+        `cannot reopen the log file, so the previous one stays in use: ${messageOf(error)}`,
+      );
+    }
+  };
+  return Object.assign(log, { reopen });
 }
 
 /** Like {@link createLogger}, but writes to the given stream. */
@@ -93,43 +117,10 @@ export function silentLogger(): Logger {
   return pino({ level: 'silent' });
 }
 
-function openDestination(logfile: string): pino.DestinationStream {
-  if (logfile !== 'stdout') return openLines(logfile);
-  return isatty(1) ? prettyTo(1) : openLines(1);
-}
-
 /** Pretty-prints log lines. Control characters are escaped, except for tabs and the line breaks in stack traces. */
-export function prettyTo(
-  destination: number | NodeJS.WritableStream,
-  colorize = true,
-): pino.DestinationStream {
-  const lines = pretty({ destination, sync: true, colorize, singleLine: true, ignore: 'service,site' });
-  return { write: (line) => void lines.write(doubleEscapeJson(line)) };
-}
-
-/**
- * A write failure, such as a full disk, must not stop the service. Lines are buffered until writes succeed again
- * and are dropped if the buffer fills. Each outage is reported once on standard error.
- */
-function openLines(dest: string | number): pino.DestinationStream {
-  const destination = pino.destination({ dest, sync: true, maxLength: maxBufferedBytes });
-  let failing = false;
-  destination.on('error', (error: Error) => {
-    if (!failing) writeToStderr(`the log cannot be written, lines may be lost: ${error.message}\n`);
-    failing = true;
-  });
-  destination.on('write', () => {
-    failing = false;
-  });
-  return destination;
-}
-
-function writeToStderr(text: string): void {
-  try {
-    writeSync(2, text);
-  } catch {
-    // Standard error is not writable either.
-  }
+export function prettyTo(destination: pino.DestinationStream, colorize = true): pino.DestinationStream {
+  const format = prettyFactory({ colorize, singleLine: true, ignore: 'service,site' });
+  return { write: (line) => destination.write(format(doubleEscapeJson(line))) };
 }
 
 function cleanObject(fields: Record<string, unknown>, depth = 0): Record<string, unknown> {

@@ -1,6 +1,7 @@
 // A typed wrapper around prom-client that initialises every known series to zero.
 
 import * as prometheus from 'prom-client';
+import { droppedLogLines } from './log-writer.js';
 import { combinations, type LabelSet, type Labels } from './metric-labels.js';
 import { productVersion } from './version.js';
 
@@ -76,6 +77,15 @@ export class Metrics {
       labelNames: ['version', 'node'],
       registers: [this.registry],
     }).set({ version: productVersion(), node: process.version }, 1);
+    new prometheus.Counter({
+      name: 'slipway_log_lines_dropped_total',
+      help: 'Log lines dropped because the log could not be written.',
+      registers: [this.registry],
+      collect() {
+        this.reset();
+        this.inc(droppedLogLines());
+      },
+    });
   }
 
   /** Registers a counter. Its name should end in `_total`. */

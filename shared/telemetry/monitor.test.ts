@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { silentLogger } from './logger.js';
 import { Metrics } from './metrics.js';
@@ -29,6 +31,30 @@ async function get(monitor: Monitor, path: string, method = 'GET') {
 }
 
 describe('startMonitor', () => {
+  it('closes the oldest of too many connections, and still answers', async () => {
+    const monitor = await start();
+    const oldest = connect(monitor.port, '127.0.0.1').resume();
+    await once(oldest, 'connect');
+    const closed = once(oldest, 'close');
+    for (let count = 0; count < 128; count++)
+      connect(monitor.port, '127.0.0.1')
+        .on('error', () => {})
+        .resume();
+    await closed;
+    expect((await get(monitor, '/livez')).status).toBe(200);
+  });
+
+  it('closes a connection that pipelines many requests', async () => {
+    let served = 0;
+    const monitor = await start({ ready: () => ({ ready: true, warning: String(++served) }) });
+    const socket = connect(monitor.port, '127.0.0.1')
+      .on('error', () => {})
+      .resume();
+    socket.write('GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(100));
+    await new Promise((resolve) => socket.on('close', resolve));
+    expect(served).toBeLessThanOrEqual(4);
+  });
+
   it('serves /livez even if the service is not ready', async () => {
     const monitor = await start({ ready: () => ({ ready: false, why: 'starting' }) });
     expect(await get(monitor, '/livez')).toMatchObject({ status: 200, text: 'ok\n' });

@@ -1,6 +1,8 @@
 // The HTTP monitor port, which serves liveness, readiness and metrics.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import { ConnectionLimiter } from '../net/connection-limiter.js';
 import { formatHostPort } from '../net/addresses.js';
 import { listenError } from '../net/listen-error.js';
 import type { Logger } from './logger.js';
@@ -28,6 +30,15 @@ export interface Monitor {
   close(): Promise<void>;
 }
 
+/** Probes and scrapes are brief, so above the limit the busiest address loses its oldest connection. */
+const quota = { connections: 128, bytes: 0 } as const;
+
+const maxPipelinedRequests = 4;
+
+const timeoutMs = 30_000;
+
+const serverOptions = { requestTimeout: 10_000, headersTimeout: 10_000, connectionsCheckingInterval: 5000 };
+
 interface Reply {
   readonly status: number;
   readonly text: string;
@@ -41,7 +52,14 @@ interface Reply {
  */
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const { host, log } = options;
-  const server = createServer({ requestTimeout: 10_000, headersTimeout: 10_000 }, (request, response) => {
+  const openRequests = new WeakMap<Socket, number>();
+  const server = createServer(serverOptions, (request, response) => {
+    // Node.js would render and buffer a reply for each of thousands of pipelined requests.
+    const { socket } = request;
+    const requests = (openRequests.get(socket) ?? 0) + 1;
+    if (requests > maxPipelinedRequests) return void socket.destroy();
+    openRequests.set(socket, requests);
+    response.once('finish', () => openRequests.set(socket, (openRequests.get(socket) ?? 1) - 1));
     void replyTo(request, options)
       .catch((error: unknown): Reply => {
         log.error(
@@ -52,6 +70,10 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
       })
       .then((reply) => send(response, reply));
   });
+  const limiter = new ConnectionLimiter({ anonymous: quota, authenticated: quota });
+  server.on('connection', (socket) => limiter.add(socket));
+  // Ends a connection that neither sends nor reads.
+  server.setTimeout(timeoutMs);
   const port = await listen(server, host, options.port);
   const address = formatHostPort(host, port);
   server.on('error', (error) => log.error({ event: 'monitor_error', err: error }, 'monitor server error'));

@@ -46,6 +46,7 @@ const expectedMetrics = {
     slipway_provisioner_events_lost_total: 'counter',
     'slipway_provisioner_credential_expiry_seconds{name}': 'gauge',
     'slipway_build_info{node,version}': 'gauge',
+    slipway_log_lines_dropped_total: 'counter',
   },
   discovery: {
     'slipway_discovery_nodes{state}': 'gauge',
@@ -56,6 +57,7 @@ const expectedMetrics = {
     slipway_discovery_watchers: 'gauge',
     'slipway_discovery_credential_expiry_seconds{name}': 'gauge',
     'slipway_build_info{node,version}': 'gauge',
+    slipway_log_lines_dropped_total: 'counter',
   },
 } as const;
 

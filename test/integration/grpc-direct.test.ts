@@ -266,17 +266,52 @@ test('a connection timeout includes the error of the previous connection', async
   });
 });
 
-test('doubles the keepalive interval after too_many_pings', async () => {
+test('channels to nodes send no keepalive pings', () => {
+  expect(Object.keys(nodeChannelOptions).filter((name) => name.includes('keepalive'))).toEqual([]);
+});
+
+test('too_many_pings is a lost connection, not a message that is too large', async () => {
   const { address } = await serve((stream) => {
-    stream.session?.once('ping', () => {
-      stream.session?.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from('too_many_pings'));
-    });
+    stream.session?.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from('too_many_pings'));
   });
-  const connection = connect(address, { ...nodeChannelOptions, 'grpc.keepalive_time_ms': 150 });
-  await expect(connection.call()).rejects.toMatchObject({ neverConnected: false });
-  const startedAt = performance.now();
-  await expect(connection.call()).rejects.toMatchObject({ neverConnected: false });
-  expect(performance.now() - startedAt).toBeGreaterThan(290);
+  await expect(connect(address).call()).rejects.toMatchObject({
+    code: status.UNAVAILABLE,
+    neverConnected: false,
+  });
+});
+
+test('the call after a timeout uses a new connection', async () => {
+  const { address, requests, sockets } = await serve((stream, headers) => {
+    if (requests.length !== 2) replying(framed('reply'))(stream, headers);
+  });
+  const connection = connect(address);
+  await connection.call();
+  await expect(connection.call({ timeoutMs: 200 })).rejects.toMatchObject({ neverConnected: false });
+  await connection.call();
+  expect(sockets).toHaveLength(2);
+});
+
+function stall(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+test('a stall of this process does not count towards the timeout', async () => {
+  const { address, requests } = await serve(replying(framed('reply')));
+  const reply = connect(address).call({ timeoutMs: 1500 });
+  stall(1700);
+  expect(String(await reply)).toBe('reply');
+  expect(requests[0]?.headers['grpc-timeout']).toMatch(/^\d{3,4}m$/);
+});
+
+test('connects again if the peer gave up while this process was stalled', async () => {
+  const server = createServer().on('stream', replying(framed('reply')));
+  const { address, sockets } = await startPeer((socket) => {
+    if (sockets.length > 1) server.emit('connection', socket);
+    else socket.resetAndDestroy();
+  });
+  const reply = connect(address).call();
+  stall(1200);
+  expect(String(await reply)).toBe('reply');
 });
 
 test('a call that times out at the peer may have had an effect', async () => {

@@ -1,12 +1,15 @@
 // Tests the limits that every gRPC server enforces on calls and connections.
 
 import { once } from 'node:events';
+import { networkInterfaces } from 'node:os';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
-import { expect, onTestFinished, test } from 'vitest';
+import { HealthImplementation } from 'grpc-health-check';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { serverStream, unary } from '../../shared/grpc/server/handler.js';
 import { type StartServerOptions, startServer } from '../../shared/grpc/server/server.js';
+import { formatHostPort } from '../../shared/net/addresses.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { FakeClock } from '../support/fakes/fake-clock.js';
 import {
@@ -101,10 +104,13 @@ test('an unfinished request times out, but a watch does not', async () => {
   expect(watch.stream.closed).toBe(false);
 });
 
-test('a health watch of an unknown service reports SERVICE_UNKNOWN', async () => {
+test('a health watch of an unknown service reports SERVICE_UNKNOWN, and its name is not stored', async () => {
+  const library = HealthImplementation.prototype as unknown as { addWatcher(): void };
+  using addWatcher = vi.spyOn(library, 'addWatcher');
   const watch = rawCall(rawSession(await serve()), healthWatch);
   watch.stream.end(framed(nameMessage('other')));
   expect([...(await watch.replied).subarray(5)]).toEqual([8, 3]);
+  expect(addWatcher).not.toHaveBeenCalled();
 });
 
 test('a reflection stream carries a limited number of requests', async () => {
@@ -159,4 +165,13 @@ test.each(['720H', '2592000S', '99999999H'])('a watch with the deadline %s stays
   const short = await rawUnary(session, watchNodes.path, empty, { 'grpc-timeout': '50m' });
   expect(short).toBe(status.DEADLINE_EXCEEDED);
   expect(watch.stream.closed).toBe(false);
+});
+
+test('a dual-stack listener on 0.0.0.0 accepts IPv4, and IPv6 if the machine has it', async () => {
+  const port = (await serve({ listen: '0.0.0.0:0', dualStack: true })).split(':')[1];
+  const hasIpv6 = networkInterfaces().lo?.some(({ address }) => address === '::1');
+  for (const from of hasIpv6 ? ['127.0.0.1', '::1'] : ['127.0.0.1']) {
+    const session = rawSession(formatHostPort(from, Number(port)), { from });
+    expect(await rawUnary(session, healthCheck, empty)).toBe(status.OK);
+  }
 });

@@ -25,6 +25,8 @@ import { parseCidr } from '../../shared/net/dial-policy.js';
 import { verifyProof } from '../../shared/trust/proof.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { makeCertificate, type TestCertificate } from '../support/certificates.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
+import { startPeer } from './peers.js';
 
 const [own, another] = await Promise.all([
   makeCertificate({ name: 'n1' }),
@@ -108,6 +110,21 @@ function isBoundTo(metadata: Metadata | undefined, certificateSha256: string): b
 }
 
 describe('a node whose certificate is known', () => {
+  it('gets the configured time for its TLS handshake', async () => {
+    const clock = new FakeClock();
+    const { address, sockets, connected } = await startPeer(() => {});
+    const agent = createDialer({ ...dialing, clock, handshakeMs: 10_000 })({
+      address,
+      certificateSha256: own.sha256,
+    });
+    onTestFinished(() => agent.close());
+    const failure = failureOf(agent.identify(limits(60_000)));
+    await connected;
+    await expect.poll(() => sockets[0]?.readableLength).toBeGreaterThan(0);
+    await clock.advance(10_000);
+    expect((await failure).message).toContain('within 10000 ms');
+  });
+
   it.each(['required', 'insecure'] as const)(
     'is called over TLS with tls.mode %s, with proofs bound to its certificate',
     async (mode) => {

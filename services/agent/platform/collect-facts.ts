@@ -4,7 +4,10 @@
 import { execFileSync } from 'node:child_process';
 import { writeSync } from 'node:fs';
 import * as os from 'node:os';
+import { ignoreReloadSignals } from '../../../shared/process/early-signals.js';
 import { readMachineId } from './machine-id.js';
+
+ignoreReloadSignals(process);
 
 /** Firmware and systeminformation use these values for "unknown". */
 const placeholders =

@@ -11,13 +11,13 @@ import type {
 } from '../../../shared/gen/slipway/discovery/v1/call_home.js';
 import type { ReportRequest } from '../../../shared/gen/slipway/discovery/v1/registry.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
-import type { Endpoints } from '../../../shared/grpc/server/connection-limiter.js';
 import {
   type DuplexCall,
   type DuplexHandler,
   duplexStream,
 } from '../../../shared/grpc/server/duplex-call.js';
 import { toDuration } from '../../../shared/grpc/time.js';
+import type { Endpoints } from '../../../shared/net/connection-limiter.js';
 import { maxFrameBytes, maxTunnelsPerStream, windowBytes } from '../../../shared/tunnel/protocol.js';
 import { NodeStream } from '../call-home/node-stream.js';
 import type { Admission, Switchboard } from '../call-home/switchboard.js';

@@ -1,11 +1,11 @@
 // The gRPC prober. Each probe opens a channel, calls Identify once and closes the channel.
 
-import type { ChannelCredentials } from '@grpc/grpc-js';
+import { type ChannelCredentials, Metadata } from '@grpc/grpc-js';
 import type { Clock } from '../../../shared/async/clock.js';
-import { type IdentifyResponse, NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { ipTarget, nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
+import { type IdentifyResponse, NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
+import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
 import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
+import { DirectConnection } from '../../../shared/grpc/client/direct/connection.js';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
@@ -24,6 +24,11 @@ export interface GrpcProberOptions {
 
 /** The same limit as in reports. */
 const maxVersionLength = 128;
+
+const method = NodeAgentServiceService.identify;
+
+/** Any host at a target address can answer, and hundreds of probes run at once. */
+const channelOptions = { ...nodeChannelOptions, 'grpc.max_receive_message_length': 64 << 10 };
 
 export class GrpcProber implements Prober {
   readonly #options: GrpcProberOptions;
@@ -45,15 +50,16 @@ export class GrpcProber implements Prober {
       presentedSha256 = hash;
     });
     if (credentials === undefined) return { kind: 'SILENT', why: noEncryption };
-    const client = new NodeAgentServiceClient(ipTarget(address), credentials, nodeChannelOptions);
+    const connection = new DirectConnection(address, credentials, channelOptions);
     try {
-      const response = await callUnary(client.identify.bind(client), {}, { timeoutMs, signal });
-      return resultOf(response, presentedSha256);
+      const request = { path: method.path, message: method.requestSerialize({}), metadata: new Metadata() };
+      const reply = await connection.call(request, { timeoutMs, signal });
+      return resultOf(reply, presentedSha256);
     } catch (error) {
       if (!(error instanceof RpcError)) throw error;
       return { kind: 'SILENT', why: `${statusName(error.code)}: ${describeCallFailure(error.message)}` };
     } finally {
-      client.close();
+      connection.close();
     }
   }
 
@@ -72,7 +78,13 @@ export class GrpcProber implements Prober {
 
 const noEncryption = 'the agent has no certificate, but tls.mode is required';
 
-function resultOf(response: IdentifyResponse, certificateSha256: string): ProbeResult {
+function resultOf(reply: Buffer, certificateSha256: string): ProbeResult {
+  let response: IdentifyResponse;
+  try {
+    response = method.responseDeserialize(reply);
+  } catch {
+    return { kind: 'SILENT', why: 'the Identify response cannot be decoded' };
+  }
   const identity = parseIdentity(response.identity);
   const bootId = parseBootId(response.bootId);
   if (identity === undefined || bootId === undefined) {

@@ -7,9 +7,9 @@ import type { ServerCredentials } from '@grpc/grpc-js';
 import { agentLimits, createNodeAgentApi, maxRequestBytes } from '../../../shared/agent/api/service.js';
 import type { ServedAgent } from '../../../shared/agent/core/agent.js';
 import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
-import type { Quota } from '../../../shared/grpc/server/connection-limiter.js';
 import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
 import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
+import type { Quota } from '../../../shared/net/connection-limiter.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { SwarmCallHome } from '../boot/call-home.js';
 import type { Effect, FaultedRpc } from '../faults/fault.js';
@@ -150,6 +150,8 @@ async function serve(
   const garble = (reply: object) => garbled.add(reply);
   const server: RunningServer = await startServer({
     listen,
+    // Discovery dials the source address of a report, which may have travelled over IPv6.
+    dualStack: options.addressing !== 'LOOPBACK',
     services: [
       {
         definition: garbled.wrap(NodeAgentServiceService),

@@ -1,11 +1,28 @@
 // Reads the credential files that --jwt-file, --secret-file and --ca specify.
 
-import { X509Certificate } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
 import type { Clock } from '../../../shared/async/clock.js';
 import { StartError } from '../../../shared/process/start-error.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { readText, TokenFile } from './token-file.js';
+
+/**
+ * Reads all credential files.
+ *
+ * @returns their contents, and a digest that changes with any of them
+ * @throws StartError if a file is unreadable or invalid
+ */
+export function readCredentialFiles(
+  paths: Readonly<Record<'tokenFile' | 'secretFile' | 'caFile', string | undefined>>,
+  clock: Clock,
+  log: Logger,
+): ReturnType<typeof readNodeSecrets> & { readonly caPem: string | undefined; readonly digest: string } {
+  const { tokenFile, secret } = readNodeSecrets(paths, clock, log);
+  const caPem = paths.caFile === undefined ? undefined : readCa(paths.caFile);
+  const contents = JSON.stringify([tokenFile?.current().text.reveal(), secret?.reveal(), caPem]);
+  return { tokenFile, secret, caPem, digest: createHash('sha256').update(contents).digest('hex') };
+}
 
 /**
  * Reads the nodes' provisioning token and secret. Both are optional.
@@ -38,7 +55,7 @@ export function readNodeSecrets(
  *
  * @throws StartError if the file does not contain a certificate
  */
-export function readCa(file: string): string {
+function readCa(file: string): string {
   const pem = readText('ca', file);
   try {
     new X509Certificate(pem);

@@ -41,24 +41,31 @@ export class Registries {
   readonly #options: RegistriesOptions;
   readonly #clients = new Map<string, Client>();
   readonly #failureLog: ReportFailureLog;
+  #caPem: string | undefined;
   #warned = false;
 
   constructor(options: RegistriesOptions) {
     this.#options = options;
+    this.#caPem = options.caPem;
     this.#failureLog = new ReportFailureLog(options.clock, options.warn);
   }
 
   /** Returns the registry for a boot, or undefined if the boot has no trust anchor for discovery. */
   open(boot: BootReportCredentials): Registry | undefined {
-    const { tls, caPem, clock } = this.#options;
+    const { tls, clock } = this.#options;
     if (!tls) return this.#clientOf('', () => insecureNodeCredentials(clock)).forBoot(boot);
-    const anchor = anchorOf(caPem, boot);
+    const anchor = anchorOf(this.#caPem, boot);
     if (anchor === undefined) {
       this.#warnOnce();
       return undefined;
     }
-    const name = anchor.kind === 'CA' ? 'CA' : `${anchor.caSha256} ${anchor.caKeySha256}`;
+    const name = anchor.kind === 'CA' ? anchor.caPem : `${anchor.caSha256} ${anchor.caKeySha256}`;
     return this.#clientOf(name, () => registryCredentials(anchor, clock)).forBoot(boot);
+  }
+
+  /** Sets the CA for later boots. */
+  useCa(caPem: string | undefined): void {
+    this.#caPem = caPem;
   }
 
   /** Closes all channels. The next report opens a new one. */

@@ -31,6 +31,8 @@ export interface DialerOptions extends NodeClientOptions {
   readonly tlsMode: 'required' | 'insecure';
   /** Presented to nodes that ask for it. Undefined if tls.mode is insecure. */
   readonly clientCertificate?: ClientCertificateSource | undefined;
+  /** Must not be shorter than a call's timeout, or a slow handshake would fail the call early. */
+  readonly handshakeMs?: number;
   /** Called if a node's IP address may not be dialled. */
   readonly onAddressRefused?: (identity: string, ip: string, message: string) => void;
   /** Opens a tunnel to a node that calls home. Without it, such nodes cannot be dialled. */
@@ -69,7 +71,7 @@ export function createDialer(options: DialerOptions): Dial {
   };
 
   function trustOf({ address, certificateSha256, anyBoot = false }: NodeAddress): Trust {
-    const { clock, clientCertificate, tlsMode } = options;
+    const { tlsMode } = options;
     if (certificateSha256 === '') {
       if (tlsMode === 'insecure') return insecure;
       // Discovery has verified the key of the boot that holds the stream.
@@ -77,7 +79,7 @@ export function createDialer(options: DialerOptions): Dial {
       throw notSent(`cannot connect to ${address}: its certificate is not known, and tls.mode is required`);
     }
     if (!anyBoot) {
-      const credentials = pinnedNodeCredentials(certificateSha256, { clock, clientCertificate });
+      const credentials = pinnedNodeCredentials(certificateSha256, options);
       return { credentials, certificateSha256: () => certificateSha256 };
     }
     return trustOnFirstUse(options);
@@ -101,13 +103,13 @@ export function createFirstContact(options: DialerOptions): FirstContact {
 }
 
 /** Accepts the first certificate presented and pins it. */
-function trustOnFirstUse({ clock, clientCertificate }: DialerOptions): Trust {
+function trustOnFirstUse(options: DialerOptions): Trust {
   let learned = '';
   const learn = (hash: string) => {
     learned = hash;
   };
   return {
-    credentials: learningNodeCredentials(learn, { clock, clientCertificate }),
+    credentials: learningNodeCredentials(learn, options),
     certificateSha256: () => learned,
   };
 }

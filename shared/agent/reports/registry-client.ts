@@ -11,7 +11,7 @@ import {
   ReportType,
 } from '../../gen/slipway/discovery/v1/registry.js';
 import { callUnary } from '../../grpc/client/call.js';
-import { nodeChannelOptions } from '../../grpc/client/channel.js';
+import { keepaliveOptions, nodeChannelOptions } from '../../grpc/client/channel.js';
 import { RpcError } from '../../grpc/errors.js';
 import { fromDuration, toTimestamp } from '../../grpc/time.js';
 import { signReport } from '../../trust/report-envelope.js';
@@ -45,6 +45,7 @@ const maxConcurrentReports = 128;
 
 const channelOptions = {
   ...nodeChannelOptions,
+  ...keepaliveOptions,
   'grpc.initial_reconnect_backoff_ms': 250,
   'grpc.max_reconnect_backoff_ms': 2_000,
 };

@@ -23,11 +23,15 @@ const commonOptions = {
   // Callers decide on retries, because only they know whether a call is idempotent.
   'grpc.enable_retries': 0,
   'grpc.service_config_disable_resolution': 1,
+} as const satisfies ChannelOptions;
+
+/** Only for Slipway's own services. By default, grpc-go and gRPC core allow one ping in five minutes. */
+export const keepaliveOptions = {
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
 } as const satisfies ChannelOptions;
 
-/** Options for a channel to one node, opened for a single run or probe. */
+/** Options for a channel to one node, opened for a single run or probe. Its calls have deadlines. */
 export const nodeChannelOptions: Readonly<ChannelOptions> = Object.freeze({
   ...commonOptions,
   'grpc.max_receive_message_length': maxNodeMessageBytes,
@@ -36,6 +40,7 @@ export const nodeChannelOptions: Readonly<ChannelOptions> = Object.freeze({
 /** Options for a long-lived channel to a service, which reconnects automatically. */
 export const serviceChannelOptions: Readonly<ChannelOptions> = Object.freeze({
   ...commonOptions,
+  ...keepaliveOptions,
   'grpc.max_receive_message_length': maxServiceMessageBytes,
   'grpc-node.flow_control_window': serviceWindowBytes,
   'grpc.initial_reconnect_backoff_ms': 250,

@@ -3,7 +3,7 @@
 // API, so grpc-js is pinned to an exact version and test/integration/grpc-credentials.test.ts checks the
 // behaviour.
 
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { CallCredentials, ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
 import type { Clock } from '../../async/clock.js';
 import { AddressError, parseHostPort } from '../../net/addresses.js';
@@ -13,6 +13,9 @@ type Target = Parameters<ChannelCredentials['_createSecureConnector']>[0];
 
 /** How long a closed channel may take to close its own sockets. */
 const graceMs = 250;
+
+/** TCP keepalive detects a peer that lost power and keeps firewall state, and no gRPC policy restricts it. */
+const tcpKeepaliveMs = 10_000;
 
 /** Tracks a channel's sockets and destroys any that remain after the channel is closed. */
 export class SocketGuard {
@@ -92,6 +95,7 @@ export class GuardedCredentials extends ChannelCredentials {
     return {
       connect: async (socket) => {
         guard.track(socket);
+        if (socket instanceof Socket) socket.setKeepAlive(true, tcpKeepaliveMs);
         if (this.#secure === undefined) return { socket, secure: false };
         return { socket: await this.#secure({ socket, host, guard }), secure: true };
       },

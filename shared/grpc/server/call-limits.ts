@@ -11,7 +11,7 @@ import {
 import type { Clock } from '../../async/clock.js';
 import { RpcError, toStatus } from '../errors.js';
 import { CallCounter } from './call-counter.js';
-import type { ConnectionLimiter, MemoryAccount } from './connection-limiter.js';
+import type { ConnectionLimiter, MemoryAccount } from '../../net/connection-limiter.js';
 import type { BaseCall } from './library-hooks.js';
 import { RequestDecoder } from './request-decoder.js';
 

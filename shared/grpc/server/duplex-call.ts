@@ -1,9 +1,9 @@
 // Adapts an event-driven handler to a bidirectional grpc-js stream, with a bound on unsent messages.
 
 import { type handleBidiStreamingCall, type ServerDuplexStream, status } from '@grpc/grpc-js';
+import type { Endpoints } from '../../net/connection-limiter.js';
 import type { Logger } from '../../telemetry/logger.js';
 import { RpcError, toStatus } from '../errors.js';
-import type { Endpoints } from './connection-limiter.js';
 import { type CallContext, ServerCallContext } from './context.js';
 import { connectionOf } from './library-hooks.js';
 

@@ -20,11 +20,13 @@ export interface Listener {
 /**
  * Listens on one port at every local address that the host resolves to.
  *
+ * With `dualStack`, 0.0.0.0 also accepts IPv6 if the machine has it.
+ *
  * @param onConnection receives each connection before anything is read from it
  * @throws ListenError if an address is in use, or if none of them is local
  */
 export async function openListener(
-  { host, port }: HostPort,
+  { host, port, dualStack = false }: HostPort & { readonly dualStack?: boolean | undefined },
   onConnection: (socket: Socket) => void,
   log: Logger,
   lookup: Lookup = systemLookup,
@@ -36,7 +38,9 @@ export async function openListener(
   let boundPort = port;
   let unavailableError: unknown;
   try {
-    for (const ip of isIP(host) === 0 ? await lookup(host) : [host]) {
+    const isDualStack = dualStack && host === '0.0.0.0';
+    for (const ip of isDualStack ? ['::', host] : isIP(host) === 0 ? await lookup(host) : [host]) {
+      if (isDualStack && servers.length > 0) break;
       const server = createServer({ pauseOnConnect: true }, onConnection);
       try {
         boundPort = await listen(server, ip, boundPort);

@@ -6,7 +6,7 @@ import { gunzipSync, inflateSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { errorCode } from '../../errors.js';
 import { RpcError } from '../errors.js';
-import type { MemoryAccount } from './connection-limiter.js';
+import type { MemoryAccount } from '../../net/connection-limiter.js';
 
 export interface RequestDecoderOptions {
   /** Applies before and after decompression. */

@@ -11,6 +11,12 @@ import {
 } from '@grpc/grpc-js';
 import { type Clock, systemClock } from '../../async/clock.js';
 import { formatHostPort, parseHostPort } from '../../net/addresses.js';
+import {
+  ConnectionLimiter,
+  type Endpoints,
+  type OnEvict,
+  type Quotas,
+} from '../../net/connection-limiter.js';
 import type { Logger } from '../../telemetry/logger.js';
 import { ThrottledWarning } from '../../telemetry/throttled-warning.js';
 import { roles } from '../../tls/roles.js';
@@ -18,7 +24,6 @@ import { AcceptQueue, type AcceptQueueOptions } from './accept-queue.js';
 import { AccessByPath, type AccessTable, type Authenticator } from './access.js';
 import { AuthorisedStreams } from './authorised-streams.js';
 import { CallLimits, type LimitTable } from './call-limits.js';
-import { ConnectionLimiter, type Endpoints, type OnEvict, type Quotas } from './connection-limiter.js';
 import { type HandshakeFailure, HandshakeWatcher } from './handshake-watcher.js';
 import { Health } from './health.js';
 import { Injectors } from './injectors.js';
@@ -40,6 +45,8 @@ export interface ServedService {
 export interface StartServerOptions {
   /** `host:port`, with IPv6 in brackets. Port 0 selects a free port. Undefined opens no port. */
   readonly listen: string | undefined;
+  /** Makes 0.0.0.0 accept IPv6 too. */
+  readonly dualStack?: boolean;
   readonly services: readonly ServedService[];
   /** Defaults to plaintext. */
   readonly credentials?: ServerCredentials;
@@ -202,7 +209,7 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
   const onConnection = acceptQueue === undefined ? admit : (socket: Socket) => acceptQueue.enter(socket);
   const listener =
     listenAt &&
-    (await openListener(listenAt, onConnection, log).catch((error) => {
+    (await openListener({ ...listenAt, dualStack: options.dualStack }, onConnection, log).catch((error) => {
       server.forceShutdown();
       throw error;
     }));

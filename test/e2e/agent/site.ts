@@ -58,6 +58,10 @@ export class Service {
     await until(() => count() >= times, { what: `${pattern} in the log`, timeoutMs });
   }
 
+  get pid(): number {
+    return this.#child.pid ?? Number.NaN;
+  }
+
   stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | string> {
     this.#child.kill(signal);
     return this.exited;
@@ -70,26 +74,29 @@ export class Site {
   /** Discovery's address for nodes. */
   nodes = '';
   provisioner!: Service;
-  #api = '';
+  discovery!: Service;
+  /** The provisioner's address. */
+  api = '';
 
-  /** @param settings environment variables for the provisioner */
-  static async start(settings: Env = {}): Promise<Site> {
+  /** Takes environment variables for the provisioner and for discovery. */
+  static async start(settings: Env = {}, discoverySettings: Env = {}): Promise<Site> {
     const site = new Site();
     await slipway(['init', site.directory, '--host', '127.0.0.1']);
     const ports = await freePorts(['nodes', 'discovery', 'api']);
     const discovery = `127.0.0.1:${ports.discovery}`;
     site.nodes = `127.0.0.1:${ports.nodes}`;
-    site.#api = `127.0.0.1:${ports.api}`;
+    site.api = `127.0.0.1:${ports.api}`;
     const common = { SLIPWAY_MONITOR_PORT: '0' };
-    const registry = site.run('discovery', {
+    site.discovery = site.run('discovery', {
       ...common,
       SLIPWAY_LISTEN: discovery,
       SLIPWAY_LISTEN_NODES: site.nodes,
+      ...discoverySettings,
     });
-    await registry.logged(/"started"/);
+    await site.discovery.logged(/"started"/);
     site.provisioner = site.run('provisioner', {
       ...common,
-      SLIPWAY_LISTEN: site.#api,
+      SLIPWAY_LISTEN: site.api,
       SLIPWAY_DISCOVERY: discovery,
       SLIPWAY_RESTART_SPLAY: '0s',
       SLIPWAY_IDENTIFY_TIMEOUT: '30s',
@@ -118,7 +125,7 @@ export class Site {
   operator(...args: string[]) {
     const file = (name: string) => join(this.directory, 'certs', name);
     return slipway(args, {
-      SLIPWAY_PROVISIONER: this.#api,
+      SLIPWAY_PROVISIONER: this.api,
       SLIPWAY_TLS_CERT: file('operator.pem'),
       SLIPWAY_TLS_KEY: file('operator-key.pem'),
       SLIPWAY_TLS_CA: file('ca.pem'),

@@ -3,12 +3,13 @@
 
 import { Socket } from 'node:net';
 import { systemClock } from '../../../../shared/async/clock.js';
+import { reloadSignals, stopSignals } from '../../../../shared/process/early-signals.js';
 import { PipePool } from './pipes.js';
 import { serve } from './serve.js';
 
 // Terminals and service managers signal the whole process group. Ignore these signals so that the service controls
 // shutdown: the spawner exits when the channel closes.
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {});
+for (const signal of [...stopSignals, ...reloadSignals]) process.on(signal, () => {});
 
 const pool = new PipePool((why) => {
   process.stderr.write(

@@ -4,12 +4,16 @@
 // with a channel's.
 
 import { type ChannelCredentials, type ChannelOptions, status } from '@grpc/grpc-js';
+import type { Transport } from '@grpc/grpc-js/build/src/transport.js';
 import { systemClock } from '../../../async/clock.js';
+import { peerClock } from '../../../async/responsive-clock.js';
 import { RpcError } from '../../errors.js';
 import type { CallUnaryOptions } from '../call.js';
 import { describeCallFailure, timeoutMessage } from '../describe-failure.js';
 import { type Exchange, exchange, type Request } from './exchange.js';
 import { type OpenSocket, Transports } from './transports.js';
+
+const minExcusingStallMs = 1000;
 
 /** Connects on demand and reconnects after a disconnect. Never sends a call twice. */
 export class DirectConnection {
@@ -26,7 +30,8 @@ export class DirectConnection {
   }
 
   /**
-   * Makes a unary call without retries.
+   * Makes a unary call without retries. Time during which this process is stalled does not count towards the
+   * timeout.
    *
    * @returns the serialised reply
    * @throws RpcError if the call fails; the signal's reason as soon as the signal is aborted
@@ -34,9 +39,7 @@ export class DirectConnection {
   call(request: Request, { timeoutMs, signal }: Omit<CallUnaryOptions, 'metadata'>): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
-      // Must be the system clock, which grpc-js uses to compute the grpc-timeout header.
-      const deadline = systemClock.now() + timeoutMs;
-      let sent: Exchange | undefined;
+      let sent: (Exchange & { readonly transport: Transport }) | undefined;
       let isSettled = false;
       const end = <T>(settle: (value: T) => void, value: T) => {
         isSettled = true;
@@ -49,15 +52,19 @@ export class DirectConnection {
         sent?.cancel();
       };
       const onAbort = () => abort(signal?.reason);
-      const timer = systemClock.setTimer(timeoutMs, () =>
-        abort(this.#deadlineError(timeoutMs, sent !== undefined)),
-      );
+      const timer = peerClock.setTimer(timeoutMs, () => {
+        abort(this.#deadlineError(timeoutMs, sent !== undefined));
+        // The connection may be dead, so a retry must not use it.
+        if (sent !== undefined) this.#transports.discard(sent.transport);
+      });
+      const dueAt = peerClock.monotonic() + timeoutMs;
       signal?.addEventListener('abort', onAbort);
-      this.#transports
-        .current()
+      this.#connect(() => isSettled)
         .then((transport) => {
           if (isSettled) return;
-          sent = exchange(transport, request, deadline);
+          // Must be the system clock, which grpc-js uses to compute the grpc-timeout header.
+          const deadline = systemClock.now() + dueAt - peerClock.monotonic();
+          sent = { ...exchange(transport, request, deadline), transport };
           sent.reply.then(
             (reply) => end(resolve, reply),
             (error: unknown) => end(reject, error),
@@ -70,6 +77,17 @@ export class DirectConnection {
   /** Fails unsent calls immediately. The credentials' socket guard ends calls that are in flight. */
   close(): void {
     this.#transports.close();
+  }
+
+  /** Connects again if this process stalled during a failed attempt, because the peer may have given up on it. */
+  async #connect(isSettled: () => boolean): Promise<Transport> {
+    const stalledBefore = peerClock.stalledMs;
+    try {
+      return await this.#transports.current();
+    } catch (error) {
+      if (isSettled() || peerClock.stalledMs - stalledBefore < minExcusingStallMs) throw error;
+      return await this.#transports.current();
+    }
   }
 
   /** If the call never connected, includes the previous connection error, which may be the only clue. */

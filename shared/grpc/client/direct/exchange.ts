@@ -22,6 +22,11 @@ export interface Exchange {
   cancel(): void;
 }
 
+/** grpc-js reports the HTTP/2 error as RESOURCE_EXHAUSTED with this text, as if a message were too large. */
+const enhanceYourCalm = 'Bandwidth exhausted or memory limit exceeded';
+
+const calmMessage = 'the peer cut the call with ENHANCE_YOUR_CALM, for example because of too_many_pings';
+
 /**
  * Sends a request.
  *
@@ -57,6 +62,7 @@ export function exchange(transport: Transport, request: Request, deadline: numbe
   }
   return {
     reply: ended.then((outcome) => {
+      if (outcome.details === enhanceYourCalm) throw new RpcError(status.UNAVAILABLE, calmMessage);
       if (outcome.code !== status.OK) throw fromStatus(outcome);
       if (received === undefined) throw new RpcError(status.UNIMPLEMENTED, 'No message received');
       return compression.receiveMessage(Promise.resolve(received)).catch(throwDecodeError);

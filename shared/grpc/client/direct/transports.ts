@@ -12,9 +12,10 @@ export class Transports {
   readonly #address: HostPort;
   readonly #secureConnector: ReturnType<ChannelCredentials['_createSecureConnector']>;
   readonly #connector: Http2SubchannelConnector;
-  #options: ChannelOptions;
+  readonly #options: ChannelOptions;
   /** Undefined if there is no usable transport and no connection attempt in progress. */
   #current: Promise<Transport> | undefined;
+  #connected: Transport | undefined;
   #closeCurrent: () => void = () => {};
   #failure = '';
   #closed = false;
@@ -53,6 +54,15 @@ export class Transports {
     return this.#current;
   }
 
+  /** Closes a transport once its calls have ended. The next call connects again. */
+  discard(transport: Transport): void {
+    if (this.#connected === transport) {
+      this.#connected = undefined;
+      this.#current = undefined;
+    }
+    transport.shutdown();
+  }
+
   /** Closes the transport and immediately rejects callers that are waiting for it. */
   close(): void {
     this.#closed = true;
@@ -66,14 +76,11 @@ export class Transports {
     try {
       const transport = await this.#connector.connect(this.#address, this.#secureConnector, this.#options);
       this.#failure = '';
+      this.#connected = transport;
       this.#closeCurrent = () => transport.shutdown();
       if (this.#closed) transport.shutdown();
       // Also called on GOAWAY, after which calls in flight still complete.
-      transport.addDisconnectListener((tooManyPings) => {
-        this.#current = undefined;
-        if (tooManyPings) this.#options = doubleKeepaliveTime(this.#options);
-        transport.shutdown();
-      });
+      transport.addDisconnectListener(() => this.discard(transport));
       return transport;
     } catch (cause) {
       this.#current = undefined;
@@ -86,10 +93,4 @@ export class Transports {
 
 function closedError(): Error {
   return new Error('the connection was closed before the call began');
-}
-
-/** Backs off after a "too many pings" GOAWAY, as a channel does (gRFC A8). */
-function doubleKeepaliveTime(options: ChannelOptions): ChannelOptions {
-  const timeMs = options['grpc.keepalive_time_ms'];
-  return timeMs === undefined ? options : { ...options, 'grpc.keepalive_time_ms': 2 * timeMs };
 }

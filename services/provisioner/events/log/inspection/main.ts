@@ -1,9 +1,13 @@
 // Entry point of the child process that inspect.ts starts: `main FOLDER SITE`. Checks a whole event log and prints
 // the result to stdout as JSON, or the error to stderr.
 
+import { ignoreReloadSignals } from '../../../../../shared/process/early-signals.js';
 import { errnoOf } from '../../../store/local/errno.js';
-import { checkLog } from '../../../store/local/inspection/check-log.js';
 import { readFailedExitCode } from '../../../store/local/inspection/result.js';
+
+// Log rotation may signal the whole process group.
+ignoreReloadSignals(process);
+const { checkLog } = await import('../../../store/local/inspection/check-log.js');
 
 const [folder = '', site = ''] = process.argv.slice(2);
 try {

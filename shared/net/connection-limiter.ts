@@ -2,7 +2,12 @@
 // authenticated peers have separate quotas, so that the former cannot displace the latter.
 
 import type { Socket } from 'node:net';
-import type { Connection } from './accept-queue.js';
+
+/** The part of a socket that the limiter uses. */
+interface Connection {
+  once(event: 'close', listener: () => void): unknown;
+  destroy(): unknown;
+}
 
 /** The limits for one class of peers. */
 export interface Quota {
