@@ -2,8 +2,8 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { ConnectionLimiter } from '../net/connection-limiter.js';
 import { formatHostPort } from '../net/addresses.js';
+import { ConnectionLimiter } from '../net/connection-limiter.js';
 import { listenError } from '../net/listen-error.js';
 import type { Logger } from './logger.js';
 import type { Metrics } from './metrics.js';

@@ -42,7 +42,7 @@ test('services and the spawner survive reload signals, and the log file is reope
 test.each(['agent', 'mock-node'])('the %s uses a replaced token after SIGHUP', async (program) => {
   const [site, other] = [await Site.start(), temporaryDirectory()];
   await new Service(['init', join(other, 'site'), '--host', '127.0.0.1'], {}).exited;
-  const token = join(other, 'site/node.jwt');
+  const token = join(other, 'site/provisioning.jwt');
   const { port } = await freePorts(['port']);
   const flags = ['--discovery', site.nodes, '--jwt-file', token, '--listen', `127.0.0.1:${port}`];
   const node =
@@ -53,7 +53,7 @@ test.each(['agent', 'mock-node'])('the %s uses a replaced token after SIGHUP', a
   writeFileSync(token, 'half a token');
   process.kill(node.pid, 'SIGHUP');
   await node.logged(/reload_failed/);
-  copyFileSync(join(site.directory, 'node.jwt'), token);
+  copyFileSync(join(site.directory, 'provisioning.jwt'), token);
   process.kill(node.pid, 'SIGHUP');
   await site.confirmed();
 });

@@ -9,9 +9,9 @@ import {
   status,
 } from '@grpc/grpc-js';
 import type { Clock } from '../../async/clock.js';
+import type { ConnectionLimiter, MemoryAccount } from '../../net/connection-limiter.js';
 import { RpcError, toStatus } from '../errors.js';
 import { CallCounter } from './call-counter.js';
-import type { ConnectionLimiter, MemoryAccount } from '../../net/connection-limiter.js';
 import type { BaseCall } from './library-hooks.js';
 import { RequestDecoder } from './request-decoder.js';
 

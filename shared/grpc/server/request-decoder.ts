@@ -5,8 +5,8 @@
 import { gunzipSync, inflateSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { errorCode } from '../../errors.js';
-import { RpcError } from '../errors.js';
 import type { MemoryAccount } from '../../net/connection-limiter.js';
+import { RpcError } from '../errors.js';
 
 export interface RequestDecoderOptions {
   /** Applies before and after decompression. */
