@@ -89,8 +89,9 @@ export function describeEvent({ details }: Event, view: View): string {
   }
 }
 
-function queued({ cause, address }: HostQueued): string {
-  const why = queueCauses[cause] ?? enumName(QueueCause, cause);
+function queued({ cause, address, unexpectedReturn }: HostQueued): string {
+  const note = unexpectedReturn ? ' (was confirmed, and returned without a request)' : '';
+  const why = (queueCauses[cause] ?? enumName(QueueCause, cause)) + note;
   return address === '' ? why : `${why}, at ${printable(address)}`;
 }
 

@@ -98,10 +98,11 @@ export async function createApp(
   };
 
   try {
-    // Restore the pause before the API can change it.
-    await provisioner.pause.restore();
+    // This comes before any other I/O, so that it reads the events that retention is about to remove.
     // In a cluster, each partition is restored when this member takes it over.
     if (!membership.isShared) await provisioner.restore(allPartitions);
+    // Restore the pause before the API can change it.
+    await provisioner.pause.restore();
     server = await startServer({
       listen: config.listen,
       services: cluster.serve(

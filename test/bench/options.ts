@@ -17,6 +17,7 @@ export const benchmarkNames = [
   'growth',
   'overload',
   'cluster',
+  'records',
 ] as const;
 
 export type BenchmarkName = (typeof benchmarkNames)[number];
@@ -77,6 +78,7 @@ Benchmarks:
   overload     Make all nodes report at once, then test recovery from an outage of each service
   cluster      Measure takeover after SIGKILL, throughput of 1, 2 and 3 provisioners with a slow helper,
                and CPU per node with PostgreSQL against the embedded store
+  records      Time the provisioner's start and slipway fleet with 50000 node records
 
 Options:
   --nodes N             Number of nodes (default: 3000)
@@ -99,7 +101,7 @@ Options:
   --long-rest DURATION  growth: longer idle time for one more reading of the last fleet (default: none)
   --pace DURATION       growth: report_interval; a lease lasts three times as long (default: 1h)
   --warm N              growth: nodes provisioned before each fleet to warm up the JIT compiler (default: none)
-  --sizes LIST          watch, subscribers, registry, growth: comma-separated numbers of nodes or subscribers
+  --sizes LIST          watch, subscribers, registry, growth, records: comma-separated numbers of nodes or subscribers
   --json                Print one JSON object to stdout and everything else to stderr
   --keep                Keep the directory with configuration, logs and data
   --help                Show this help
@@ -208,7 +210,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster'],
   rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster'],
-  sizes: ['watch', 'subscribers', 'registry', 'growth'],
+  sizes: ['watch', 'subscribers', 'registry', 'growth', 'records'],
   outage: ['overload'],
   steady: ['overload'],
   pace: ['growth'],

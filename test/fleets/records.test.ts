@@ -75,7 +75,8 @@ test(`reprovisioning ${rolled} nodes with a broken helper stops after the first 
     nodes: rolled,
     tls: 'required',
     helper,
-    provisioner: { restart_splay: '0s' },
+    discovery: { interval: '10s' },
+    provisioner: { interval: '10s', restart_splay: '0s' },
   });
   await stack.startAll();
   await untilConfirmed(stack, rolled);

@@ -223,6 +223,8 @@ function finished(record: NodeRecord, event: OfType<'RUN_FINISHED'>, at: number)
 function resultOf(record: NodeRecord, event: OfType<'RUN_FINISHED'>, message: string): Partial<NodeRecord> {
   switch (event.outcome) {
     case 'PROVISIONED':
+      // A run that skips a boot that is already provisioned has no confirmation of its own to wait for.
+      if (record.run?.fence === '0' && event.configurationDigest === '') return { state: idleState(record) };
       return { state: 'AWAITING_CONFIRMATION', reason: '', message };
     case 'UPGRADED':
       return { state: 'WAITING', reason: '', message: `upgraded ${message}`.slice(0, maxMessageLength) };

@@ -264,13 +264,19 @@ export class NodeRecords implements EventSink {
   }
 
   async #prune(): Promise<void> {
-    const { store, maxCount, log } = this.#options;
+    const { store, maxCount, clock, log } = this.#options;
     const limit = Math.ceil((maxCount * this.#partitions.size) / partitionCount);
     if (this.#records.size <= limit) return;
+    const startedAt = clock.now();
     const deleted = await store.prune([...this.#partitions], Math.ceil(limit * prunedShare));
     if (deleted.length === 0) return;
-    // A record that changed during the call is written again.
-    for (const identity of deleted) if (!this.#unwritten.has(identity)) this.#records.delete(identity);
+    for (const identity of deleted) {
+      // A record that changed during the call is kept and written again.
+      if (this.#unwritten.has(identity) && (this.#records.get(identity)?.updatedAt ?? 0) >= startedAt)
+        continue;
+      this.#records.delete(identity);
+      this.#unwritten.delete(identity);
+    }
     log.warn(
       { event: 'node_records_pruned', count: deleted.length, max_count: maxCount },
       'deleted the oldest node records because records.max_count was reached',

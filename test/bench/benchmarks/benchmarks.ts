@@ -8,6 +8,7 @@ import { measureGrowth } from './growth.js';
 import { measureHelper } from './helper.js';
 import { measureOverload } from './overload.js';
 import { measureProvision } from './provision.js';
+import { measureRecords } from './records.js';
 import { measureRegistry } from './registry.js';
 import { measureSubscribers } from './subscribers.js';
 import { measureWatch } from './watch.js';
@@ -34,4 +35,5 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   growth: measureGrowth,
   overload: measureOverload,
   cluster: measureCluster,
+  records: measureRecords,
 };

@@ -25,25 +25,25 @@ export interface FleetJson {
   readonly records: readonly RecordJson[];
 }
 
-/** Runs a command as an operator. A stack that has credentials must require TLS. */
+/** Returns the variables that connect the CLI as an operator. A stack that has credentials must require TLS. */
+export function operatorEnvironment({ trust, ports }: Stack): Record<string, string> {
+  const address = { SLIPWAY_PROVISIONER: `127.0.0.1:${ports.provisioner}` };
+  if (trust === undefined) return { ...address, SLIPWAY_TLS_MODE: 'insecure' };
+  return {
+    ...address,
+    SLIPWAY_TLS_CERT: join(trust.certificates, 'operator.pem'),
+    SLIPWAY_TLS_KEY: join(trust.certificates, 'operator-key.pem'),
+    SLIPWAY_TLS_CA: join(trust.certificates, 'ca.pem'),
+  };
+}
+
+/** Runs a command in this process, as an operator. */
 export function operate(
   stack: Stack,
   argv: readonly string[],
   options: SlipwayOptions = {},
 ): Promise<SlipwayResult> {
-  const folder = stack.trust?.certificates;
-  const security =
-    folder === undefined
-      ? { SLIPWAY_TLS_MODE: 'insecure' }
-      : {
-          SLIPWAY_TLS_CERT: join(folder, 'operator.pem'),
-          SLIPWAY_TLS_KEY: join(folder, 'operator-key.pem'),
-          SLIPWAY_TLS_CA: join(folder, 'ca.pem'),
-        };
-  return slipway(argv, {
-    ...options,
-    env: { SLIPWAY_PROVISIONER: `127.0.0.1:${stack.ports.provisioner}`, ...security },
-  });
+  return slipway(argv, { ...options, env: operatorEnvironment(stack) });
 }
 
 export async function fleetOf(stack: Stack, ...filters: readonly string[]): Promise<FleetJson> {
