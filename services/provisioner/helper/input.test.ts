@@ -16,7 +16,7 @@ const inventory: Inventory = {
   factsJson: '{"os":{"family":"RedHat"}}',
 };
 
-test('the input is one line of JSON with all five keys', () => {
+test('the input is one line of JSON with all six keys', () => {
   const text = encodeInput({ identity, inventory });
   expect(text.endsWith('}\n')).toBe(true);
   expect(text.slice(0, -1)).not.toContain('\n');
@@ -91,4 +91,10 @@ test('quotes, line separators and lone surrogates in names cannot break the JSON
   const classes = ['"', '\\', '\n', '\u2028', '\ud800'];
   const outer = JSON.parse(encodeInput({ identity, inventory: { ...inventory, classes } }));
   expect(JSON.parse(outer.inventory).classes).toEqual(classes);
+});
+
+test('has the time and the run of the last confirmation', () => {
+  const previous = { at: Date.UTC(2030, 0, 1), runId: 'run' };
+  const text = encodeInput({ identity, inventory, previous });
+  expect(JSON.parse(text).previous).toEqual({ confirmed_at: '2030-01-01T00:00:00.000Z', run_id: 'run' });
 });

@@ -39,8 +39,6 @@ export interface RecordedRun {
   readonly confirmation?: 'CONFIRMED' | 'MISSED' | 'ACTIVATION_FAILED' | undefined;
   readonly confirmationAt?: number | undefined;
   readonly activationMessage?: string | undefined;
-  /** Set if another process started the run. */
-  readonly earlier?: true | undefined;
 }
 
 /**

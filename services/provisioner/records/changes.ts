@@ -3,7 +3,7 @@
 
 import type { BootId } from '../../../shared/model/identity.js';
 import type { ProvisionedEvent, SightedNode } from '../model/node-event.js';
-import type { NodeRecord, RecordedRun } from '../model/node-record.js';
+import type { NodeRecord } from '../model/node-record.js';
 import { type Change, idleState, withChange } from './apply-event.js';
 import { storableText } from './storable-text.js';
 
@@ -73,14 +73,9 @@ export function shutDown(boot: ContactedBoot): Change {
 
 /** Returns a record that another process wrote, as this process takes it over. Its run cannot be in progress. */
 export function takenOver(record: NodeRecord, at: number): NodeRecord {
-  const inherited = { ...record, run: earlier(record.run), previousRun: earlier(record.previousRun) };
-  if (record.state !== 'RUNNING' && record.state !== 'WAITING') return inherited;
+  if (record.state !== 'RUNNING' && record.state !== 'WAITING') return record;
   const state = idleState(record);
-  if (state === record.state) return inherited;
+  if (state === record.state) return record;
   const message = state === 'WAITING' ? 'the provisioner stopped during the last run' : record.message;
-  return withChange(inherited, { state, message }, at);
-}
-
-function earlier(run: RecordedRun | undefined): RecordedRun | undefined {
-  return run === undefined || run.earlier ? run : { ...run, earlier: true };
+  return withChange(record, { state, message }, at);
 }

@@ -111,8 +111,7 @@ export class NodeRecords implements EventSink {
     for (const record of new Map([...stored, ...replayed]).values()) {
       const current = takenOver(record, now);
       this.#records.set(record.identity, current);
-      if (replayed.has(record.identity) || current.state !== record.state)
-        this.#unwritten.add(record.identity);
+      if (replayed.has(record.identity) || current !== record) this.#unwritten.add(record.identity);
       restored.push(current);
     }
     for (const partition of partitions) this.#partitions.add(partition);

@@ -63,6 +63,8 @@ export interface PendingConfirmation {
 
 export interface HostQueriesOptions {
   readonly clock: Clock;
+  /** When this process started, in Unix milliseconds. */
+  readonly startedAt: number;
   readonly hostReader: HostReader;
   readonly recordOf: (identity: Identity) => NodeRecord | undefined;
   /** Returns the run's confirmation if it is still pending. */
@@ -101,7 +103,8 @@ export class HostQueries {
     const hostReader = this.#options.hostReader;
     const view = hostReader.get(identity);
     const record = this.#options.recordOf(identity);
-    const recorded = record && historyOf(record, view !== undefined, this.#options.clock.now());
+    const recorded =
+      record && historyOf(record, view !== undefined, this.#options.clock.now(), this.#options.startedAt);
     const past = mergeHistory(recorded, loadFromLog(identity), view !== undefined);
     if (view === undefined) return past && this.#releasedDetails(past);
     const position =
@@ -114,7 +117,7 @@ export class HostQueries {
   #lastRun(identity: Identity): RunRecord | undefined {
     const record = this.#options.recordOf(identity);
     const run = record && lastFinishedRun(record);
-    return run && toRunRecord(run);
+    return run && toRunRecord(run, this.#options.startedAt);
   }
 
   #summary(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostSummary {

@@ -16,7 +16,10 @@ export function mergeHistory(
   const runs = new Map(logged.runs.map((run) => [run.runId, run]));
   for (const run of recorded?.runs ?? []) {
     // A record lacks the last step if its run was interrupted, or if it was built from the log.
-    runs.set(run.runId, { ...run, lastStep: run.lastStep ?? runs.get(run.runId)?.lastStep });
+    const fromLog = runs.get(run.runId);
+    const lastStep = run.lastStep ?? fromLog?.lastStep;
+    // Only the log shows that another member of a cluster started the run.
+    runs.set(run.runId, { ...run, lastStep, ...(fromLog?.earlier && { earlier: true }) });
   }
   const recordedIds = (recorded?.runs ?? []).map(({ runId }) => runId);
   const newestFirst = new Set([...recordedIds, ...logged.runs.map(({ runId }) => runId)]);

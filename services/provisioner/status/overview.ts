@@ -57,6 +57,7 @@ export class Overview implements EventSink {
     this.hosts = new HostQueries({
       clock,
       hostReader,
+      startedAt: options.about.startedAt,
       recordOf: (identity) => options.records.get(identity),
       pendingConfirmation: (runId) => confirmations.waitsFor(runId),
       waitContext: () => this.#waitContext(),

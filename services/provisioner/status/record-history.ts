@@ -10,21 +10,27 @@ const conflictTtlMs = 2 * 3_600_000;
 /**
  * @param isTracked whether the fleet has a host for the node
  * @param now Unix milliseconds
+ * @param processStart when this process started; runs that began before are marked `earlier`
  */
-export function historyOf(record: NodeRecord, isTracked: boolean, now: number): HostHistory {
+export function historyOf(
+  record: NodeRecord,
+  isTracked: boolean,
+  now: number,
+  processStart: number,
+): HostHistory {
   const { identity, run, previousRun, loop, conflict } = record;
   return {
     identity,
-    runs: [run, previousRun].flatMap((each) => (each === undefined ? [] : toRunRecord(each))),
+    runs: [run, previousRun].flatMap((each) => (each === undefined ? [] : toRunRecord(each, processStart))),
     released: isTracked ? undefined : releasedHostOf(record),
     loop,
     conflict: conflict !== undefined && now - conflict.at < conflictTtlMs ? conflict : undefined,
   };
 }
 
-export function toRunRecord(run: RecordedRun): RunRecord {
+export function toRunRecord(run: RecordedRun, processStart: number): RunRecord {
   const { runId, bootId, startedAt, durationMs, outcome, lastStep, confirmation, confirmationAt } = run;
-  const { reason = '', message = '', unsettled = false, activationMessage, earlier } = run;
+  const { reason = '', message = '', unsettled = false, activationMessage } = run;
   return {
     runId,
     fence: BigInt(run.fence),
@@ -39,7 +45,7 @@ export function toRunRecord(run: RecordedRun): RunRecord {
     confirmation,
     confirmationAt,
     ...(activationMessage !== undefined && { activationMessage }),
-    ...(earlier && { earlier }),
+    ...(startedAt < processStart && { earlier: true }),
   };
 }
 

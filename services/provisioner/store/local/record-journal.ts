@@ -1,7 +1,8 @@
 // Stores node records in data_dir/nodes.journal, an append-only file that is read into memory at startup and
 // rewritten when most of it is obsolete. Each line is a CRC-32 in hex, a space and a JSON entry.
 
-import { type FileHandle, open, readFile, rename, rm } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { Identity } from '../../../../shared/model/identity.js';
@@ -34,15 +35,9 @@ export async function openRecordJournal(
   dataDir: string,
   log: Pick<Logger, 'warn'>,
 ): Promise<NodeRecordStore> {
-  const path = join(dataDir, 'nodes.journal');
-  const content = await readFile(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return Buffer.alloc(0);
-    const advice = 'fix the file, or remove it to rebuild the records from the event log';
-    throw new StartError(`cannot read the node records in ${path}: ${error.message}; ${advice}`, {
-      cause: error,
-    });
-  });
-  return new RecordJournal(path, content, log);
+  const journal = new RecordJournal(join(dataDir, 'nodes.journal'));
+  await journal.read(log);
+  return journal;
 }
 
 /** Memory is updated first, so reads stay current while the disk fails. */
@@ -51,20 +46,28 @@ class RecordJournal extends MemoryRecordStore {
   /** The length of the complete lines. A crash or a failed write can leave a partial line after them. */
   #bytes = 0;
   #lines = 0;
-  #needsRewrite: boolean;
+  #needsRewrite = true;
   /** Pruned identities whose deletion is not yet in the file. */
   #deleted: Identity[] = [];
 
-  constructor(path: string, content: Buffer, log: Pick<Logger, 'warn'>) {
+  constructor(path: string) {
     super();
     this.#path = path;
+  }
+
+  async read(log: Pick<Logger, 'warn'>): Promise<void> {
+    const path = this.#path;
     let damaged = 0;
-    for (let end = content.indexOf('\n'); end >= 0; end = content.indexOf('\n', this.#bytes)) {
-      const entry = parseLine(content.subarray(this.#bytes, end));
-      if (entry === undefined) damaged += 1;
-      else this.#apply(entry);
-      this.#bytes = end + 1;
-      this.#lines += 1;
+    for await (const chunk of wholeLines(path)) {
+      for (let start = 0; start < chunk.length; ) {
+        const end = chunk.indexOf('\n', start);
+        const entry = parseLine(chunk.subarray(start, end));
+        if (entry === undefined) damaged += 1;
+        else this.#apply(entry);
+        this.#lines += 1;
+        start = end + 1;
+      }
+      this.#bytes += chunk.length;
     }
     this.#needsRewrite = damaged > 0 || this.#lines === 0;
     if (damaged === 0) return;
@@ -144,6 +147,26 @@ class RecordJournal extends MemoryRecordStore {
     }
     const folder = await open(dirname(this.#path), 'r');
     await folder.sync().finally(() => folder.close());
+  }
+}
+
+/** Yields the file in chunks that end with a line feed. A missing file is empty. */
+async function* wholeLines(path: string): AsyncGenerator<Buffer> {
+  let rest: Buffer[] = [];
+  try {
+    for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 }) as AsyncIterable<Buffer>) {
+      const end = chunk.lastIndexOf('\n') + 1;
+      if (end > 0) {
+        yield Buffer.concat([...rest, chunk.subarray(0, end)]);
+        rest = [];
+      }
+      rest.push(chunk.subarray(end));
+    }
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT') return;
+    const advice = 'fix the file, or remove it to rebuild the records from the event log';
+    throw new StartError(`cannot read the node records in ${path}: ${message}; ${advice}`, { cause: error });
   }
 }
 
