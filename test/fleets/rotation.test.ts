@@ -197,15 +197,14 @@ test('provisions all of 500 nodes while the signing key, secret, TLS certificate
     flags: [...sharing, '--jwt-file', files.late, '--start-within', '4s'],
   });
   await rotations.changeIssuer();
+  expect([watch.fault, rotations.openedWatches(), rotations.lostWatches()]).toEqual(['', 1, 0]);
   await rotations.setAuthorities(newCa);
   await untilConfirmed(stack, all, timeoutMs);
 
-  expect(watch.fault).toBe('');
-  expect([rotations.openedWatches(), rotations.lostWatches(), rotations.exitedService]).toEqual([
-    1,
-    0,
-    undefined,
-  ]);
+  // Both watches were opened with certificates from the old CA. Only the provisioner has a new one.
+  await expect.poll(() => watch.fault, { timeout: timeoutMs }).not.toBe('');
+  await expect.poll(() => rotations.openedWatches(), { timeout: timeoutMs }).toBe(2);
+  expect([rotations.lostWatches(), rotations.exitedService]).toEqual([1, undefined]);
   const samples = await stack.metrics('provisioner');
   expect(samples?.sum('slipway_provisioner_discovery_connected')).toBe(1);
   const { FAILED: _, ...others } = Object.fromEntries(
