@@ -8,6 +8,7 @@ import { addConnectionOptions, type ConnectionOptions } from '../connection/opti
 import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
 import { viewOf } from '../text/view.js';
+import { defineImport } from './import.js';
 import { memberTable } from './lines.js';
 
 export function defineCluster(command: Command, terminal: Terminal): void {
@@ -30,4 +31,5 @@ export function defineCluster(command: Command, terminal: Terminal): void {
       }
     },
   );
+  defineImport(command, terminal);
 }

@@ -144,6 +144,12 @@ const fields = {
 type Features = Readonly<{ features: { jwt: boolean; ed25519: boolean; pki: boolean } }>;
 type Cluster = Readonly<{ cluster: ClusterSettings }>;
 
+const oneClusterUrl = rule<Cluster>(['cluster.url', 'cluster.url_file'], ({ cluster }) =>
+  cluster.url !== undefined && cluster.url_file !== undefined
+    ? 'expected one of cluster.url and cluster.url_file, got both'
+    : undefined,
+);
+
 export const provisionerSchema = z.object(fields).check(
   rule<Readonly<{ run_timeout: number; upgrade_timeout: number }>>(
     ['run_timeout', 'upgrade_timeout'],
@@ -158,11 +164,7 @@ export const provisionerSchema = z.object(fields).check(
       ? 'expected one of token and token_file, got both'
       : undefined,
   ),
-  rule<Cluster>(['cluster.url', 'cluster.url_file'], ({ cluster }) =>
-    cluster.url !== undefined && cluster.url_file !== undefined
-      ? 'expected one of cluster.url and cluster.url_file, got both'
-      : undefined,
-  ),
+  oneClusterUrl,
   rule<Cluster & { readonly leader_election: boolean }>(
     ['leader_election', 'cluster.url', 'cluster.url_file'],
     ({ leader_election: wanted, cluster }) =>
@@ -248,6 +250,23 @@ export function loadProvisionerConfig(source: ConfigSource): Loaded<ProvisionerC
   const member = memberConfigOf(settings.cluster);
   const config = { ...settings, features, tokens: tokensOf(settings), ...(member && { member }) };
   return { config, warnings: [...warnings, ...warningsAbout(config)] };
+}
+
+/**
+ * Loads only the settings that locate the provisioner's data. The others may be missing or invalid.
+ *
+ * @throws ConfigError
+ */
+export function loadStorageConfig(
+  source: ConfigSource,
+): Pick<ProvisionerConfig, 'site' | 'data_dir' | 'member'> {
+  const unchecked = Object.fromEntries(Object.keys(fields).map((key) => [key, z.unknown().optional()]));
+  const schema = z
+    .object({ ...unchecked, site: fields.site, data_dir: fields.data_dir, cluster: fields.cluster })
+    .check(oneClusterUrl);
+  const { config } = loadConfig({ schema, service: 'provisioner', source, ignoredChoriaKeys });
+  const member = memberConfigOf(config.cluster);
+  return { site: config.site, data_dir: config.data_dir, ...(member && { member }) };
 }
 
 function tokensOf({ token, token_file: file }: Settings): readonly Secret[] {

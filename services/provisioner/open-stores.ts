@@ -10,7 +10,7 @@ import type { EventStore } from './events/log/event-store.js';
 import { SharedEventLog } from './events/log/shared-event-log.js';
 import type { DatabaseHealth } from './store/database-health.js';
 import { HighWaterMarkWriter, readHighWaterMark } from './store/local/high-water-mark.js';
-import { openStore } from './store/local/open.js';
+import { hasEmbeddedLog, openStore } from './store/local/open.js';
 import { LocalOwnershipStore } from './store/local/ownership.js';
 import { PauseFile } from './store/local/pause-file.js';
 import { openRecordJournal } from './store/local/record-journal.js';
@@ -75,6 +75,12 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
   const { clock, log } = context;
   const postgres = await openPostgres({ ...member, site, log, seen: await readHighWaterMark(dataDir) });
   const ownership = await PostgresOwnershipStore.open(postgres.database, member.leaseMs);
+  if (postgres.log.head.last === 0 && hasEmbeddedLog(dataDir)) {
+    log.warn(
+      { event: 'event_log_not_imported', data_dir: dataDir },
+      'the cluster starts without the event log, node records and pause in data_dir; to keep them, see "slipway cluster import"',
+    );
+  }
   const events = new SharedEventLog({ store: postgres.log, ...eventLogOptions(config, context) });
   const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock);
   return {

@@ -122,7 +122,7 @@ export function createProvisioner(
   overrides: Overrides = {},
 ): Provisioner {
   const { instance, env, log, metrics, trust, eventLog, subscribers, onReadinessChange } = dependencies;
-  const { membership } = dependencies;
+  const { membership, database } = dependencies;
   const { clock = systemClock, random = systemRandom } = overrides;
   const { tls, tokens, enrolment, signing } = trust;
   const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
@@ -243,7 +243,8 @@ export function createProvisioner(
     breaker,
     startRun: (task) => startRun({ ...task, previous: records.get(task.node.identity)?.confirmed }),
     isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
-    hasLease: () => work?.mayStartRuns ?? true,
+    // A lease outlasts the start of an outage, and does not show that events can be written.
+    hasLease: () => (work?.mayStartRuns ?? true) && database?.outage === undefined,
     isAssigned: (identity) => membership?.isAssigned(partitionOf(identity)) ?? true,
     onProvisioned: (event) => confirm(event, true),
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
@@ -358,7 +359,6 @@ export function createProvisioner(
 
   // Status and metrics.
   let stopping = false;
-  const { database } = dependencies;
   const readiness = () =>
     readinessOf({
       stopping,
@@ -390,7 +390,9 @@ export function createProvisioner(
     sightings,
     pause,
     readiness,
-    suspendedReason: () => membership?.suspendedReason,
+    suspendedReason: () =>
+      membership?.suspendedReason ??
+      (database?.outage && `no runs start while the database is unavailable: ${database.outage}`),
     log: logStatus,
     credentials: () => credentialStates({ certificate: tls?.files, signer: signing, hasSigningToken }),
     clock,
@@ -404,7 +406,10 @@ export function createProvisioner(
   });
   tls?.files.onExpiryChange(onReadinessChange);
   registerDatabaseMetrics(metrics, database);
-  database?.onOutageChange(onReadinessChange);
+  database?.onOutageChange(() => {
+    onReadinessChange();
+    if (database.outage === undefined) fleet.leaseChanged();
+  });
 
   for (const sink of [records, recordFeed, logLines(log), meters, eventLog, overview, idleStreams])
     events.add(sink);

@@ -1,5 +1,8 @@
 // Tests the connection pool and schema migration against a real PostgreSQL server.
 
+import { execFileSync } from 'node:child_process';
+import { chownSync, copyFileSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { DatabaseError } from '../../services/provisioner/store/postgres/database.js';
@@ -72,6 +75,34 @@ test('times out a statement, and rolls back a failed transaction', async () => {
   });
   await expect(failing).rejects.toMatchObject({ code: '22012' });
   expect(await db.query(`select from ${db.schema}.schema_version where version = 99`)).toEqual([]);
+});
+
+test("verifies the server's certificate, and survives the loss of the CA file", async () => {
+  const { folder } = postgres();
+  const [key, cert, ca] = [
+    join(folder, 'data/server.key'),
+    join(folder, 'data/server.crt'),
+    join(folder, 'ca.pem'),
+  ];
+  const subject = ['-subj', '/CN=db', '-addext', 'subjectAltName=IP:127.0.0.1'];
+  execFileSync(
+    'openssl',
+    ['req', '-x509', '-newkey', 'ed25519', '-nodes', ...subject, '-keyout', key, '-out', cert],
+    { stdio: 'ignore' },
+  );
+  chownSync(key, statSync(folder).uid, statSync(folder).gid);
+  copyFileSync(cert, ca);
+  await postgres().sql('postgres', 'alter system set ssl = on');
+  await postgres().stop();
+  await postgres().start();
+  const url = `${(await postgres().createDatabase()).url}?sslmode=verify-full`;
+  await expect(openTestDatabase(url)).rejects.toThrow('self-signed certificate');
+  const db = await openTestDatabase(`${url}&sslrootcert=${ca}`);
+  const isEncrypted = () => db.query('select ssl from pg_stat_ssl where pid = pg_backend_pid()');
+  expect(await isEncrypted()).toEqual([{ ssl: true }]);
+  rmSync(ca);
+  const results = await Promise.allSettled(Array.from({ length: 20 }, isEncrypted));
+  expect(results).toContainEqual({ status: 'rejected', reason: expect.objectContaining({ code: 'ENOENT' }) });
 });
 
 test('fails while the server is down, and reconnects when it is back', async () => {

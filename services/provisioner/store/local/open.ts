@@ -2,6 +2,7 @@
 // a new log replaces it. Any other failure leaves the files untouched.
 
 import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../../shared/async/clock.js';
@@ -46,6 +47,27 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
     );
   }
   try {
+    return await openIn(folder, options);
+  } catch (error) {
+    throw error instanceof StartError ? error : openError(folder, error);
+  }
+}
+
+/** Returns true if `dataDir` has a log folder, in whatever condition. */
+export function hasEmbeddedLog(dataDir: string): boolean {
+  return existsSync(join(dataDir, folderName));
+}
+
+/**
+ * Opens a log that must exist. A corrupt log stays in place.
+ *
+ * @throws StartError
+ */
+export async function openExistingStore(options: OpenOptions): Promise<LogStore> {
+  const folder = join(options.dataDir, folderName);
+  try {
+    const isMissing = !hasEmbeddedLog(options.dataDir) || (await checkFile(folder)).kind === 'NEW';
+    if (isMissing) throw new StartError(`${options.dataDir} has no event log; name a provisioner's data_dir`);
     return await openIn(folder, options);
   } catch (error) {
     throw error instanceof StartError ? error : openError(folder, error);

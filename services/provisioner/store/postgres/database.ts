@@ -66,7 +66,18 @@ export class Database implements Queryable {
     const { default: pg } = await import('pg');
     const types = new pg.TypeOverrides();
     types.setTypeParser(int8, Number);
+    // Each connection reads the URL's TLS files anew. The pool would turn a read error into an uncaught exception.
+    function Client(settings: PoolConfig) {
+      try {
+        return new pg.Client(settings);
+      } catch (error) {
+        return Object.assign(new pg.Client(), {
+          connect: (done: (error: unknown) => void) => setImmediate(done, error),
+        });
+      }
+    }
     const config: PoolConfig = {
+      Client: Client as unknown as typeof pg.Client,
       connectionString: url.reveal(),
       fallback_application_name: 'slipway',
       max: limits.connections,
@@ -94,15 +105,6 @@ export class Database implements Queryable {
 
   query<Row extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<Row[]> {
     return this.#withClient((client) => this.#run<Row>(client, { text, values: values as unknown[] }));
-  }
-
-  /** Like {@link query}, but each connection plans the statement once. Use it for frequent statements with fixed text. */
-  prepared<Row extends QueryResultRow>(
-    name: string,
-    text: string,
-    values?: readonly unknown[],
-  ): Promise<Row[]> {
-    return this.#withClient((client) => this.#run<Row>(client, { name, text, values: values as unknown[] }));
   }
 
   /**

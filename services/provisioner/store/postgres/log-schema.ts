@@ -1,5 +1,8 @@
 // The tables and functions of the event log in schema version 1. See docs/decisions/postgresql.md.
 
+/** A plan that was cached while `events` was small would scan the whole table after a burst. */
+const settings = 'set search_path from current set plan_cache_mode = force_custom_plan';
+
 export const logSchema: readonly string[] = [
   // Writers lock this row to take sequence numbers, so numbers are committed in order and without holes.
   // Every update sets `written_by` to its default. A row that was restored from a dump then has another xmin.
@@ -42,7 +45,7 @@ export const logSchema: readonly string[] = [
    )`,
   // True if the log has the record that a member saw last. A null time matches any record.
   `create function log_contains(seen bigint, seen_at double precision) returns boolean
-   language plpgsql stable set search_path from current as $$
+   language plpgsql stable ${settings} as $$
    begin
      return (select last >= seen and (removed >= seen or coalesce(
                (select at = seen_at from events where sequence >= seen order by sequence limit 1), true))
@@ -63,7 +66,7 @@ export const logSchema: readonly string[] = [
      spans bigint[], times double precision[], types text[], identities text[], run_ids text[], outcomes text[],
      digests text[], bodies bytea[])
    returns table (removed bigint, last bigint, last_at double precision)
-   language plpgsql set search_path from current as $$
+   language plpgsql ${settings} as $$
    declare
      base bigint;
    begin
@@ -92,7 +95,7 @@ export const logSchema: readonly string[] = [
   `create function trim_events(
      seen_id text, seen bigint, seen_at double precision, max_count bigint, cutoff double precision, max_rows int)
    returns table (removed bigint, last bigint, last_at double precision)
-   language plpgsql set search_path from current as $$
+   language plpgsql ${settings} as $$
    declare
      head record;
      upto bigint;

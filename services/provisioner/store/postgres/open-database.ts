@@ -34,6 +34,7 @@ function adviceFor({ code }: DatabaseError): string {
   if (code === '42501') return 'grant the role CREATE on the database, or ownership of the schema';
   if (code === '3D000') return 'create the database, or correct cluster.url';
   if (code?.startsWith('28')) return 'check the user and password in cluster.url, and pg_hba.conf';
+  if (/CERT|^ENOENT$|^EACCES$/.test(code ?? '')) return 'check the host and the TLS files in cluster.url';
   return 'check cluster.url, and that the server is running';
 }
 

@@ -55,22 +55,17 @@ export class PostgresLogStore implements SharedLogStore {
   }
 
   async refresh(): Promise<void> {
-    await this.#run(
-      this.#options.writer,
-      'head',
-      `select * from ${this.#schema}.current_head($1, $2, $3)`,
-      [],
-    );
+    await this.#run(this.#options.writer, `select * from ${this.#schema}.current_head($1, $2, $3)`, []);
   }
 
   async append(batch: number, records: readonly UnnumberedRecord[]): Promise<void> {
     const text = `select * from ${this.#schema}.append_events($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)`;
-    await this.#run(this.#options.writer, 'append', text, [this.#writerId, batch, ...toColumns(records)]);
+    await this.#run(this.#options.writer, text, [this.#writerId, batch, ...toColumns(records)]);
   }
 
   read(after: number, max: number): Promise<StoredRecord[]> {
     const rows = `select * from ${this.#schema}.events where sequence > $4 order by sequence limit $5`;
-    return this.#select('read', rows, 'asc', [after, max]);
+    return this.#select(rows, 'asc', [after, max]);
   }
 
   readOf(identity: string, { order, at, max }: ReadRange): Promise<StoredRecord[]> {
@@ -82,20 +77,19 @@ export class PostgresLogStore implements SharedLogStore {
     const page = `order by sequence ${direction} limit $5`;
     const rows = `(${events} where identity = $6 and type <> 'GAP' and ${inRange} ${page})
                   union all (${events} where type = 'GAP' and ${gapInRange} ${page}) ${page}`;
-    return this.#select(`timeline-${direction}`, rows, direction, [at, max, identity]);
+    return this.#select(rows, direction, [at, max, identity]);
   }
 
   async trim({ maxCount, maxAgeMs }: { maxCount: number; maxAgeMs: number }, cutoff: number): Promise<void> {
     const text = `select * from ${this.#schema}.trim_events(
       $1, $2, $3, $4, least($5::float8, extract(epoch from now())::float8 * 1000 - $6), ${maxTrimmedRows})`;
-    await this.#run(this.#options.writer, 'trim', text, [maxCount, cutoff, maxAgeMs]);
+    await this.#run(this.#options.writer, text, [maxCount, cutoff, maxAgeMs]);
   }
 
-  async #select(name: string, rows: string, direction: string, values: unknown[]): Promise<StoredRecord[]> {
+  async #select(rows: string, direction: string, values: unknown[]): Promise<StoredRecord[]> {
     const { logId } = this.#head;
     const found = await this.#run<EventRow | { readonly sequence: null }>(
       this.#options.reader,
-      name,
       `select h.*, e.* from ${this.#schema}.current_head($1, $2, $3) h left join (${rows}) e on true
        order by sequence ${direction}`,
       values,
@@ -105,10 +99,10 @@ export class PostgresLogStore implements SharedLogStore {
   }
 
   /** Runs a statement that takes the seen head as $1 to $3, and returns no rows if the head needs verification. */
-  async #run<Row>(pool: Database, name: string, text: string, values: unknown[]): Promise<(Row & HeadRow)[]> {
+  async #run<Row>(pool: Database, text: string, values: unknown[]): Promise<(Row & HeadRow)[]> {
     for (let attempt = 1; attempt <= 3; attempt += 1) {
       const { logId, last, lastAt } = this.#head;
-      const rows = await pool.prepared<Row & HeadRow>(name, text, [logId, last, lastAt, ...values]);
+      const rows = await pool.query<Row & HeadRow>(text, [logId, last, lastAt, ...values]);
       const [row] = rows;
       if (row === undefined) await this.#verify();
       else if (logId === this.#head.logId) {

@@ -12,8 +12,7 @@ export class PostgresPauseStore implements PauseStore {
   }
 
   async load(): Promise<PauseRecord | undefined> {
-    const [row] = await this.#database.prepared<{ since: number; paused_by: Buffer; message: Buffer }>(
-      'pause',
+    const [row] = await this.#database.query<{ since: number; paused_by: Buffer; message: Buffer }>(
       `select since, paused_by, message from ${this.#database.schema}.pause`,
     );
     return row && { since: row.since, by: row.paused_by.toString(), message: row.message.toString() };

@@ -13,7 +13,7 @@ export function urlProblem(text: string): string | undefined {
     return `${expected}, got a value with a space, line break or control character`;
   const url = parse(text);
   // An unencoded / ? or # ends the authority early, so part of the password would be taken for the host and logged.
-  if (url === undefined || text.includes('#') || /^[^=]*@/.test(url.pathname + url.search)) {
+  if (url === undefined || text.includes('#') || url.pathname.includes('@') || /^[^=]*@/.test(url.search)) {
     return `${expected}, got a malformed URL; name one host, and ${encodingHint}`;
   }
   return undefined;

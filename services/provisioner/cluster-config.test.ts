@@ -1,0 +1,67 @@
+import { writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { inspect } from 'node:util';
+import { expect, it } from 'vitest';
+import { temporaryDirectory } from '../../test/support/temporary-directory.js';
+import { loadProvisionerConfig } from './config.js';
+import { describeUrl } from './store/postgres/url.js';
+
+const url = 'postgres://slipway:hunter2@db.example.net/slipway';
+
+function load(settings: Readonly<Record<string, unknown>>, urlFile: string | Buffer = '') {
+  const folder = temporaryDirectory();
+  const file = join(folder, 'provisioner.yaml');
+  writeFileSync(
+    file,
+    JSON.stringify({ discovery: 'd:1', helper: 'true', tls: { mode: 'insecure' }, ...settings }),
+  );
+  writeFileSync(join(folder, 'url'), urlFile);
+  return loadProvisionerConfig({ file, env: {} });
+}
+
+it('accepts leader_election with a URL, names the member after the host, and hides the URL', () => {
+  const { config } = load({ leader_election: true, cluster: { url } });
+  expect([config.member?.name, config.member?.url.reveal()]).toEqual([hostname(), url]);
+  expect(inspect(config, { depth: null }) + JSON.stringify(config)).not.toContain('hunter2');
+});
+
+it.each(['utf8', 'utf16le'] as const)('reads the URL from a %s file with a BOM and CRLF', (encoding) => {
+  const { config } = load({ cluster: { url_file: 'url' } }, Buffer.from(`\ufeff${url}\r\n`, encoding));
+  expect(config.member?.url.reveal()).toBe(url);
+});
+
+it.each([
+  [url, 'db.example.net:5432/slipway'],
+  ['postgresql://u:hun%40ter%2F2@[::1]:6432/db?sslmode=verify-full', '[::1]:6432/db'],
+  ['postgres://u:hunter2@/db?host=/run/postgresql', '/run/postgresql:5432/db'],
+  ['postgres://db/x?user=a@b&password=hunter2', 'db:5432/x'],
+])('accepts %s and describes it without the password', (given, described) => {
+  expect(describeUrl(load({ cluster: { url: given } }).config.member?.url.reveal() ?? '')).toBe(described);
+});
+
+it.each([
+  [{ url: 'mysql://u:hunter2@db/x' }, 'another beginning'],
+  [{ url: 'host=db password=hunter2' }, 'another beginning'],
+  [{ url: 'postgres://u:12/hunter2@db/x' }, 'percent-encode'],
+  [{ url: 'postgres://u:12/a=hunter2@db/x' }, 'percent-encode'],
+  [{ url: 'postgres://u:12?hunter2@db/x' }, 'percent-encode'],
+  [{ url: 'postgres://u:hunter2#@db/x' }, 'percent-encode'],
+  [{ url: 'postgres://u:hunter2%@db/x' }, 'percent-encode'],
+  [{ url: 'postgres://u:hunter2@a,b/x' }, 'name one host'],
+  [{ url: `${url}\n${url}` }, 'line break'],
+  [{ url, url_file: 'url' }, 'got both'],
+  [{ url_file: url }, 'got a URL'],
+  [{ url_file: 'url' }, 'the file is empty'],
+  [{ url_file: 'absent' }, 'cannot be read'],
+  [{ url, name: 'a b' }, 'cluster.name'],
+])('rejects %j without printing the password', (cluster, why) => {
+  expect(() => load({ cluster })).toThrow(why);
+  expect(() => load({ cluster })).not.toThrow('hunter2');
+});
+
+it('warns about cluster settings without a URL', () => {
+  expect(load({ cluster: { name: 'a' } }).warnings).toContain(
+    'cluster.name has no effect: cluster.url is not set',
+  );
+});

@@ -1,0 +1,92 @@
+// Copies an event log, node records and a pause into an empty PostgreSQL schema, in one transaction.
+
+import { StartError } from '../../../../shared/process/start-error.js';
+import type { LogStore } from '../log-store.js';
+import type { LoadedRecords } from '../node-record-store.js';
+import type { PauseRecord } from '../pause-store.js';
+import { lastOf } from '../record.js';
+import type { Database, Queryable } from './database.js';
+import { toColumns, withoutNumber } from './event-rows.js';
+import { savePause } from './postgres-pause.js';
+import { writeRecords } from './postgres-records.js';
+
+export interface ImportSource {
+  readonly log: Pick<LogStore, 'logId' | 'removed' | 'last' | 'read'>;
+  readonly records: LoadedRecords;
+  readonly pause: PauseRecord | undefined;
+}
+
+const eventsPerStatement = 2_000;
+const importLimits = { connections: 1, timeoutMs: 60_000 };
+
+/**
+ * Returns the number of events copied, not counting gaps. If it fails, the database stays empty.
+ *
+ * @throws StartError if the schema has data or live members; DatabaseError
+ */
+export async function importInto(database: Database, source: ImportSource): Promise<number> {
+  const pool = await database.separatePool(importLimits);
+  try {
+    return await pool.transaction(async (transaction) => {
+      await lockEmpty(transaction, database.address);
+      const events = await copyLog(transaction, source.log);
+      await copyRecords(transaction, source.records);
+      if (source.pause !== undefined) await savePause(transaction, source.pause);
+      return events;
+    });
+  } finally {
+    await pool.close();
+  }
+}
+
+/** A member locks the head when it starts, so none can start during the import. */
+async function lockEmpty(transaction: Queryable, address: string): Promise<void> {
+  const { schema } = transaction;
+  await transaction.query(`select from ${schema}.log_head for update`);
+  const [found] = await transaction.query<{ live: string | null; used: boolean }>(
+    `select (select string_agg(name, ', ' order by name) from ${schema}.members where expires_at > now()) as live,
+            last > 0 or exists (select from ${schema}.node_records) as used
+     from ${schema}.log_head`,
+  );
+  if (found === undefined || found.used) {
+    throw new StartError(
+      `the schema ${schema} at ${address} already has events or node records; import into an empty database`,
+    );
+  }
+  if (found.live !== null)
+    throw new StartError(`the cluster has running members: ${found.live}; stop them first`);
+  // Members that were killed may still hold partitions, which would exclude their records from the import.
+  await transaction.query(`delete from ${schema}.partitions`);
+}
+
+async function copyLog(transaction: Queryable, log: ImportSource['log']): Promise<number> {
+  const { schema } = transaction;
+  let [copied, lastAt] = [0, 0];
+  for (let after = log.removed; after < log.last; ) {
+    const records = log.read(after + 1, eventsPerStatement);
+    const newest = records.at(-1);
+    if (newest === undefined) throw new StartError(`the event log ends at ${after} instead of ${log.last}`);
+    await transaction.query(
+      `insert into ${schema}.events select * from unnest(
+         $1::bigint[], $2::bigint[], $3::float8[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[], $9::bytea[])`,
+      [records.map(({ item }) => lastOf(item)), ...toColumns(records.map(withoutNumber))],
+    );
+    copied += records.filter(({ item }) => item.kind === 'EVENT').length;
+    [after, lastAt] = [lastOf(newest.item), newest.at];
+  }
+  await transaction.query(
+    `update ${schema}.log_head set log_id = $1, removed = $2, last = $3, last_at = $4, written_by = default,
+            server_started = default, system_id = s.system_id, timeline = s.timeline
+     from ${schema}.server_identity s`,
+    [log.logId, log.removed, log.last, lastAt],
+  );
+  await transaction.query(`analyze ${schema}.events`);
+  return copied;
+}
+
+async function copyRecords(transaction: Queryable, { records, positions }: LoadedRecords): Promise<void> {
+  await writeRecords(transaction, '', { records, position: { logId: '', sequence: 0 }, partitions: [] });
+  for (const [partition, position] of positions) {
+    await writeRecords(transaction, '', { records: [], position, partitions: [partition] });
+  }
+}

@@ -1,0 +1,111 @@
+// Tests `slipway cluster import`. The fixture is a data_dir that release 0.1.0 wrote for site "lab": one confirmed
+// node, then a pause.
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
+import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
+import { nodeRecord } from '../support/node-records.js';
+import { memberAt, sharedPostgres } from '../support/postgres/fixture.js';
+import { follow, startMember } from '../support/postgres/members.js';
+import { event } from '../support/provisioning-events.js';
+import { commit, openTestStores, times } from '../support/store-suite.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
+
+const postgres = sharedPostgres();
+const releasedLogId = '7a892dd9-2fde-459a-8afe-4627a0e36f9d';
+
+function releasedDataDir(): string {
+  const folder = temporaryDirectory();
+  execFileSync('tar', ['-xzf', join(import.meta.dirname, 'testdata/data-dir-0.1.0.tar.gz'), '-C', folder]);
+  return folder;
+}
+
+function runImport(url: string, dataDir: string, site = 'lab') {
+  const env = { SLIPWAY_CLUSTER_URL: url, SLIPWAY_SITE: site };
+  return slipway(['cluster', 'import', '--data-dir', dataDir, '--json'], { env });
+}
+
+it('imports a data_dir of release 0.1.0, and a subscriber resumes without a gap', async () => {
+  const { name, url } = await postgres().createDatabase();
+  const dataDir = releasedDataDir();
+  const { out, code } = await runImport(url, dataDir);
+  expect([code, JSON.parse(out)]).toMatchObject([0, { log_id: releasedLogId, events: 10, paused: true }]);
+
+  const member = await startMember(url, 'a', { data_dir: dataDir });
+  const subscriber = follow([member], { logId: releasedLogId, sequence: 7n });
+  expect((await member.run('status')).out).toContain('moving to a cluster');
+  await expect
+    .poll(() => postgres().sql(name, 'select identity, state from slipway_lab.node_records'))
+    .toEqual([{ identity: 'web.example.net', state: 'CONFIRMED' }]);
+  await member.run('resume');
+  await expect.poll(() => subscriber.received).toEqual([8, 9, 10, 11].map((n) => `${releasedLogId}:${n}`));
+  const { RUN_FINISHED, NODE_CONFIRMED, PAUSED, RESUMED } = EventType;
+  expect(subscriber.events.map(({ type }) => type)).toEqual([RUN_FINISHED, NODE_CONFIRMED, PAUSED, RESUMED]);
+});
+
+it('copies events byte for byte, with gaps, retention, node records and their positions', async () => {
+  const { url } = await postgres().createDatabase();
+  const dataDir = temporaryDirectory();
+  const source = await openTestStores({ dataDir, maxCount: 4_500 });
+  await commit(source.events, times(4_000));
+  source.events.publish(event('HOST_DROPPED', { count: 0.5 }));
+  await commit(source.events, times(1_000, 'b'));
+  await expect.poll(() => source.events.first).toBe(502);
+  const position = { logId: source.events.logId, sequence: 17 };
+  await source.records.write({ records: [nodeRecord('a')], position, partitions: [partitionOf('a')] });
+  const expected = [await source.events.read(0, 10_000), await source.records.load(allPartitions)];
+  await source.close();
+
+  const folder = temporaryDirectory();
+  writeFileSync(join(folder, 'url'), `\ufeff${url}\r\n`);
+  const settings = { site: 'lab', data_dir: dataDir, helper: 'true', cluster: { url_file: 'url' } };
+  writeFileSync(join(folder, 'provisioner.yaml'), JSON.stringify(settings));
+  const { out } = await slipway(['cluster', 'import', '--config', join(folder, 'provisioner.yaml')]);
+  expect(out).toMatch(/events: +4499, up to number 5001 .*\n +node records: +1\n/);
+  const { events, records, pause } = await openTestStores({ member: memberAt(url) });
+  expect([await events.read(0, 10_000), await records.load(allPartitions)]).toEqual(expected);
+  expect([events.logId, await pause.load()]).toEqual([position.logId, undefined]);
+});
+
+it('gives the embedded log a new ID if it is used again after the cluster has continued it', async () => {
+  const { url } = await postgres().createDatabase();
+  const dataDir = releasedDataDir();
+  await runImport(url, dataDir);
+  const member = await openTestStores({ member: memberAt(url), dataDir });
+  await commit(member.events, ['a']);
+  await member.close();
+  expect((await openTestStores({ dataDir })).events.logId).not.toBe(releasedLogId);
+});
+
+it('refuses a database that has data or a running member', async () => {
+  const [used, running] = [await postgres().createDatabase(), await postgres().createDatabase()];
+  await runImport(used.url, releasedDataDir());
+  expect(await runImport(used.url, releasedDataDir())).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('already has events'),
+  });
+  await startMember(running.url, 'early');
+  expect((await runImport(running.url, releasedDataDir())).err).toContain('running members: early');
+});
+
+it('refuses a missing, foreign or damaged log, and leaves the directory as it is', async () => {
+  const { url } = await postgres().createDatabase();
+  const [empty, damaged] = [temporaryDirectory(), releasedDataDir()];
+  writeFileSync(join(damaged, 'events/data.mdb'), Buffer.alloc(65_536, 7));
+  expect((await runImport(url, empty)).err).toContain('has no event log');
+  expect((await runImport(url, releasedDataDir(), 'other')).err).toContain('belongs to site lab');
+  expect((await runImport(url, damaged)).err).toContain('cannot be opened');
+  expect([readdirSync(empty), existsSync(join(damaged, 'events/data.mdb'))]).toEqual([[], true]);
+  expect(await slipway(['cluster', 'import', '--data-dir', empty])).toMatchObject({ code: 2 });
+});
+
+it('refuses a log that a provisioner has open', async () => {
+  const dataDir = releasedDataDir();
+  await openTestStores({ dataDir });
+  const { url } = await postgres().createDatabase();
+  expect((await runImport(url, dataDir)).err).toContain('open in another process');
+});
