@@ -1,6 +1,7 @@
 // Parses the command line, runs the command, and maps errors to messages and exit codes.
 
 import { Command, CommanderError } from 'commander';
+import { monthWarning } from '../shared/config/durations.js';
 import { printable } from '../shared/telemetry/printable.js';
 import { productVersion } from '../shared/telemetry/version.js';
 import { TrustError } from '../shared/trust/trust-error.js';
@@ -50,7 +51,19 @@ export async function slipwayCommand(args: readonly string[], terminal: Terminal
       if (command.name() === invoked) (await load())(command, terminal, args);
     }
   }
+  warnAboutMonths(slipway, terminal);
   return slipway;
+}
+
+/** Warns if an option's duration uses `M`, which means months but is often typed for minutes. */
+function warnAboutMonths(command: Command, terminal: Terminal): void {
+  for (const option of command.options.filter(({ flags }) => /<(?:DURATION|AGE)>/.test(flags))) {
+    command.on(`option:${option.name()}`, (text: string) => {
+      const warning = monthWarning(text);
+      if (warning !== undefined) terminal.err(`warning: ${option.long}: ${warning}\n`);
+    });
+  }
+  for (const subcommand of command.commands) warnAboutMonths(subcommand, terminal);
 }
 
 const exitCodeHelp = `

@@ -3,7 +3,8 @@
 
 import { systemClock } from '../../shared/async/clock.js';
 import type { ConfigSource } from '../../shared/config/load.js';
-import type { Problem } from '../../shared/config-error.js';
+import { ConfigError, type Problem } from '../../shared/config-error.js';
+import { findProcessProblems, type ProcessSettings } from '../../shared/process/preflight.js';
 import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
 
 /** Services that have a configuration file. The mock node only has flags. */
@@ -35,8 +36,8 @@ export async function checkService(
       for (const warning of warnings) warn(warning);
       const { openFiles } = await import('../../services/discovery/files.js');
       const { readTargetFile: readText } = await import('../../services/discovery/probes/targets.js');
-      (await openFiles(config, { ...dependencies, readText })).close();
-      return;
+      const opening = openFiles(config, { ...dependencies, readText, onTargetWarning: warn });
+      return await finishCheck(service, opening, config, [], warn);
     }
     case 'agent':
       return await (await import('../../services/agent/check.js')).checkAgent(source, warn);
@@ -45,12 +46,34 @@ export async function checkService(
       const { config, warnings } = loadProvisionerConfig(source);
       for (const warning of warnings) warn(warning);
       const { openTrust } = await import('../../services/provisioner/trust.js');
-      (await openTrust(config, dependencies)).close();
-      const { findStartProblem } = await import('../../services/provisioner/helper/command.js');
-      const problem = await findStartProblem(config.helper[0], source.env.PATH);
+      const { findDataDirProblem } = await import('../../services/provisioner/store/local/data-dir.js');
+      const message = findDataDirProblem(config.data_dir);
+      const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
+      await finishCheck(service, openTrust(config, dependencies), config, problems, warn);
+      const { findCommandProblem } = await import('../../services/provisioner/helper/command.js');
+      const problem = await findCommandProblem(config.helper, source.env.PATH);
       if (problem !== undefined) warn(`${problem}; runs will fail until it can be started`);
     }
   }
+}
+
+/** Closes the service's files again, and throws their problems together with all others. */
+async function finishCheck(
+  service: CheckedService,
+  opening: Promise<{ close(): void }>,
+  settings: ProcessSettings,
+  others: readonly Problem[],
+  warn: (warning: string) => void,
+): Promise<void> {
+  const problems: Problem[] = [];
+  try {
+    (await opening).close();
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    problems.push(...error.problems);
+  }
+  problems.push(...others, ...(await findProcessProblems(settings, warn)));
+  if (problems.length > 0) throw new ConfigError(`the configuration of ${service}`, problems);
 }
 
 /** Returns a logger that passes warning and error messages to `warn`. */

@@ -19,12 +19,14 @@ describe('the service address', () => {
     ['provisioner', {}, { SLIPWAY_PROVISIONER: 'p:1' }, 'p:1'],
     ['provisioner', { provisioner: 'q:2' }, { SLIPWAY_PROVISIONER: 'p:1' }, 'q:2'],
     ['discovery', { discovery: '[::1]:3' }, {}, '[::1]:3'],
+    ['provisioner', { provisioner: 'p' }, {}, 'p:7420'],
+    ['discovery', {}, { SLIPWAY_DISCOVERY: 'https://d' }, 'd:7412'],
   ] as const)('%s, %j, %j: %s', (peer, options, env, address) => {
     expect(target({ ...tls, ...options }, env, peer)).toMatchObject({ address, timeoutMs: 5 });
   });
 
   test.each([
-    [{ provisioner: 'p' }, {}, '--provisioner: '],
+    [{ provisioner: 'https://p/path' }, {}, '--provisioner: '],
     [{ provisioner: 'p:0' }, {}, '--provisioner: p:0: port 0 cannot be dialled'],
     [{}, { SLIPWAY_PROVISIONER: 'a:1,b:1' }, 'SLIPWAY_PROVISIONER lists several addresses'],
   ])('rejects %j with environment %j', (options, env, expected) => {

@@ -3,7 +3,8 @@
 
 import { type Command, Option } from 'commander';
 import { durationMs } from '../../shared/config/durations.js';
-import { AddressError, parseHostPort } from '../../shared/net/addresses.js';
+import { expandHome } from '../../shared/files/home.js';
+import { defaultPorts, tryNormaliseAddress } from '../../shared/net/typed-address.js';
 import { UsageError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 import { parseTimeout } from '../text/option-parsers.js';
@@ -83,13 +84,9 @@ function addressOf(peer: Peer, option: string | undefined, fromEnv: string | und
   if (address.includes(',')) {
     throw new UsageError(`${source} lists several addresses: choose one with --${peer} HOST:PORT`);
   }
-  try {
-    if (parseHostPort(address).port > 0) return address;
-  } catch (error) {
-    if (!(error instanceof AddressError)) throw error;
-    throw new UsageError(`${source}: ${error.message}`, { cause: error });
-  }
-  throw new UsageError(`${source}: ${address}: port 0 cannot be dialled`);
+  const normalised = tryNormaliseAddress(address, defaultPorts[peer]);
+  if (typeof normalised === 'string') return normalised;
+  throw new UsageError(`${source}: ${normalised.message}`, { cause: normalised });
 }
 
 function tlsOf(options: ConnectionOptions, env: Terminal['env']): Target['tls'] {
@@ -97,9 +94,9 @@ function tlsOf(options: ConnectionOptions, env: Terminal['env']): Target['tls'] 
   const hasFlags = [options.tlsCert, options.tlsKey, options.tlsCa].some((path) => path !== undefined);
   if (!hasFlags && env.SLIPWAY_TLS_MODE === 'insecure') return undefined;
   const paths = {
-    cert: options.tlsCert ?? env.SLIPWAY_TLS_CERT ?? '',
-    key: options.tlsKey ?? env.SLIPWAY_TLS_KEY ?? '',
-    ca: options.tlsCa ?? env.SLIPWAY_TLS_CA ?? '',
+    cert: expandHome(options.tlsCert ?? env.SLIPWAY_TLS_CERT ?? '', env),
+    key: expandHome(options.tlsKey ?? env.SLIPWAY_TLS_KEY ?? '', env),
+    ca: expandHome(options.tlsCa ?? env.SLIPWAY_TLS_CA ?? '', env),
   };
   const missing = Object.entries(paths).flatMap(([name, path]) => (path === '' ? [`--tls-${name}`] : []));
   if (missing.length === 0) return paths;

@@ -7,6 +7,7 @@ import {
   ReleaseHostResponse,
   ReprovisionHostResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { defaultPorts, tryNormaliseAddress } from '../../shared/net/typed-address.js';
 import { withFleet, withProvisioner } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { printJson } from '../json/print.js';
@@ -92,7 +93,7 @@ function defineOperation(
   single: (identity: string, options: RolloutFlags) => Promise<void>,
 ): void {
   command
-    .option('--address <HOST:PORT>', addressHelp)
+    .option('--address <HOST:PORT>', addressHelp, parseAddress)
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -123,4 +124,10 @@ export function defineRelease(command: Command, terminal: Terminal): void {
       terminal.out(`${releaseLine(identity, response)}\n`);
     }
   });
+}
+
+/** Leaves an invalid address for the provisioner to reject. */
+function parseAddress(text: string): string {
+  const address = tryNormaliseAddress(text, defaultPorts.agent);
+  return typeof address === 'string' ? address : text;
 }

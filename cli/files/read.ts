@@ -1,6 +1,7 @@
 // Reads a command's input from a file, or from standard input for "-".
 
 import { messageOf } from '../../shared/errors.js';
+import { expandHome } from '../../shared/files/home.js';
 import {
   maxFileBytes,
   readTextFileAsync,
@@ -34,7 +35,9 @@ export async function readText(
   const tooLarge = `${source} is too large to be ${description}; the limit is ${maxLength} characters`;
   const maxBytes = maxLength * maxBytesPerCharacter;
   const reading =
-    path === '-' ? terminal.readInput(maxBytes, options) : readTextFileAsync(path, maxBytes, options);
+    path === '-'
+      ? terminal.readInput(maxBytes, options)
+      : readTextFileAsync(expandHome(path, terminal.env), maxBytes, options);
   const text = await reading.catch((cause: unknown) => {
     const message =
       cause instanceof TextFileError ? tooLarge : `cannot read ${description}: ${messageOf(cause)}`;

@@ -11,15 +11,13 @@ import type { App } from '../../shared/process/run-process.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { productVersion } from '../../shared/telemetry/version.js';
 import { type ListenerOptions, startListener } from './api/listener.js';
-import { checkFiles } from './check.js';
+import { checkFiles, readSavedState } from './check.js';
 import { type AgentConfig, defaultListen } from './config.js';
 import { ControlSocket } from './control/socket.js';
 import { newStore, readState, resetState } from './control/state-dir.js';
 import { statusOf } from './control/status.js';
 import type { Credentials } from './credentials.js';
-import { defaultIdentity, readMachineNames } from './identity.js';
 import { Lifecycle } from './lifecycle.js';
-import { readJournal } from './platform/journal.js';
 import { LinuxPlatform } from './platform/linux-platform.js';
 import { Reporting } from './reporting.js';
 import { SiteCa } from './site-ca.js';
@@ -63,14 +61,7 @@ async function start(
   { env, clock = systemClock }: AgentDependencies,
 ): Promise<App> {
   const stateDir = config.state_dir;
-  const previous = await readState(stateDir);
-  // Exit with a clear error now if the journal is damaged, instead of retrying the boot.
-  readJournal(stateDir);
-  const identity =
-    config.identity ??
-    defaultIdentity(await readMachineNames(), previous?.identity, (line) =>
-      baseLog.warn({ event: 'identity_derived' }, line),
-    );
+  const identity = await readSavedState(config, (line) => baseLog.warn({ event: 'identity_derived' }, line));
   const log = baseLog.child({ identity });
   let credentials = initial;
   let ca = new SiteCa(credentials, stateDir, log);

@@ -58,7 +58,15 @@ test.each([
   ['a state_dir that cannot be created', {}, { SLIPWAY_STATE_DIR: 'token/state' }, 'state_dir'],
   ['a state_dir that all users can write to', {}, { SLIPWAY_STATE_DIR: '/dev/shm' }, 'state_dir'],
   ['a wildcard in allowed_paths', {}, { SLIPWAY_ALLOWED_PATHS: '/etc/app/*' }, 'allowed_paths[0]'],
-  ['a tilde in allowed_paths', {}, { SLIPWAY_ALLOWED_PATHS: 'app,~/app' }, 'allowed_paths[1]'],
+  ['an inner tilde in allowed_paths', {}, { SLIPWAY_ALLOWED_PATHS: '~/app,app/~/app' }, 'allowed_paths[1]'],
+  ['a state_dir in /proc', {}, { SLIPWAY_STATE_DIR: '/proc/slipway' }, 'state_dir'],
+  ['a logfile in a missing folder', {}, { SLIPWAY_LOGFILE: 'missing/agent.log' }, 'logfile'],
+  [
+    'a damaged journal',
+    { 'activation.json': '{' },
+    { SLIPWAY_STATE_DIR: '.', SLIPWAY_CONFIG_DIR: '../node' },
+    'state_dir',
+  ],
   ['an invalid identity', {}, { SLIPWAY_IDENTITY: 'a b' }, 'identity'],
   ['a label that YAML reads as a number', { 'agent.yaml': `${settings}labels: {v: 1.10}` }, {}, 'labels.v'],
   ['labels that are not pairs', {}, { SLIPWAY_LABELS: 'a,b' }, 'labels'],
@@ -85,5 +93,12 @@ test('reads lists, labels and hooks from the environment', () => {
     discovery: ['a:1', 'b:2'],
     labels: { rack: 'a1', q: 'x=y' },
     hooks: { check: 'a, b' },
+  });
+});
+
+test('does not warn about variables in a hook, which a shell expands', async () => {
+  expect(await check({}, { SLIPWAY_HOOKS_CHECK: `test -d \${HOME}` })).toEqual({
+    problems: [],
+    warnings: [],
   });
 });

@@ -3,9 +3,15 @@
 import { existsSync, statSync } from 'node:fs';
 import type { ConfigSource } from '../../shared/config/load.js';
 import { ConfigError } from '../../shared/config-error.js';
+import type { Identity } from '../../shared/model/identity.js';
+import { findProcessProblems } from '../../shared/process/preflight.js';
+import { StartError } from '../../shared/process/start-error.js';
 import { type AgentConfig, loadAgentConfig } from './config.js';
+import { readState } from './control/state-dir.js';
 import { type Credentials, readCredentials } from './credentials.js';
+import { defaultIdentity, readMachineNames } from './identity.js';
 import { readCustomFacts } from './platform/custom-facts.js';
+import { readJournal } from './platform/journal.js';
 import { findDirectoryProblem } from './platform/paths.js';
 
 /** @throws ConfigError */
@@ -13,7 +19,30 @@ export async function checkAgent(source: ConfigSource, warn: (warning: string) =
   const { config, warnings } = loadAgentConfig(source);
   for (const warning of warnings) warn(warning);
   await checkFiles(config, warn);
+  const problems = await findProcessProblems(config, warn);
+  try {
+    await readSavedState(config, warn);
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    problems.push({ path: 'state_dir', message: error.message });
+  }
+  if (problems.length > 0) throw new ConfigError('the configuration of agent', problems);
   if (config.facts_dir !== undefined) readCustomFacts(config.facts_dir, warn);
+}
+
+/**
+ * Validates the saved state and returns the node's identity, which may depend on it.
+ *
+ * @throws StartError if the state is damaged; ConfigError if the machine has no usable name
+ */
+export async function readSavedState(
+  config: AgentConfig,
+  warn: (warning: string) => void,
+): Promise<Identity> {
+  const previous = await readState(config.state_dir);
+  // A damaged journal must stop the start with a clear error, instead of failing every boot.
+  readJournal(config.state_dir);
+  return config.identity ?? defaultIdentity(await readMachineNames(), previous?.identity, warn);
 }
 
 /**

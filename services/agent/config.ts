@@ -7,10 +7,9 @@ import { expectedButGot } from '../../shared/config/describe.js';
 import {
   duration,
   flag,
-  hostPort,
+  hostPorts,
   listenAddress,
   listOf,
-  oneOrList,
   path,
   secret,
   text,
@@ -21,6 +20,7 @@ import { rule } from '../../shared/config/rule.js';
 import { rolePatterns } from '../../shared/config/tls-settings.js';
 import { parseIdentity } from '../../shared/model/identity.js';
 import { AddressError } from '../../shared/net/addresses.js';
+import { defaultPorts } from '../../shared/net/typed-address.js';
 import { isWithin } from './platform/paths.js';
 
 /** Accepts IPv4 and IPv6 connections. */
@@ -55,7 +55,7 @@ const labels = z
 
 const allowedDirectory = path().refine(
   (directory) => !/\*|\/~(?:\/|$)/.test(directory),
-  'expected a directory without "*" or "~", which are not expanded; its subdirectories are included',
+  'expected a directory without "*" or an inner "~", which are not expanded; its subdirectories are included',
 );
 
 // Read as a secret, so that an error never shows the password.
@@ -74,7 +74,7 @@ const hook = text('a shell command (put true and false in quotes)').optional();
 export const agentSchema = z
   .object({
     /** Discovery's listeners for nodes, tried in turn. */
-    discovery: oneOrList(hostPort()),
+    discovery: hostPorts(defaultPorts.reports),
     /** The provisioning token. */
     jwt_file: path().default('/etc/slipway/provisioning.jwt'),
     /** The site's CA certificates. Required if the token does not pin the CA. */

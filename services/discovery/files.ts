@@ -2,11 +2,14 @@
 
 import type { Clock } from '../../shared/async/clock.js';
 import { ConfigError, type Problem } from '../../shared/config-error.js';
+import { messageOf } from '../../shared/errors.js';
 import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
+import { tryNormaliseAddress } from '../../shared/net/typed-address.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
 import { RevokedTokens } from '../../shared/trust/revoked-tokens.js';
 import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
 import type { DiscoveryConfig } from './config.js';
+import { parseTargetList, TargetListError } from './probes/target-list.js';
 import { isFile, type ReadText } from './probes/targets.js';
 import { openTokens } from './reports/tokens.js';
 
@@ -23,6 +26,8 @@ export interface FilesOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly readText: ReadText;
+  /** Receives problems with single lines of target files. A running service logs them in its first cycle. */
+  readonly onTargetWarning?: (warning: string) => void;
 }
 
 /** @throws ConfigError listing every setting whose file cannot be used */
@@ -32,7 +37,7 @@ export async function openFiles(config: DiscoveryConfig, options: FilesOptions):
   const [tls, tokens] = await Promise.all([
     collectProblems(problems, loadTls(config.tls, { service: 'discovery', ...options })),
     collectProblems(problems, openTokens(config.jwt_verify_cert, revoked, options)),
-    collectProblems(problems, checkTargets(config.targets, options.readText)),
+    collectProblems(problems, checkTargets(config.targets, options)),
   ]);
   const close = () => {
     tls?.files.close();
@@ -54,19 +59,26 @@ async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Pro
   }
 }
 
-/** An unreadable file is an error at startup, because the entry is probably a mistyped address. */
-async function checkTargets(targets: readonly string[], readText: ReadText): Promise<void> {
+/** An unusable file is an error at startup, because the entry is probably a mistyped address or the wrong file. */
+async function checkTargets(
+  targets: readonly string[],
+  { readText, onTargetWarning }: FilesOptions,
+): Promise<void> {
   const problems: Problem[] = [];
   for (const [index, target] of targets.entries()) {
     if (!isFile(target)) continue;
+    const path = `targets[${index}]`;
     try {
-      await readText(target);
+      const list = parseTargetList(await readText(target));
+      for (const warning of list.warnings) onTargetWarning?.(`${path}: ${target}, ${warning}`);
+      if (list.targets.length === 0) onTargetWarning?.(`${path}: ${target} lists no targets`);
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      problems.push({
-        path: `targets[${index}]`,
-        message: `is neither host:port nor a readable file: ${why}`,
-      });
+      const why = messageOf(target.startsWith('/') ? error : tryNormaliseAddress(target));
+      const message =
+        error instanceof TargetListError
+          ? `${target}: ${error.message}`
+          : `is neither host:port nor a readable file: ${why}`;
+      problems.push({ path, message });
     }
   }
   if (problems.length > 0) throw new ConfigError('the configuration of discovery', problems);

@@ -2,11 +2,13 @@
 
 import { resolve } from 'node:path';
 import { findVersionProblem } from '../../shared/agent/core/release.js';
-import { durationMs } from '../../shared/config/durations.js';
+import { durationMs, monthWarning } from '../../shared/config/durations.js';
 import { misplacedContent } from '../../shared/config/misplaced.js';
 import { suggestion } from '../../shared/config/nearest.js';
+import { expandHome } from '../../shared/files/home.js';
 import { type Identity, parseIdentity } from '../../shared/model/identity.js';
 import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
+import { defaultPorts, normaliseAddress } from '../../shared/net/typed-address.js';
 import type { LogLevel } from '../../shared/telemetry/logger.js';
 import type { Addressing } from './api/listeners.js';
 import type { Fault } from './faults/fault.js';
@@ -58,6 +60,8 @@ export interface MockNodeConfig {
   /** Absolute path. */
   readonly faultFile: string | undefined;
   readonly logLevel: LogLevel;
+  /** Warnings about the way that values were typed. Absent if there are none. */
+  readonly flagWarnings?: readonly string[];
 }
 
 /** The command line is invalid. The message has one line for each problem. */
@@ -91,9 +95,12 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
       return fallback;
     }
   };
-  const { listen, discovery } = values;
+  const { listen, discovery: typedDiscovery } = values;
   const listenAt = read('listen', { host: '0.0.0.0', port: 0 }, () => parseHostPort(listen));
-  if (discovery !== undefined) read('discovery', undefined, () => parseTarget(discovery));
+  const discovery =
+    typedDiscovery === undefined
+      ? undefined
+      : read('discovery', undefined, () => normaliseAddress(typedDiscovery, defaultPorts.reports));
   const nodes = read('nodes', 1, () => parseCount(values.nodes, maxNodes));
   const addressing = read('addresses', 'LOOPBACK', () => parseAddressing(values.addresses, nodes));
   const personas = read('personas', undefined, () => parsePersonas(values.personas, values.identity, nodes));
@@ -140,7 +147,7 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     if (path === undefined) return undefined;
     const content = misplacedContent(resolve(path));
     if (content !== undefined) refuse(flag, `needs a path, and got ${content}`);
-    return resolve(path);
+    return resolve(expandHome(path));
   };
   const directory = pathOf('dir');
   const tokenFile = pathOf('jwt-file');
@@ -150,7 +157,12 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
   const parsedFaults = (values.fault ?? []).map(parseFaults);
   for (const problem of parsedFaults.flatMap(({ problems: each }) => each)) refuse('fault', problem);
   if (problems.length > 0) throw new FlagError(problems.join('\n'));
+  const flagWarnings = (['start-within', 'down-time', 'upgrade-time'] as const).flatMap((flag) => {
+    const warning = monthWarning(values[flag]);
+    return warning === undefined ? [] : [`--${flag}: ${warning}`];
+  });
   return {
+    ...(flagWarnings.length > 0 && { flagWarnings }),
     listen,
     discovery,
     identities,
@@ -175,10 +187,6 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     faultFile,
     logLevel,
   };
-}
-
-function parseTarget(text: string): void {
-  if (parseHostPort(text).port === 0) throw new Error(`${text}: port 0 cannot be dialled`);
 }
 
 function parseCount(text: string, max: number): number {
@@ -262,7 +270,7 @@ function parseTlsMode(mode: string): boolean {
 
 /** Returns startup warnings about insecure or ineffective flags. */
 export function warningsOf({ tls, shareCertificate, caFile, ...config }: MockNodeConfig): string[] {
-  const warnings: string[] = [];
+  const warnings = [...(config.flagWarnings ?? [])];
   if (!tls) {
     warnings.push(
       '--tls-mode is insecure: nothing is encrypted and no peer is authenticated. Tokens and proofs give no ' +

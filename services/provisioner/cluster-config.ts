@@ -5,6 +5,7 @@ import { z } from 'zod';
 import { duration, flag, hostPort, path, secret, text } from '../../shared/config/fields.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { readTextFile, TextFileError } from '../../shared/files/text-file.js';
+import { defaultPorts } from '../../shared/net/typed-address.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { urlProblem } from './store/postgres/url.js';
 
@@ -26,7 +27,7 @@ export const clusterFields = z
     /** This member's name, which must stay the same across restarts; default: the host name. */
     name: text(nameFormat, namePattern).optional(),
     /** The address at which other members reach this member's API. */
-    advertise: hostPort().optional(),
+    advertise: hostPort(defaultPorts.provisioner).optional(),
     /** How long a silent member keeps its partitions. */
     lease: duration({ min: '1s', max: '5m' }).prefault('3s'),
     /** Declares that only synchronous standbys are promoted, so that the event log keeps its ID in a failover. */

@@ -8,7 +8,7 @@ import {
   duration,
   enumOf,
   flag,
-  hostPort,
+  hostPorts,
   listOf,
   network,
   oneOrList,
@@ -21,6 +21,7 @@ import {
 import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
 import { rule } from '../../shared/config/rule.js';
 import { ConfigError } from '../../shared/config-error.js';
+import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import {
   type ClusterSettings,
@@ -37,7 +38,7 @@ import { CommandError, parseHelperCommand } from './helper/command.js';
 const fields = {
   ...commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 }),
   /** The discovery services to watch, each as host:port. */
-  discovery: oneOrList(hostPort()),
+  discovery: hostPorts(defaultPorts.discovery),
   /** Components whose nodes are provisioned. */
   lifecycle_component: oneOrList(text('a component')).default(['provision_mode_server']),
   /** The interval at which live nodes are sighted. Discovery's interval applies if it is longer. */
@@ -50,7 +51,7 @@ const fields = {
   hold: duration().prefault('60s'),
   /** The maximum backoff after failures. */
   backoff_max: duration({ min: '1s' }).prefault('30m'),
-  /** How long a node may take to confirm its configuration; default: twice the interval, at least 60s. */
+  /** How long a node may take to confirm its configuration; default: twice the interval, at least 60s, and longer than restart_splay. */
   confirm_timeout: duration({ min: '1s' }).optional(),
   /** How long a run may take. */
   run_timeout: duration().prefault('10m'),
@@ -297,6 +298,12 @@ function warningsAbout(config: ProvisionerConfig): string[] {
   }
   if (config.tokens.length === 0) {
     warnings.push('token is not set: nodes that hold a provisioning secret will reject this provisioner');
+  }
+  if (config.confirm_timeout !== undefined && config.confirm_timeout < config.restart_splay) {
+    warnings.push(
+      'confirm_timeout is shorter than restart_splay: nodes that restart late are reported as CONFIRMATION_MISSED; ' +
+        'increase confirm_timeout, or leave it out',
+    );
   }
   const withoutEffect = (setting: string, feature: string) =>
     warnings.push(`${setting} has no effect: features.${feature} is off`);

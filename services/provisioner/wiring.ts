@@ -177,7 +177,7 @@ export function createProvisioner(
     clock,
     events,
     pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
-    timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs),
+    timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs, config.restart_splay),
     owns: (identity) => work?.isCurrent(identity) ?? true,
     pastRuns: new PastRuns(eventLog),
     isRecordedAsSettled: (identity, runId) => isSettled(records.get(identity), runId),
@@ -346,6 +346,8 @@ export function createProvisioner(
       helper,
       budget: new ByteBudget(),
       inputs,
+      hasRefusedRestart: (identity) =>
+        overview.hosts.of(identity)?.runs.some(({ reason }) => reason === 'PROVISIONING_ENABLED') === true,
       upgradedFrom: (identity) => fleet.hostReader.upgradedFrom(identity),
       features: config.features,
       upgradesRepository: config.upgrades_repository,

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import type { TlsConfig } from '../tls/tls-config.js';
-import { duration, enumOf, listenAddress, port, resolving, text } from './fields.js';
+import { duration, enumOf, listenAddress, listenHost, port, resolving, text } from './fields.js';
 import { tlsSettings } from './tls-settings.js';
 
 /** ASCII only, because the site name is sent in gRPC metadata and used in metric labels. */
@@ -21,7 +21,7 @@ export function commonFields(defaults: { readonly listen: string; readonly monit
     /** The listen address of the service's API. */
     listen: listenAddress().default(defaults.listen),
     /** The host on which /livez, /readyz and /metrics are served. */
-    monitor_host: text('a host name or an IP address').default('0.0.0.0'),
+    monitor_host: listenHost().default('0.0.0.0'),
     /** The port for those endpoints. 0 disables them. */
     monitor_port: port().default(defaults.monitorPort),
     /** Encryption, authentication and roles. */
@@ -36,9 +36,9 @@ export function logFields() {
   return {
     /** The minimum level that is logged. */
     loglevel: enumOf(['debug', 'info', 'warn', 'error']).default('info'),
-    /** `stdout`, or the file that log lines are appended to. */
-    logfile: resolving('a path, or stdout', (folder, value) =>
-      value === 'stdout' ? value : resolve(folder, value),
+    /** `stdout`, `stderr`, or the file that log lines are appended to. */
+    logfile: resolving('a path, stdout or stderr', (folder, value) =>
+      /^std(?:out|err)$/i.test(value) ? value.toLowerCase() : resolve(folder, value),
     ).default('stdout'),
   };
 }

@@ -6,6 +6,7 @@ import { ConfigError, type Problem } from '../config-error.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
+import { whitespaceProblems } from './whitespace.js';
 
 export interface ConfigFile {
   /** The file's path for use in messages, with a note if the file does not exist. */
@@ -14,6 +15,8 @@ export interface ConfigFile {
   readonly folder: string;
   readonly settings: Readonly<Record<string, unknown>>;
   readonly warnings: readonly string[];
+  /** Invisible characters that may explain why settings are invalid. */
+  readonly whitespaceHints: readonly string[];
   /** Returns the 1-based line number of a setting. */
   lineOf(path: readonly (string | number)[]): number | undefined;
 }
@@ -56,11 +59,17 @@ function parseConfig(text: string, absolute: string): ConfigFile {
     }),
   );
   if (problems.length === 0) problems.push(...aliasProblems(document, positionOf));
-  if (problems.length > 0) throw new ConfigError(absolute, problems);
+  const whitespace = whitespaceProblems(text);
+  const whitespaceHints = whitespace.map(({ message }) => message);
+  if (problems.length > 0) {
+    const unreported = whitespace.filter(({ message }) => !problems.some((each) => each.message === message));
+    throw new ConfigError(absolute, [...unreported, ...problems]);
+  }
   return {
     source: absolute,
     folder: dirname(absolute),
-    settings: readSettings(document, absolute),
+    settings: readSettings(document, absolute, whitespaceHints),
+    whitespaceHints,
     warnings: document.warnings.map(
       (warning) => `${absolute}, ${positionOf(warning.pos[0])}: ${describeYamlError(warning, text)}`,
     ),
@@ -74,11 +83,16 @@ function missingFile(absolute: string): ConfigFile {
     folder: resolve(),
     settings: {},
     warnings: [],
+    whitespaceHints: [],
     lineOf: () => undefined,
   };
 }
 
-function readSettings(document: Document, absolute: string): Record<string, unknown> {
+function readSettings(
+  document: Document,
+  absolute: string,
+  notes: readonly string[],
+): Record<string, unknown> {
   let settings: unknown;
   try {
     settings = document.toJS() ?? {};
@@ -88,7 +102,7 @@ function readSettings(document: Document, absolute: string): Record<string, unkn
   }
   if (isMap(settings)) return settings;
   const message = `expected a map of settings (name: value), got ${describeKind(settings)}`;
-  throw new ConfigError(absolute, [{ path: '', message }]);
+  throw new ConfigError(absolute, [{ path: '', message }], { notes });
 }
 
 function lineOf(document: Document, lines: LineCounter, path: readonly (string | number)[]) {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { mutationsOf, seeded } from '../../test/support/mutations.js';
 import { DurationError, durationMs, formatDuration, parseDuration } from './durations.js';
 
 interface Vector {
@@ -106,5 +107,23 @@ describe('formatDuration', () => {
         expect(durationMs(formatDuration(ms))).toBe(ms);
       }),
     );
+  });
+});
+
+describe('malformed durations', () => {
+  it('give a value in range or a DurationError', () => {
+    const samples = ['1h30m15.5s', '.5d', '292y', '1µs', '9'.repeat(990)].map((text) => Buffer.from(text));
+    const property = fc.property(
+      fc.oneof(mutationsOf(samples).map(String), fc.string({ unit: 'binary' })),
+      (text) => {
+        try {
+          const nanoseconds = parseDuration(text);
+          return nanoseconds >= 0n && nanoseconds < 2n ** 63n;
+        } catch (error) {
+          return error instanceof DurationError;
+        }
+      },
+    );
+    fc.assert(property, seeded);
   });
 });

@@ -76,6 +76,19 @@ export function durationMs(text: string): number {
   return Number((parseDuration(text) + 999_999n) / 1_000_000n);
 }
 
+/** Returns a warning if the text uses `M`, which means months as in Choria but is often typed for minutes. */
+export function monthWarning(text: string): string | undefined {
+  if (!text.includes('M')) return undefined;
+  try {
+    const meaning = formatDuration(durationMs(text));
+    const [typed, minutes] = [text.trim(), text.trim().replaceAll('M', 'm')];
+    return `${typed} is ${meaning}, because M means months; write ${minutes} for minutes, or ${meaning} if you meant months`;
+  } catch (error) {
+    if (error instanceof DurationError) return undefined;
+    throw error;
+  }
+}
+
 /** Formats milliseconds in a form that {@link parseDuration} accepts: `1m30s`, `250ms`, `1d12h`. */
 export function formatDuration(ms: number): string {
   if (!Number.isFinite(ms)) return 'forever';

@@ -1,15 +1,18 @@
 // Provides zod field types for settings. Their error messages show the expected and the actual value.
 
 import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { z } from 'zod';
 import { AddressError, parseHostPort } from '../net/addresses.js';
 import { parseCidr } from '../net/dial-policy.js';
+import { defaultPorts, tryNormaliseAddress } from '../net/typed-address.js';
 import { Secret } from '../trust/secret.js';
 import { describeKind, expectedButGot } from './describe.js';
 import { DurationError, durationMs, formatDuration } from './durations.js';
 import { misplacedContent } from './misplaced.js';
 import { suggestion } from './nearest.js';
+import type { ResolveIn } from './paths.js';
 
 /** Returns a zod error callback that reports the expected and the actual value. */
 function expecting(expected: string): (issue: { readonly input?: unknown }) => string {
@@ -26,25 +29,28 @@ export function duration(bounds: { readonly min?: string; readonly max?: string 
     const hint = typeof input === 'number' ? ` (it has no unit: ${input}s is seconds)` : '';
     return expectedButGot(expected, input) + hint;
   };
-  return z.string({ error }).transform((text, context) => {
-    const problem = (message: string) => {
-      context.addIssue({ code: 'custom', message });
-      return z.NEVER;
-    };
-    try {
-      const ms = durationMs(text);
-      if (bounds.min !== undefined && ms < durationMs(bounds.min)) {
-        return problem(`expected a duration of at least ${bounds.min}, got ${formatDuration(ms)}`);
+  return z
+    .string({ error })
+    .meta({ format: 'duration' })
+    .transform((text, context) => {
+      const problem = (message: string) => {
+        context.addIssue({ code: 'custom', message });
+        return z.NEVER;
+      };
+      try {
+        const ms = durationMs(text);
+        if (bounds.min !== undefined && ms < durationMs(bounds.min)) {
+          return problem(`expected a duration of at least ${bounds.min}, got ${formatDuration(ms)}`);
+        }
+        if (bounds.max !== undefined && ms > durationMs(bounds.max)) {
+          return problem(`expected a duration of at most ${bounds.max}, got ${formatDuration(ms)}`);
+        }
+        return ms;
+      } catch (error) {
+        if (error instanceof DurationError) return problem(error.message);
+        throw error;
       }
-      if (bounds.max !== undefined && ms > durationMs(bounds.max)) {
-        return problem(`expected a duration of at most ${bounds.max}, got ${formatDuration(ms)}`);
-      }
-      return ms;
-    } catch (error) {
-      if (error instanceof DurationError) return problem(error.message);
-      throw error;
-    }
-  });
+    });
 }
 
 /** A non-empty string, trimmed. `description` appears in error messages, for example `a command`. */
@@ -73,10 +79,40 @@ export function flag() {
   return z.boolean();
 }
 
-/** The address of a peer, `host:port` with IPv6 in brackets. */
-export function hostPort() {
-  return validatedAddress('host:port such as 10.0.0.1:7410, node.example.net:7410 or [::1]:7410', (value) => {
-    if (parseHostPort(value).port === 0) throw new AddressError('port 0 cannot be dialled');
+/** The address of a peer, converted to `host:port`. Without `defaultPort`, the port is required. */
+export function hostPort(defaultPort?: number) {
+  const expected = 'host:port such as 10.0.0.1:7410, node.example.net:7410 or [::1]:7410';
+  return z.string({ error: expecting(expected) }).transform((value, context) => {
+    const address = tryNormaliseAddress(value, defaultPort);
+    if (typeof address === 'string') return address;
+    context.addIssue({ code: 'custom', message: `expected ${expected}: ${address.message}` });
+    return z.NEVER;
+  });
+}
+
+/** One or more addresses of peers, as a list or separated by commas. */
+export function hostPorts(defaultPort: number) {
+  const split = (item: unknown) =>
+    typeof item === 'string' && /[^\s,]/.test(item)
+      ? item.split(/[\s,]+/).filter((part) => part !== '')
+      : [item];
+  return z.preprocess(
+    (value) => (value === undefined || value === null ? value : [value].flat().flatMap(split)),
+    listOf(hostPort(defaultPort)).min(1),
+  );
+}
+
+/** A host to listen on. An IPv6 address may be in brackets, which are removed. */
+export function listenHost() {
+  const expected = 'a host name or an IP address';
+  return text(expected).transform((value, context) => {
+    const host = value.replace(/^\[(.*)\]$/, '$1');
+    if (isIP(host) !== 0 || /^[\w.-]+$/.test(host)) return host;
+    context.addIssue({
+      code: 'custom',
+      message: expectedButGot(`${expected}, without a scheme or a port`, value),
+    });
+    return z.NEVER;
   });
 }
 
@@ -92,14 +128,14 @@ export function network() {
 
 /** A path. Relative paths are resolved against the folder of the configuration file. */
 export function path() {
-  return resolving('a path', resolve);
+  return resolving('a path', (folder, value) => resolve(folder, value));
 }
 
 /**
  * A string that may be a path. `resolveIn` runs before validation. It must make paths absolute and return
  * other values unchanged.
  */
-export function resolving(description: string, resolveIn: (folder: string, value: string) => string) {
+export function resolving(description: string, resolveIn: ResolveIn) {
   const error = expecting(description);
   return z.string({ error }).min(1, { error }).superRefine(rejectInlineContent).meta({ resolveIn });
 }
@@ -112,11 +148,26 @@ function rejectInlineContent(value: string, context: z.RefinementCtx): void {
   context.addIssue({ code: 'custom', message });
 }
 
-/** A host:port, or the path of a file that lists such addresses. */
+const listFileName = /\/|\.(?:txt|csv|tsv|list|lst|ini|conf|cfg|json|ya?ml)$/i;
+
+/**
+ * An agent's address, converted to `host:port`, or the path of a file that lists such addresses. A malformed
+ * address is returned unchanged.
+ */
 export function hostPortOrFile() {
-  return resolving('host:port, or the path of a file of them', (folder, value) =>
-    isHostPort(value) ? value : resolve(folder, value),
-  );
+  return resolving('host:port, or the path of a file of them', (folder, value, warn) => {
+    const file = resolve(folder, value);
+    if (tryNormaliseAddress(value) === value) return value;
+    const isUrl = value.includes('://');
+    if (!isUrl && (existsSync(file) || listFileName.test(value))) return file;
+    const address = tryNormaliseAddress(value, defaultPorts.agent);
+    if (typeof address !== 'string') return value.includes(':') ? value : file;
+    if (isIP(value) === 0 && !value.includes(':'))
+      warn(
+        `there is no file ${file}, so ${value} is treated as a host; write ${address} if that is intended`,
+      );
+    return address;
+  });
 }
 
 /** The path of a token verification key, or an ed25519 public key as 64 hex digits. */
@@ -161,6 +212,7 @@ export function secret() {
     .string({ error })
     .trim()
     .min(1, { error })
+    .meta({ format: 'secret' })
     .transform((value) => new Secret(value));
 }
 
@@ -204,13 +256,4 @@ function validatedAddress(expected: string, check: (value: string) => void) {
 /** Also matches hex of the wrong length, so that it is reported as a bad key and not as a missing file. */
 function looksLikeHexKey(value: string): boolean {
   return /^\s*[0-9a-fA-F]{32,}\s*$/.test(value);
-}
-
-function isHostPort(value: string): boolean {
-  try {
-    return parseHostPort(value).port > 0;
-  } catch (error) {
-    if (error instanceof AddressError) return false;
-    throw error;
-  }
 }

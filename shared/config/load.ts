@@ -3,12 +3,14 @@
 
 import type { z } from 'zod';
 import { ConfigError, type Problem } from '../config-error.js';
+import { expandHome } from '../files/home.js';
 import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.js';
 import { configVariable, type Overlaid, overlayEnvironment, variableOf } from './environment.js';
 import { type DeepReadonly, deepFreeze } from './freeze.js';
 import { defaultIssueMessage, problemsOf } from './issues.js';
 import { resolvePaths } from './paths.js';
 import { settingsOf } from './schema.js';
+import { typingWarnings } from './typing-warnings.js';
 import { unknownKeyProblem, unknownKeys } from './unknown-keys.js';
 
 /** The sources of settings. The environment overrides the file. */
@@ -48,7 +50,12 @@ export function loadConfig<S extends z.ZodObject>(
   const settings = settingsOf(schema);
   const overlaid = overlayEnvironment(file.settings, settings, source.env, service);
   const keys = checkUnknownKeys(file, schema, options.ignoredChoriaKeys ?? []);
-  const resolved = resolvePaths(overlaid.settings, schema, file.folder);
+  const valueWarnings = typingWarnings(overlaid.settings, settings);
+  const resolved = resolvePaths(overlaid.settings, schema, {
+    folder: file.folder,
+    env: source.env,
+    warn: (warning) => valueWarnings.push(warning),
+  });
   const parsed = schema.safeParse(resolved, { error: defaultIssueMessage });
   const problems = [
     ...keys.problems,
@@ -56,7 +63,7 @@ export function loadConfig<S extends z.ZodObject>(
   ].map((problem) => withOrigin(problem, file, overlaid));
   if (!parsed.success || problems.length > 0) {
     throw new ConfigError(`the configuration of ${service} (${file.source} and the environment)`, problems, {
-      notes: overlaid.warnings,
+      notes: [...file.whitespaceHints, ...overlaid.warnings, ...valueWarnings],
     });
   }
   const config = deepFreeze(parsed.data);
@@ -64,15 +71,17 @@ export function loadConfig<S extends z.ZodObject>(
     ...file.warnings,
     ...overlaid.warnings,
     ...keys.warnings,
+    ...valueWarnings,
     ...(options.warn?.(config) ?? []),
   ];
   return { config, warnings };
 }
 
 function chooseFile(source: ConfigSource, service: string): FileChoice {
-  if (source.file !== undefined) return { path: source.file, namedBy: '--config' };
+  if (source.file !== undefined) return { path: expandHome(source.file, source.env), namedBy: '--config' };
   const named = source.env[configVariable];
-  if (named !== undefined && named !== '') return { path: named, namedBy: configVariable };
+  if (named !== undefined && named !== '')
+    return { path: expandHome(named, source.env), namedBy: configVariable };
   return { path: `/etc/slipway/${service}.yaml`, namedBy: undefined };
 }
 

@@ -1,30 +1,64 @@
 // Resolves relative paths in settings before validation. The `path()` and `resolving()` fields mark path
 // settings in their zod metadata.
 
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { z } from 'zod';
+import { expandHome } from '../files/home.js';
 import { isMap } from './freeze.js';
 import { coreOf } from './schema.js';
 
 /** A field's function for making its value absolute. Called by {@link resolvePaths}. */
-export type ResolveIn = (folder: string, value: string) => string;
+export type ResolveIn = (folder: string, value: string, warn: (warning: string) => void) => string;
 
-/** Returns a copy of the settings with every path resolved against `folder`. */
-export function resolvePaths(value: unknown, schema: z.core.$ZodType, folder: string): unknown {
+export interface PathContext {
+  /** The base for relative paths. */
+  readonly folder: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly warn: (warning: string) => void;
+}
+
+/**
+ * Returns a copy of the settings with every path made absolute.
+ *
+ * @param setting the dotted path of `value`, for warnings
+ */
+export function resolvePaths(
+  value: unknown,
+  schema: z.core.$ZodType,
+  context: PathContext,
+  setting = '',
+): unknown {
   const core = coreOf(schema);
   if (core instanceof z.ZodObject && isMap(value)) {
     const entries = Object.entries(value).map(([key, inner]) => {
       const field = Object.hasOwn(core.shape, key) ? core.shape[key] : undefined;
-      return [key, field === undefined ? inner : resolvePaths(inner, field, folder)];
+      const path = setting === '' ? key : `${setting}.${key}`;
+      return [key, field === undefined ? inner : resolvePaths(inner, field, context, path)];
     });
     return Object.fromEntries(entries);
   }
   if (core instanceof z.ZodArray && Array.isArray(value)) {
-    return value.map((element) => resolvePaths(element, core.element, folder));
+    return value.map((element) => resolvePaths(element, core.element, context, setting));
   }
   if (core instanceof z.ZodArray && typeof value === 'string')
-    return resolvePaths(value, core.element, folder);
+    return resolvePaths(value, core.element, context, setting);
   const resolveIn = core instanceof z.ZodString ? core.meta()?.resolveIn : undefined;
-  return typeof resolveIn === 'function' && typeof value === 'string' && value !== ''
-    ? (resolveIn as ResolveIn)(folder, value)
-    : value;
+  if (typeof resolveIn !== 'function' || typeof value !== 'string' || value === '') return value;
+  const warn = (warning: string) => context.warn(`${setting}: ${warning}`);
+  return (resolveIn as ResolveIn)(context.folder, expandTilde(value, context, warn), warn);
+}
+
+function expandTilde(value: string, { folder, env }: PathContext, warn: (warning: string) => void): string {
+  if (!value.startsWith('~')) return value;
+  const expanded = expandHome(value, env);
+  const literal = resolve(folder, value);
+  if (expanded === value) {
+    warn(`"~user" is not expanded, so the path is ${literal}`);
+    return value;
+  }
+  // Earlier versions created a folder named "~". Switching to the home directory would abandon its data.
+  if (!existsSync(literal) || existsSync(expanded)) return expanded;
+  warn(`using ${literal}, because it exists; move it to ${expanded}`);
+  return literal;
 }

@@ -22,6 +22,8 @@ export function rule<Config>(
   check._zod.def.when = ({ issues }) =>
     !issues.some((issue) => {
       const invalidPath = dotted(issue.path ?? []);
+      // The map itself is invalid, as when a key such as `tls:` has no value.
+      if (invalidPath === '' && issue.code === 'invalid_type') return true;
       return paths.some((path) => covers(path, invalidPath) || covers(invalidPath, path));
     });
   return check;

@@ -16,7 +16,7 @@ test.each([
 test.each([
   ['', 'has no port'],
   ['localhost', 'has no port'],
-  ['[::1]', 'ambiguous'],
+  ['[::1]', 'has no port'],
   ['::1:7410', 'ambiguous'],
   [':7410', 'has no host'],
   ['[]:7410', 'has no host'],
@@ -32,7 +32,7 @@ test.each([
   ['2130706433:80', 'is not a valid host name'],
   ['0x7f000001:80', 'is not a valid host name'],
   ['256.0.0.1:80', 'is not a valid host name'],
-  ['http://localhost:80', 'ambiguous'],
+  ['http://localhost:80', 'is a URL'],
   ['a b:80', 'is not a valid host name'],
   ['-a:80', 'is not a valid host name'],
   [`${'a'.repeat(300)}:80`, 'is not a valid host name'],

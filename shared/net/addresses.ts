@@ -24,6 +24,8 @@ const hostNamePattern =
  * @throws AddressError
  */
 export function parseHostPort(text: string): HostPort {
+  const mistake = findMistake(text);
+  if (mistake !== undefined) throw new AddressError(`${quote(text)} ${mistake}`);
   const bracketed = /^\[([^\]]*)\]:(.*)$/s.exec(text);
   const colon = text.lastIndexOf(':');
   const host = bracketed?.[1] ?? text.slice(0, Math.max(colon, 0));
@@ -43,6 +45,15 @@ export function parseHostPort(text: string): HostPort {
     );
   }
   return { host, port: parsePort(portText, text) };
+}
+
+/** Recognises forms whose colons would otherwise be reported as an IPv6 address without brackets. */
+function findMistake(text: string): string | undefined {
+  if (/^[a-z][\w+.-]*:\/\//i.test(text)) return 'is a URL: write host:port, without a scheme or a path';
+  if (/\w[,;] ?[\w[]|:\d+\s+[\w[]/.test(text)) return 'lists several addresses: write one host:port';
+  if (/^\[[^\]]*\]$/.test(text)) return 'has no port: write host:port';
+  if (/^[\da-f.:]+\/\d+$/i.test(text)) return 'is a network: write the address of one host';
+  return /^[\w-]+\.[\w.-]+(?::\d+){2}$/.test(text) ? 'has two ports: write host:port' : undefined;
 }
 
 function parsePort(portText: string, text: string): number {

@@ -8,6 +8,8 @@ const adviceByReason = new Map(
     CERTIFICATE_MISMATCH: 'Identify the sender: it used the boot ID of another machine',
     HANDSHAKE_FAILED:
       "Check the node's clock, that its token or ca file has this site's CA, and that it supports TLS 1.3. The agent's log has the exact cause",
+    IDENTITY_NOT_ALLOWED:
+      "Correct the node's identity, or give it a token whose --identity patterns match it",
     NODES_LIMIT: 'Increase max_nodes',
     PROTOCOL_MISMATCH: "Compare tls.mode of discovery with the node's TLS setting, and check the port",
     PROXY_HEADER:
@@ -17,6 +19,7 @@ const adviceByReason = new Map(
     SOURCE_RATE_LIMITED: 'Increase max_reports_per_source if many nodes share this address',
     TOKEN_INVALID:
       "Check the node's token with slipway token verify. jwt_verify_cert must be the signer's public key",
+    TOKEN_REVOKED: 'Give the node a new token, unless it is meant to be locked out',
   }),
 );
 

@@ -3,6 +3,7 @@
 import { accessSync, constants, lstatSync, readlinkSync, type Stats, statSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import { errorCode, messageOf } from '../../../shared/errors.js';
+import { assertWritableFolder } from '../../../shared/files/writable.js';
 
 /** Returns true if `path` is `directory` or is below it. Both must be absolute and normalised. */
 export function isWithin(path: string, directory: string): boolean {
@@ -70,6 +71,7 @@ export function findDirectoryProblem(directory: string): string | undefined {
     existing = nearestExisting(canonicalPath(directory));
     if (!statSync(existing).isDirectory()) return `${existing} is not a directory`;
     accessSync(existing, constants.R_OK | constants.W_OK | constants.X_OK);
+    assertWritableFolder(existing);
     return undefined;
   } catch (error) {
     if (errorCode(error) === 'EACCES') return `the agent's user may not write to ${existing}`;

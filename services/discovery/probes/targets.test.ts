@@ -27,15 +27,15 @@ test('rereads files', async () => {
 });
 
 test('warns once about an invalid line and keeps the other targets', async () => {
-  const { targets, warnings, files } = setUp(['/a'], { '/a': 'node.example\n10.0.0.1:1\n10.0.0.2:0' });
+  const { targets, warnings, files } = setUp(['/a'], { '/a': 'node!\n10.0.0.1:1\n10.0.0.2:0' });
   expect(await targets.read()).toEqual(['10.0.0.1:1']);
   await targets.read();
   expect(warnings).toHaveLength(2);
-  expect(warnings[0]).toMatch(/^\/a, line 1: "node.example" has no port/);
+  expect(warnings[0]).toMatch(/^\/a, line 1: "node!"/);
   expect(warnings[1]).toMatch(/^\/a, line 3: .*port 0/);
   files['/a'] = '';
   await targets.read();
-  files['/a'] = 'node.example';
+  files['/a'] = 'node!\n10.0.0.1:1';
   await targets.read();
   expect(warnings).toHaveLength(3);
 });
@@ -46,6 +46,14 @@ test('keeps the previous targets of a file that becomes unreadable', async () =>
   delete files['/a'];
   expect(await targets.read()).toEqual(['10.0.0.1:1']);
   expect(warnings).toEqual(['/a: no such file']);
+});
+
+test('keeps the previous targets of a file that is replaced by an Ansible inventory', async () => {
+  const { targets, warnings, files } = setUp(['/a'], { '/a': '10.0.0.1:1' });
+  await targets.read();
+  files['/a'] = '[web]\nweb1:2222\n';
+  expect(await targets.read()).toEqual(['10.0.0.1:1']);
+  expect(warnings).toEqual([expect.stringContaining('Ansible inventory')]);
 });
 
 test('treats anything other than host:port as a file', () => {

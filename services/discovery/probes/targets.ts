@@ -1,8 +1,10 @@
 // Reads the static targets from the configuration and from files. Files are reread for every cycle, and an
-// unreadable file or invalid line does not affect other targets.
+// unusable file or invalid line does not affect other targets.
 
+import { messageOf } from '../../../shared/errors.js';
 import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
-import { AddressError, parseHostPort } from '../../../shared/net/addresses.js';
+import { tryNormaliseAddress } from '../../../shared/net/typed-address.js';
+import { parseTargetList, type TargetList } from './target-list.js';
 
 export type ReadText = (path: string) => Promise<string>;
 
@@ -16,8 +18,8 @@ export class Targets {
   readonly #paths: readonly string[];
   readonly #readText: ReadText;
   readonly #onWarning: WarningHandler;
-  /** The targets from the last successful read of each file. */
-  readonly #files = new Map<string, readonly string[]>();
+  /** The last usable content of each file. */
+  readonly #files = new Map<string, TargetList & { readonly text: string }>();
   #warnings: ReadonlySet<string> = new Set();
 
   /** @param sources each is host:port or the path of a file */
@@ -28,46 +30,27 @@ export class Targets {
     this.#onWarning = onWarning;
   }
 
-  /** Returns all targets without duplicates. An unreadable file keeps its previous targets. */
+  /** Returns all targets without duplicates. An unusable file keeps its previous targets. */
   async read(): Promise<readonly string[]> {
     const problems = new Set<string>();
     for (const path of this.#paths) {
       try {
-        this.#files.set(path, parseTargets(await this.#readText(path), path, problems));
+        const text = await this.#readText(path);
+        const previous = this.#files.get(path);
+        const list = previous?.text === text ? previous : { text, ...parseTargetList(text) };
+        this.#files.set(path, list);
+        for (const warning of list.warnings) problems.add(`${path}, ${warning}`);
       } catch (error) {
-        problems.add(`${path}: ${error instanceof Error ? error.message : String(error)}`);
+        problems.add(`${path}: ${messageOf(error)}`);
       }
     }
     for (const problem of problems) if (!this.#warnings.has(problem)) this.#onWarning(problem);
     this.#warnings = problems;
-    return [...new Set([...this.#addresses, ...[...this.#files.values()].flat()])];
+    return [...new Set([...this.#addresses, ...[...this.#files.values()].flatMap(({ targets }) => targets)])];
   }
 }
 
-/** Parses one target per line. Blank lines and `#` comments are ignored. */
-function parseTargets(text: string, path: string, problems: Set<string>): readonly string[] {
-  const targets: string[] = [];
-  for (const [index, line] of text.split('\n').entries()) {
-    const target = line.replace(/#.*/, '').trim();
-    if (target === '') continue;
-    const problem = targetProblem(target);
-    if (problem === undefined) targets.push(target);
-    else problems.add(`${path}, line ${index + 1}: ${problem}`);
-  }
-  return targets;
-}
-
-/** Any source that is not a valid host:port is treated as a file path. */
+/** Any source that is not a valid host:port is treated as a file path. Loading the settings adds default ports. */
 export function isFile(source: string): boolean {
-  return targetProblem(source) !== undefined;
-}
-
-/** Returns a description of the problem, or undefined if the text is a valid target. */
-function targetProblem(text: string): string | undefined {
-  try {
-    return parseHostPort(text).port === 0 ? `${JSON.stringify(text)} has port 0` : undefined;
-  } catch (error) {
-    if (error instanceof AddressError) return error.message;
-    throw error;
-  }
+  return tryNormaliseAddress(source) !== source;
 }

@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { CommandError, findStartProblem, parseHelperCommand } from './command.js';
+import { CommandError, findCommandProblem, findStartProblem, parseHelperCommand } from './command.js';
 
 let folder: string;
 
@@ -75,4 +75,19 @@ test('searches PATH for a usable program, and otherwise reports the first existi
   expect(await findStartProblem('tool', `/nowhere:${folder}`)).toBe(
     `helper ${folder}/tool is not executable for this user`,
   );
+});
+
+test('suggests quotes for a path with a space', async () => {
+  const path = await file('my helper.sh', '#!/bin/sh\n');
+  const problemOf = (text: string) => findCommandProblem(parseHelperCommand(text), '/bin');
+  expect(await problemOf(`${path} --flag`)).toContain(`quote it inside the setting: helper: '"${path}"'`);
+  expect(await problemOf(`sh ${path}`)).toContain('quote it');
+  expect(await problemOf(`"${path}" --flag`)).toBeUndefined();
+});
+
+test("reports an interpreter's missing script, and CRLF after env", async () => {
+  expect(await findCommandProblem(['/bin/sh', join(folder, 'a.sh')], '')).toContain('a.sh does not exist');
+  expect(await findCommandProblem(['/bin/sh', '-c', 'true'], '')).toBeUndefined();
+  const script = await file('dos', '#!/usr/bin/env sh\r\n');
+  expect(await findCommandProblem([script], '')).toContain('Windows line endings');
 });

@@ -1,7 +1,8 @@
 // Parses the `helper` setting and diagnoses why its program cannot be started.
 
 import { access, constants, open, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { expandHome } from '../../../shared/files/home.js';
 import { splitWords, WordsError } from './words.js';
 
 export type HelperCommand = readonly [program: string, ...args: string[]];
@@ -20,7 +21,7 @@ export function parseHelperCommand(text: string): HelperCommand {
   const [program, ...args] = split(text);
   if (program === undefined || program === '') throw new CommandError('the command is empty');
   if (text.includes('\0')) throw new CommandError('the command contains a NUL character');
-  return [program, ...args];
+  return [expandHome(program), ...args];
 }
 
 function split(text: string): string[] {
@@ -30,6 +31,49 @@ function split(text: string): string[] {
     if (error instanceof WordsError) throw new CommandError(error.message, { cause: error });
     throw error;
   }
+}
+
+const interpreters = /^(?:(?:ba|da|k|z)?sh|python[\d.]*|ruby|perl|node)$/;
+
+/**
+ * Checks the program and, if it is an interpreter, its script.
+ *
+ * @param path the value of PATH
+ * @returns a description of the problem, or undefined if none was found
+ */
+export async function findCommandProblem(
+  command: HelperCommand,
+  path: string | undefined,
+): Promise<string | undefined> {
+  const [program, script, ...rest] = command;
+  const problem = await findStartProblem(program, path);
+  if (problem !== undefined)
+    return (await exists(program)) ? problem : problem + (await quotingHint(command));
+  // Interpreters find some scripts without an extension or through PATH, so only an unmistakable path is checked.
+  if (!interpreters.test(basename(program)) || script === undefined || !/^[./]/.test(script))
+    return undefined;
+  if (await exists(script)) return undefined;
+  const hint = await quotingHint([script, ...rest]);
+  return hint === '' && !/\.\w+$/.test(script) ? undefined : `helper script ${script} ${missing}${hint}`;
+}
+
+/** Returns a hint if the first words are probably one path that contains spaces. */
+async function quotingHint(words: HelperCommand): Promise<string> {
+  const hint = (file: string) =>
+    `; if the path contains spaces, quote it inside the setting: helper: '"${file}"'`;
+  for (let count = 2; count <= words.length; count++) {
+    const file = words.slice(0, count).join(' ');
+    if (await exists(file)) return hint(file);
+  }
+  const continuesPath = words[0].includes('/') && /^[^-./][^=]*\//.test(words[1] ?? '');
+  return continuesPath ? hint(words.slice(0, 2).join(' ')) : '';
+}
+
+function exists(file: string): Promise<boolean> {
+  return access(file).then(
+    () => true,
+    () => false,
+  );
 }
 
 /**
@@ -78,9 +122,10 @@ async function fileProblem(file: string): Promise<string | undefined> {
 
 /** Checks a script's shebang line, because a missing interpreter causes a misleading ENOENT. */
 async function interpreterProblem(file: string): Promise<string | undefined> {
-  const interpreter = /^#![ \t]*([^ \t\n\0]+)/.exec(await readHead(file))?.[1];
+  const [, interpreter, argument = ''] =
+    /^#![ \t]*([^ \t\n\0]+)[ \t]*([^\n\0]*)/.exec(await readHead(file)) ?? [];
   if (interpreter === undefined) return undefined;
-  if (interpreter.endsWith('\r'))
+  if (interpreter.endsWith('\r') || (basename(interpreter) === 'env' && /^[^-].*\r$/.test(argument)))
     return `helper ${file} has Windows line endings, so its interpreter is not found`;
   try {
     await access(interpreter, constants.X_OK);

@@ -13,7 +13,7 @@ import {
 } from '../model/helper.js';
 import type { HelperFailureReason } from '../model/outcome.js';
 import type { Span } from '../model/trace.js';
-import { findStartProblem, type HelperCommand } from './command.js';
+import { findCommandProblem, type HelperCommand } from './command.js';
 import type { HelperDryRun, HelperDryRunner } from './dry-run.js';
 import { encodeInput } from './input.js';
 import { interpretHelperResult, isWrongNodeError, maxOutputBytes } from './interpret-result.js';
@@ -77,7 +77,7 @@ export function createHelper(options: SiteHelperOptions): SiteHelper {
     onLost: (error) =>
       log.error({ event: 'helper_spawner_lost' }, `${error.message}; it restarts on the next helper call`),
   });
-  void findStartProblem(command[0], env.PATH).then((problem) => {
+  void findCommandProblem(command, env.PATH).then((problem) => {
     if (problem !== undefined)
       log.error({ event: 'helper_unavailable' }, `${problem}; nodes fail until it can be started`);
   });
@@ -269,7 +269,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
       case 'KILLED':
         throw new HelperError('HELPER_EXIT', 'the helper was killed because the service is stopping');
       case 'NOT_STARTED': {
-        const problem = await findStartProblem(command[0], this.#env.PATH);
+        const problem = await findCommandProblem(command, this.#env.PATH);
         throw new HelperError(
           'HELPER_NOT_FOUND',
           problem ?? `helper ${command[0]} could not be started (${end.code})`,

@@ -214,6 +214,8 @@ describe('confirmations', () => {
   it('time out after two intervals, or at least a minute', () => {
     expect(confirmTimeoutMs(1_000)).toBe(60_000);
     expect(confirmTimeoutMs(45_000)).toBe(90_000);
+    expect(confirmTimeoutMs(45_000, 1_000)).toBe(90_000);
+    expect(confirmTimeoutMs(60_000, 3_600_000)).toBe(3_660_000);
   });
 });
 

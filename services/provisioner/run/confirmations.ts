@@ -58,9 +58,10 @@ export interface ConfirmationsOptions {
   };
 }
 
-/** Returns the default confirmation timeout. */
-export function confirmTimeoutMs(intervalMs: number): number {
-  return Math.max(2 * intervalMs, 60_000);
+/** Returns the default confirmation timeout. A node that waits for the whole splay keeps at least half the usual time. */
+export function confirmTimeoutMs(intervalMs: number, restartSplayMs = 0): number {
+  const usualMs = Math.max(2 * intervalMs, 60_000);
+  return Math.max(usualMs, restartSplayMs + usualMs / 2);
 }
 
 interface Pending extends PendingConfirmation {

@@ -2,7 +2,7 @@
 
 export type Settings = ReadonlyMap<string, string>;
 
-const provisionKey = 'plugin.choria.server.provision';
+export const provisionKey = 'plugin.choria.server.provision';
 const trueValues = new Set(['1', 'true', 'yes', 'y', 'on', 't']);
 
 /** Returns the text of server.conf. The settings must be validated, because nothing is escaped. */

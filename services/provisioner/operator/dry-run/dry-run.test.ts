@@ -221,3 +221,19 @@ test('predicts that a certificate with a role fails the run', async () => {
   });
   expect(result).toMatchObject({ outcome: 'FAILED', reason: 'CERTIFICATE_DENIED' });
 });
+
+test('predicts the failure if the node would refuse the configuration or the restart', async () => {
+  const reply = { configuration: { collectives: 'a' } };
+  const withDefault = { kind: 'GIVEN', json: JSON.stringify({ identity, jwt: { chpd: true } }) } as const;
+  const enabled = { outcome: 'FAILED', reason: 'PROVISIONING_ENABLED' };
+  expect(await new Harness().run(reply, withDefault)).toMatchObject(enabled);
+  expect(await new Harness().run({ defer: true }, withDefault)).toMatchObject({ warnings: [] });
+  expect(await new Harness().run({ ...reply, action_policies: { 'a.txt': '' } })).toMatchObject({
+    outcome: 'FAILED',
+    reason: 'RPC_FAILED',
+    warnings: [expect.stringMatching(/^action_policies: "a.txt"/)],
+  });
+  const features = { jwt: false, ed25519: false, pki: false, upgrades: false };
+  const withoutTokens = { features, hasRefusedRestart: () => true };
+  expect(await new Harness().run(reply, undefined, withoutTokens)).toMatchObject(enabled);
+});

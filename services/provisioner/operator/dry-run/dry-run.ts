@@ -26,6 +26,8 @@ export interface DryRunOptions {
   readonly inputs: Pick<LastInputs, 'of'>;
   /** Returns the starting versions of a node's recent consecutive upgrades. */
   readonly upgradedFrom: (identity: Identity) => readonly string[];
+  /** Returns true if a recent run of the node failed with PROVISIONING_ENABLED. */
+  readonly hasRefusedRestart?: (identity: Identity) => boolean;
   readonly features: RunFeatures;
   readonly upgradesRepository: string | undefined;
   readonly upgradesOptional: boolean;
@@ -86,6 +88,9 @@ async function dryRunOn(
   const node = readInput(inputJson);
   const expectedIdentity = parseIdentity(node.identity);
   const helperRun = await options.helper.dryRun(Buffer.from(inputJson), signal, expectedIdentity);
+  // Without features.jwt, the token is not fetched. A refused restart then shows that it leaves provisioning on.
+  const hasRefusedRestart =
+    expectedIdentity !== undefined && options.hasRefusedRestart?.(expectedIdentity) === true;
   const common = { inputJson, helperRun, currentVersion: node.version };
   const { verdict } = helperRun;
   if (verdict.kind === 'FAILED') {
@@ -101,11 +106,21 @@ async function dryRunOn(
     };
   }
   const { reply, text } = verdict;
-  const { outcome, reason, message, serverClaims, upgradeRefused } = predictOutcome(reply, {
+  const {
+    outcome,
+    reason,
+    message,
+    serverClaims,
+    upgradeRefused,
+    refusedParts = [],
+  } = predictOutcome(reply, {
     ...contextOf(options, node),
     nodeSupportsFiles,
+    provisioningByDefault: node.provisioningByDefault || (!options.features.jwt && hasRefusedRestart),
+    hasCsr: options.features.pki,
+    csrPublicKey: node.csrPublicKey,
   });
-  const warnings = replyWarnings(text, reply, { ...options, ...node });
+  const warnings = [...replyWarnings(text, reply, options), ...refusedParts];
   if (upgradeRefused !== undefined) warnings.push(`upgrade: would be skipped: ${upgradeRefused}`);
   let serverClaimsJson = '';
   if (serverClaims !== undefined) {

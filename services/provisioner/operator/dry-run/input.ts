@@ -10,6 +10,8 @@ export interface DescribedNode {
   readonly identity: string;
   /** Hex ed25519 public key; undefined if absent. */
   readonly publicKey: string | undefined;
+  /** The PEM public key of the node's CSR; absent if there is none. */
+  readonly csrPublicKey?: string;
   /** The node's release; empty if the inventory has none. */
   readonly version: string;
   readonly upgradable: boolean;
@@ -30,6 +32,7 @@ const release = z.object({ version: text, upgradable: flag });
 const shape = z.object({
   identity: text,
   ed25519_pubkey: z.object({ public_key: text }).catch({ public_key: '' }),
+  csr: z.object({ public_key: text }).catch({ public_key: '' }),
   // A string that contains JSON, as Choria Provisioner helpers expect.
   inventory: z.string().transform(parsed).pipe(release).catch({ version: '', upgradable: false }),
   jwt: z.object({ chpd: flag }).catch({ chpd: false }),
@@ -37,10 +40,11 @@ const shape = z.object({
 
 /** @throws InputError */
 export function readInput(input: string): DescribedNode {
-  const { identity, ed25519_pubkey: key, inventory, jwt } = shape.parse(objectOf(input));
+  const { identity, ed25519_pubkey: key, csr, inventory, jwt } = shape.parse(objectOf(input));
   return {
     identity,
     publicKey: key.public_key === '' ? undefined : key.public_key,
+    ...(csr.public_key !== '' && { csrPublicKey: csr.public_key }),
     ...inventory,
     provisioningByDefault: jwt.chpd,
   };

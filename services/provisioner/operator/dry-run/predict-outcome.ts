@@ -1,11 +1,12 @@
-// Predicts a run's outcome from a helper reply, using the same decision function as a real run and assuming that every
-// call to the node succeeds.
+// Predicts a run's outcome from a helper reply, using the same decision function as a real run and the agent's own
+// checks. It assumes that the node responds.
 
 import { formatDuration } from '../../../../shared/config/durations.js';
 import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { FailureReason, OutcomeKind, UpgradeFailureReason } from '../../model/outcome.js';
 import { type DecisionContext, decide } from '../../run/decision.js';
+import { type AgentContext, refusedByAgents } from './refused-by-agents.js';
 
 export interface PredictedOutcome {
   readonly outcome: OutcomeKind;
@@ -17,9 +18,14 @@ export interface PredictedOutcome {
   readonly serverClaims?: ServerTokenClaims | undefined;
   /** The reason that a requested upgrade would be skipped. */
   readonly upgradeRefused?: string | undefined;
+  /** The parts of the reply that the node would refuse. */
+  readonly refusedParts?: readonly string[];
 }
 
-export function predictOutcome(reply: HelperReply, context: DecisionContext): PredictedOutcome {
+export function predictOutcome(
+  reply: HelperReply,
+  context: DecisionContext & AgentContext,
+): PredictedOutcome {
   const decision = decide(reply, context);
   switch (decision.kind) {
     case 'DEFER': {
@@ -38,6 +44,19 @@ export function predictOutcome(reply: HelperReply, context: DecisionContext): Pr
     }
     case 'CONFIGURE': {
       const { credentials, upgradeRefused } = decision;
+      const refusal = refusedByAgents(reply, credentials.key, context);
+      if (refusal !== undefined) {
+        const { reason, problems } = refusal;
+        const serverClaims = credentials.server?.claims;
+        return {
+          outcome: 'FAILED',
+          reason,
+          message: problems[0] ?? '',
+          refusedParts: problems,
+          serverClaims,
+          upgradeRefused,
+        };
+      }
       return {
         outcome: 'PROVISIONED',
         reason: '',

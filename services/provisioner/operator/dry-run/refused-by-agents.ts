@@ -1,60 +1,103 @@
-// Predicts the parts of a reply that an agent would reject with ARGUMENT_INVALID or PROVISIONING_ENABLED. An agent may
-// reject more, depending on its own directories and keys.
+// Predicts whether an agent would refuse a configuration, by running the agent's own checks on the request that a
+// run would send. An agent may refuse more, depending on its directories.
 
+import { createPublicKey } from 'node:crypto';
+import { checkConfiguration } from '../../../../shared/agent/core/arguments.js';
+import { matchesPrivateKey, readCertificate } from '../../../../shared/agent/state/keys.js';
+import { enablesProvisioning, provisionKey } from '../../../../shared/agent/state/settings.js';
+import { clip } from '../../../../shared/text.js';
 import type { HelperReply } from '../../model/helper.js';
+import { configurationFrom, type EncryptedKey } from '../../run/configuration.js';
 
-const provisionKey = 'plugin.choria.server.provision';
-const trueValues = new Set(['1', 'true', 'yes', 'y', 'on', 't']);
+export interface AgentContext {
+  /** True if the node is in provisioning mode unless its configuration disables it. */
+  readonly provisioningByDefault: boolean;
+  /** True if the node generates a CSR, and so has a private key of its own. */
+  readonly hasCsr: boolean;
+  /** The CSR's public key in PEM, if it is known. */
+  readonly csrPublicKey: string | undefined;
+}
 
-/**
- * Returns human-readable warnings, each starting with a key's path.
- *
- * @param provisioningByDefault true if the node is in provisioning mode unless its configuration disables it
- */
+export interface AgentRefusal {
+  /** The reason of the failed run. */
+  readonly reason: 'RPC_FAILED' | 'KEY_CHANGED' | 'PROVISIONING_ENABLED';
+  /** Human-readable. Each starts with a key of the reply and contains no value. */
+  readonly problems: readonly string[];
+}
+
+/** The reply's keys for the fields of the request. */
+const replyKeys: Readonly<Record<string, string>> = {
+  configuration_json: 'configuration',
+  certificate_pem: 'certificate',
+  key_pem: 'key',
+  ssl_dir: 'ssldir',
+};
+
+const maxProblems = 20;
+const maxProblemBytes = 400;
+
+/** The part of the rules for ssl_dir that all agents share. */
+const platform = {
+  resolveSslDir: (folder: string) =>
+    /\p{Cc}/u.test(folder)
+      ? ({ ok: false, problem: 'must not contain control characters' } as const)
+      : ({ ok: true, folder } as const),
+};
+
+/** @param key the reply's private key, encrypted as in a run */
 export function refusedByAgents(
-  { configuration, actionPolicies, opaPolicies, files }: HelperReply,
-  provisioningByDefault: boolean,
-): string[] {
-  return [
-    ...[...configuration].flatMap(([key, value]) => {
-      const problem = settingProblem(key, value);
-      return problem === undefined ? [] : [`configuration: ${quote(key)} ${problem}; agents reject this`];
-    }),
-    ...policyProblems('action_policies', actionPolicies, '.policy'),
-    ...policyProblems('opa_policies', opaPolicies, '.rego'),
-    // With files, only an explicit setting keeps the node in provisioning mode.
-    ...provisioningProblems(configuration, provisioningByDefault && files.length === 0),
-  ];
-}
-
-function settingProblem(key: string, value: string): string | undefined {
-  if (/[\r\n]/.test(key) || /[\r\n]/.test(value)) return 'contains a line break';
-  return /^[^=#\s](?:[^=]*[^=\s])?$/.test(key) ? undefined : 'is not a valid setting name';
-}
-
-function policyProblems(path: string, policies: ReadonlyMap<string, string>, suffix: string): string[] {
-  return [...policies.keys()].flatMap((name) => {
-    const isValid = name.endsWith(suffix) && name.length > suffix.length && !/[/\\]/.test(name);
-    if (isValid) return [];
-    return [`${path}: ${quote(name)} is not a file name that ends in ${suffix}; agents reject this`];
+  reply: HelperReply,
+  key: EncryptedKey | undefined,
+  node: AgentContext,
+): AgentRefusal | undefined {
+  const credentials = { serverJwt: '', key };
+  const request = configurationFrom({
+    reply,
+    credentials,
+    csrSslDir: node.hasCsr ? 'ssl' : '',
+    keyDirectory: '',
   });
+  const invalid = checkConfiguration({ ...request, digest: '' }, platform)
+    .slice(0, maxProblems)
+    .map(
+      ({ field, description }) =>
+        `${replyKeys[field] ?? field}: ${clip(description, maxProblemBytes)}; agents reject this`,
+    );
+  const mismatched = certificateProblems(reply, node);
+  const enabled = provisioningProblems(reply, node);
+  const problems = [...invalid, ...mismatched, ...enabled];
+  if (problems.length === 0) return undefined;
+  const reason =
+    invalid.length > 0 ? 'RPC_FAILED' : mismatched.length > 0 ? 'KEY_CHANGED' : 'PROVISIONING_ENABLED';
+  return { reason, problems };
+}
+
+function certificateProblems({ certificate: pem, key }: HelperReply, node: AgentContext): string[] {
+  const certificate = pem === '' ? undefined : readCertificate(pem);
+  if (certificate === undefined) return [];
+  if (key !== undefined)
+    return matchesPrivateKey(certificate, key.reveal())
+      ? []
+      : ['certificate: does not match key; agents reject this'];
+  if (!node.hasCsr) return ['certificate: has no private key; return key too, or turn on features.pki'];
+  try {
+    if (node.csrPublicKey === undefined || createPublicKey(pem).equals(createPublicKey(node.csrPublicKey)))
+      return [];
+  } catch {
+    // A handwritten input may have a placeholder instead of a key.
+    return [];
+  }
+  return ["certificate: is not for the key in the node's CSR; agents reject this"];
 }
 
 function provisioningProblems(
-  configuration: ReadonlyMap<string, string>,
-  provisioningByDefault: boolean,
+  { configuration, files }: HelperReply,
+  { provisioningByDefault }: AgentContext,
 ): string[] {
-  if (configuration.size === 0) return [];
-  const setting = configuration.get(provisionKey);
-  const enables = setting === undefined ? provisioningByDefault : trueValues.has(setting.toLowerCase());
-  if (!enables) return [];
-  const why =
-    setting === undefined
-      ? "is not set, and the node's token leaves provisioning on"
-      : 'leaves provisioning on';
+  if (!enablesProvisioning(configuration, { provisioningByDefault, hasHelperFiles: files.length > 0 }))
+    return [];
+  const why = configuration.has(provisionKey)
+    ? 'leaves provisioning on'
+    : "is not set, and the node's token leaves provisioning on";
   return [`configuration.${provisionKey}: ${why}: the node would refuse to restart (PROVISIONING_ENABLED)`];
-}
-
-function quote(name: string): string {
-  return JSON.stringify(name.length > 100 ? `${name.slice(0, 100)}…` : name);
 }

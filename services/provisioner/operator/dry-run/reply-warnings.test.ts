@@ -9,7 +9,7 @@ function warningsFor(
   overrides: Partial<Parameters<typeof replyWarnings>[2]> = {},
 ): string[] {
   const text = typeof reply === 'string' ? reply : JSON.stringify(reply);
-  return replyWarnings(text, parseReply(text), { features, provisioningByDefault: false, ...overrides });
+  return replyWarnings(text, parseReply(text), { features, ...overrides });
 }
 
 test('has no warnings for a reply that uses the known keys', () => {
@@ -45,6 +45,10 @@ test.each([
   ],
   ['{"defer":true,"shutdown":true}', 'shutdown: is ignored because defer takes precedence'],
   ['{"retry_after":"5m"}', 'retry_after: is ignored without defer'],
+  [
+    '{"defer":true,"retry_after":"5M"}',
+    'retry_after: 5M is 150d, because M means months; write 5m for minutes, or 150d if you meant months',
+  ],
   ['{"shutdown":true}', 'msg: gives no reason for the shutdown'],
 ])('%s: %s', (reply, warning) => {
   expect(warningsFor(reply)).toContain(warning);
@@ -62,33 +66,6 @@ test('warns about keys for disabled features', () => {
   ]);
 });
 
-test('warns about entries that agents reject, without quoting values', () => {
-  const reply = {
-    configuration: { a: 's3cret\nline', 'b=c': '1' },
-    action_policies: { '../x.policy': '', 'x.txt': '' },
-    opa_policies: { '.rego': '' },
-  };
-  const found = warningsFor(reply);
-  expect(found).toEqual([
-    'configuration: "a" contains a line break; agents reject this',
-    'configuration: "b=c" is not a valid setting name; agents reject this',
-    'action_policies: "../x.policy" is not a file name that ends in .policy; agents reject this',
-    'action_policies: "x.txt" is not a file name that ends in .policy; agents reject this',
-    'opa_policies: ".rego" is not a file name that ends in .rego; agents reject this',
-  ]);
-  expect(found.join()).not.toContain('s3cret');
-});
-
-test('warns if the configuration or the default in the token leaves provisioning on', () => {
-  const path = 'configuration.plugin.choria.server.provision';
-  expect(warningsFor({ configuration: { 'plugin.choria.server.provision': 'Yes' } })).toEqual([
-    `${path}: leaves provisioning on: the node would refuse to restart (PROVISIONING_ENABLED)`,
-  ]);
-  expect(warningsFor({ configuration: { a: 'b' } })).toEqual([]);
-  expect(warningsFor({ configuration: { a: 'b' } }, { provisioningByDefault: true })).toHaveLength(1);
-  expect(warningsFor({ defer: true }, { provisioningByDefault: true })).toEqual([]);
-});
-
 test('limits the number of warnings', () => {
   const many = Object.fromEntries(Array.from({ length: 70 }, (_, index) => [`unknown_${index}`, 1]));
   const found = warningsFor(many);
@@ -98,19 +75,7 @@ test('limits the number of warnings', () => {
 
 test('warns that files are ignored if features.files is off', () => {
   const text = '{"files":7,"configuration":{"a":"b"}}';
-  expect(replyWarnings(text, parseReply(text), { features, provisioningByDefault: false })).toEqual([
+  expect(replyWarnings(text, parseReply(text), { features })).toEqual([
     expect.stringContaining('features.files'),
   ]);
 });
-
-test.each([
-  [{ a: 'b' }, 0],
-  [{ 'plugin.choria.server.provision': 'true' }, 1],
-])(
-  'with files, ignores the default of the token and warns only about the setting: %j',
-  (configuration, count) => {
-    const text = JSON.stringify({ configuration, files: [{ path: 'a', content: '' }] });
-    const reply = parseReply(text, { filesEnabled: true });
-    expect(replyWarnings(text, reply, { features, provisioningByDefault: true })).toHaveLength(count);
-  },
-);

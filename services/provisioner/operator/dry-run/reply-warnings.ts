@@ -1,12 +1,11 @@
-// Finds likely mistakes in a valid helper reply: unknown, miscased or duplicate keys, keys that have no effect, and
-// values that an agent would reject.
+// Finds likely mistakes in a valid helper reply: unknown, miscased or duplicate keys, and keys that have no effect.
 
+import { monthWarning } from '../../../../shared/config/durations.js';
 import { suggestion } from '../../../../shared/config/nearest.js';
 import { pathOf } from '../../helper/fields.js';
 import { type JsonMember, parseJson } from '../../helper/json.js';
 import type { HelperReply } from '../../model/helper.js';
 import type { RunFeatures } from '../../run/run-context.js';
-import { refusedByAgents } from './refused-by-agents.js';
 
 const maxWarnings = 50;
 
@@ -37,12 +36,10 @@ const fixedObjects: ReadonlyMap<string, readonly string[]> = new Map([
 
 export interface WarningContext {
   readonly features: RunFeatures;
-  /** True if the node is in provisioning mode unless its configuration disables it. */
-  readonly provisioningByDefault: boolean;
 }
 
 /**
- * Returns human-readable warnings. Each starts with a key's path and never contains a value.
+ * Returns human-readable warnings. Each starts with a key's path and contains no value except a duration.
  *
  * @param text the helper's raw output
  * @param reply the parsed output
@@ -50,11 +47,7 @@ export interface WarningContext {
 export function replyWarnings(text: string, reply: HelperReply, context: WarningContext): string[] {
   const root = parseJson(text);
   const keys = root.type === 'object' ? keyWarnings('', '', root.members) : [];
-  const found = [
-    ...keys,
-    ...ineffectiveKeyWarnings(reply, context.features),
-    ...agentWarnings(reply, context),
-  ];
+  const found = [...keys, ...ineffectiveKeyWarnings(reply, context.features)];
   const more = found.length - maxWarnings;
   return more > 0 ? [...found.slice(0, maxWarnings), `and ${more} more`] : found;
 }
@@ -70,6 +63,8 @@ function keyWarnings(path: string, shown: string, members: readonly JsonMember[]
     const shownKey = pathOf(shown, key);
     if (!known.includes(name)) return [`${shownKey}: is unknown and is ignored${suggestion(key, known)}`];
     const warnings: string[] = [];
+    const months = name === 'retry_after' && value.type === 'string' ? monthWarning(value.value) : undefined;
+    if (months !== undefined) warnings.push(`${shownKey}: ${months}`);
     if (key !== name) warnings.push(`${shownKey}: is read as ${name}`);
     if (seen.has(name)) warnings.push(`${shownKey}: is given more than once; the last value is used`);
     seen.add(name);
@@ -94,9 +89,4 @@ function ineffectiveKeyWarnings(reply: HelperReply, features: RunFeatures): stri
   }
   if (reply.filesIgnored) warnings.push('files: is ignored because features.files is off');
   return warnings;
-}
-
-/** Applies only to replies that would configure the node. */
-function agentWarnings(reply: HelperReply, { provisioningByDefault }: WarningContext): string[] {
-  return reply.defer || reply.shutdown ? [] : refusedByAgents(reply, provisioningByDefault);
 }

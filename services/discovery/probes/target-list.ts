@@ -1,0 +1,184 @@
+// Parses a targets file: a list with one address per line, or a CSV table with a header row.
+
+import { parse as parseCsv } from 'csv-parse/sync';
+import { messageOf } from '../../../shared/errors.js';
+import { AddressError, isIpv6 } from '../../../shared/net/addresses.js';
+import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.js';
+import { clip } from '../../../shared/text.js';
+
+/** The file as a whole is unusable. */
+export class TargetListError extends Error {
+  override readonly name = 'TargetListError';
+  readonly reason = 'TARGETS_INVALID';
+}
+
+export interface TargetList {
+  /** Each is host:port. */
+  readonly targets: readonly string[];
+  /** The first few problems with single lines, each starting with "line N: ". */
+  readonly warnings: readonly string[];
+}
+
+/** The addresses on one line, or the reason why it has none. */
+interface Row {
+  readonly line: number;
+  readonly result: readonly string[] | AddressError;
+}
+
+const maxWarnings = 20;
+/** A wrong file, such as a log, is rejected early. */
+const maxLeadingInvalidRows = 1000;
+const sshPort = ':22';
+
+/** @throws TargetListError if the text is an Ansible inventory, or has entries of which none is usable */
+export function parseTargetList(text: string): TargetList {
+  const lines = text.split('\n');
+  rejectInventory(lines.map(withoutComment));
+  const header = findHeader(lines);
+  const targets: string[] = [];
+  const warnings: string[] = [];
+  let problems = 0;
+  const warn = (line: number, message: string) => {
+    if (++problems <= maxWarnings) warnings.push(`line ${line}: ${message}`);
+  };
+  for (const { line, result } of header === undefined ? listRows(lines) : tableRows(lines, header)) {
+    if (result instanceof AddressError) warn(line, result.message);
+    else for (const target of result) targets.push(target);
+    if (!(result instanceof AddressError) && result.some((target) => target.endsWith(sshPort)))
+      warn(line, `port 22 is SSH; the agent's default port is ${defaultPorts.agent}`);
+    if (targets.length === 0 && problems >= maxLeadingInvalidRows) break;
+  }
+  if (targets.length === 0 && problems > 0)
+    throw new TargetListError(`no line is a usable target; ${warnings[0]}`);
+  if (problems > maxWarnings) warnings.push(`and ${problems - maxWarnings} more lines`);
+  return { targets, warnings };
+}
+
+function withoutComment(line: string): string {
+  return line.replace(/#.*/s, '').trim();
+}
+
+const inventorySign = /^\[[\w.-]+(?::children|:vars)?\]$|\bansible_\w+ ?[=:]|^(?:hosts|children):$/;
+
+/** Section headings are harmless in a file whose other lines all name the agent's port. */
+function rejectInventory(lines: readonly string[]): void {
+  const index = lines.findIndex((line) => inventorySign.test(line));
+  if (index === -1) return;
+  const entries = lines.filter((line) => line !== '' && !inventorySign.test(line));
+  if (entries.length > 0 && entries.every((line) => line.endsWith(`:${defaultPorts.agent}`))) return;
+  throw new TargetListError(
+    `line ${index + 1}: this looks like an Ansible inventory, whose ports are for SSH; list one agent per line, ` +
+      'as host or host:port (ansible all --list-hosts prints the hosts)',
+  );
+}
+
+function* listRows(lines: readonly string[]): Generator<Row> {
+  for (const [index, line] of lines.entries()) {
+    // Spreadsheets add quotes and empty cells.
+    const values = withoutComment(line)
+      .split(/[\s,;"']+/)
+      .filter((value) => value !== '');
+    if (values.length > 0) yield { line: index + 1, result: addressesOf(values) };
+  }
+}
+
+function addressesOf(values: readonly string[]): Row['result'] {
+  const [first = '', second = ''] = values;
+  if (values.length === 1) return addressOf(first, '');
+  if (values.length === 2 && /^\d+$/.test(second)) return addressOf(first, second);
+  // Without ports, a second value could be an alias or a description instead of another host.
+  const addresses = values.map((value) => tryNormaliseAddress(value));
+  if (addresses.every((address) => typeof address === 'string')) return addresses;
+  const shown = JSON.stringify(clip(values.join(' '), 100));
+  return new AddressError(
+    `${shown} has several values: write one host or host:port per line, or add a CSV header such as "host,port"`,
+  );
+}
+
+/** @param port empty if the host may include one */
+function addressOf(host: string, port: string): Row['result'] {
+  const text = port === '' ? host : `${isIpv6(host) ? `[${host}]` : host}:${port}`;
+  const address = tryNormaliseAddress(text, defaultPorts.agent);
+  return typeof address === 'string' ? [address] : address;
+}
+
+interface Header {
+  readonly index: number;
+  readonly delimiter: string;
+  /** Column numbers in order of preference. A row uses the first one that it fills. */
+  readonly hosts: readonly number[];
+  /** -1 if there is no such column. */
+  readonly port: number;
+}
+
+/** In order of preference, in lower case and without separators. */
+const hostColumns = [
+  ...['target', 'targets', 'endpoint', 'hostport', 'address', 'addr', 'ip', 'ipaddress', 'ipv4', 'ipv6'],
+  ...['fqdn', 'host', 'hosts', 'hostname', 'dnsname', 'identity', 'node', 'nodes', 'server', 'name'],
+];
+const portColumns = ['agentport', 'port'];
+
+/** An export may have a title above its header. */
+const maxLinesBeforeHeader = 10;
+
+function findHeader(lines: readonly string[]): Header | undefined {
+  const headers: Header[] = [];
+  for (const [index, raw] of lines.slice(0, maxLinesBeforeHeader + 1).entries()) {
+    const line = raw.trimStart().startsWith('#') ? '' : raw;
+    // A line with an address is data, so no header can follow it.
+    if (/[\w\]]:\d+\W*$|\d\.\d+\.\d+\.\d/.test(line.slice(0, 1000))) break;
+    const delimiter = /[,;\t|]/.exec(line)?.[0] ?? ',';
+    const names = line.split(delimiter).map((name) => name.toLowerCase().replaceAll(/[\s"'_:-]/g, ''));
+    const columnsOf = (known: readonly string[]) =>
+      known.map((name) => names.indexOf(name)).filter((column) => column !== -1);
+    const hosts = columnsOf(hostColumns);
+    const header = { index, delimiter, hosts, port: columnsOf(portColumns)[0] ?? -1 };
+    if (hosts.length === 0) continue;
+    if (names.filter((name) => name !== '').length > 1) return header;
+    // A single word is a header only at the top. Further down, it is the name of a host.
+    if (lines.slice(0, index).every((above) => !/^[\w.-]+$/.test(withoutComment(above))))
+      headers.push(header);
+  }
+  return headers[0];
+}
+
+function* tableRows(lines: readonly string[], { index, delimiter, hosts, port }: Header): Generator<Row> {
+  const rows: { readonly line: number; readonly cells: readonly string[] }[] = [];
+  try {
+    parseCsv(
+      lines
+        .slice(index + 1)
+        .map((line) => line.trimEnd())
+        .join('\n'),
+      {
+        delimiter,
+        comment: '#',
+        comment_no_infix: true,
+        relax_column_count: true,
+        relax_quotes: true,
+        skip_empty_lines: true,
+        on_record: (cells, { lines: line }) => {
+          rows.push({ line: index + 1 + line, cells });
+          return undefined;
+        },
+      },
+    );
+  } catch (cause) {
+    throw new TargetListError(`the CSV below line ${index + 1} is invalid: ${clip(messageOf(cause), 200)}`, {
+      cause,
+    });
+  }
+  for (const { line, cells } of rows) {
+    const cell = (column: number) => withoutComment(cells[column] ?? '').replace(/^["'](.*)["']$/, '$1');
+    if (cells.every((_, column) => cell(column) === '')) continue;
+    const host = hosts.map(cell).find((value) => value !== '');
+    // Concatenated exports repeat the header.
+    if (hostColumns.includes(host?.toLowerCase() ?? '') && cells.join(delimiter) === lines[index]?.trimEnd())
+      continue;
+    const result =
+      host === undefined
+        ? new AddressError('the row has no host')
+        : addressOf(host, cell(port).replace(/\.0$/, ''));
+    yield { line, result };
+  }
+}

@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { normaliseAddress } from './typed-address.js';
+
+test.each([
+  ['host', 'host:7412'],
+  [' 10.0.0.1\u00a0', '10.0.0.1:7412'],
+  ['[::1]', '[::1]:7412'],
+  ['fd00::1', '[fd00::1]:7412'],
+  ['https://host:1/', 'host:1'],
+  ['GRPC://[::1]', '[::1]:7412'],
+  ['dns:///host:1', 'host:1'],
+])('%j is %s', (text, address) => {
+  expect(normaliseAddress(text, 7412)).toBe(address);
+});
+
+test.each([
+  ['https://host:1/path', 'is a URL'],
+  ['a:1,b:2', 'lists several addresses'],
+  ['a:1 b:2', 'lists several addresses'],
+  ['10.0.0.1:7412:7412', 'has two ports'],
+  ['::1:7412', 'in brackets'],
+  ['7412', 'has no port'],
+  ['host:0', 'port 0'],
+])('%j is rejected: %s', (text, cause) => {
+  expect(() => normaliseAddress(text, 7412)).toThrow(cause);
+});
