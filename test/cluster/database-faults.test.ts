@@ -129,6 +129,23 @@ it('sends LOG_REPLACED after a restore, to open watches and to a subscriber whos
   for (const { app } of [a, b]) await expect.poll(() => isServing(app)).toBe(true);
 });
 
+it('resumes with a new log ID after the database is dropped, recreated and restored', async () => {
+  const { name, url } = await postgres().createDatabase();
+  const member = await startMember(url, 'a');
+  const subscriber = follow([member]);
+  const dump = await postgres().dump(name);
+  await pauseAndResume(member);
+  await expect.poll(() => subscriber.received).toHaveLength(2);
+  await postgres().sql('postgres', `drop database ${name} with (force)`);
+  await postgres().sql('postgres', `create database ${name} owner slipway`);
+  await expect.poll(() => isServing(member.app)).toBe(false);
+  await postgres().restore(name, dump, []);
+  await expect
+    .poll(() => subscriber.received.at(-1))
+    .toBe(`LOG_REPLACED ${logIdOf(subscriber.received[0])}:3`);
+  await expect.poll(() => isServing(member.app)).toBe(true);
+});
+
 it('follows a failover to an asynchronous standby, and never reuses a number under the old ID', async () => {
   const { name } = await postgres().createDatabase();
   let primary = postgres().port;

@@ -81,6 +81,15 @@ it('gives the embedded log a new ID if it is used again after the cluster has co
   expect((await openTestStores({ dataDir })).events.logId).not.toBe(releasedLogId);
 });
 
+it('warns if a member starts an empty database beside a log that was not imported', async () => {
+  const { site } = await startMember((await postgres().createDatabase()).url, 'a', {
+    data_dir: releasedDataDir(),
+  });
+  expect(site.lines).toContainEqual(
+    expect.objectContaining({ level: 'warn', event: 'event_log_not_imported' }),
+  );
+});
+
 it('refuses a database that has data or a running member', async () => {
   const [used, running] = [await postgres().createDatabase(), await postgres().createDatabase()];
   await runImport(used.url, releasedDataDir());
