@@ -36,7 +36,7 @@ export async function checkService(
       for (const warning of warnings) warn(warning);
       const { openFiles } = await import('../../services/discovery/files.js');
       const { readTargetFile: readText } = await import('../../services/discovery/probes/targets.js');
-      const opening = openFiles(config, { ...dependencies, readText, onTargetWarning: warn });
+      const opening = openFiles(config, { ...dependencies, readText, strictTargets: true });
       return await finishCheck(service, opening, config, [], warn);
     }
     case 'agent':

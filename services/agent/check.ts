@@ -6,7 +6,7 @@ import { ConfigError } from '../../shared/config-error.js';
 import type { Identity } from '../../shared/model/identity.js';
 import { findProcessProblems } from '../../shared/process/preflight.js';
 import { StartError } from '../../shared/process/start-error.js';
-import { type AgentConfig, loadAgentConfig } from './config.js';
+import { type AgentConfig, defaultListen, loadAgentConfig } from './config.js';
 import { readState } from './control/state-dir.js';
 import { type Credentials, readCredentials } from './credentials.js';
 import { defaultIdentity, readMachineNames } from './identity.js';
@@ -19,7 +19,9 @@ export async function checkAgent(source: ConfigSource, warn: (warning: string) =
   const { config, warnings } = loadAgentConfig(source);
   for (const warning of warnings) warn(warning);
   await checkFiles(config, warn);
-  const problems = await findProcessProblems(config, warn);
+  // The default address falls back to IPv4, so it works on every machine.
+  const listen = config.call_home || config.listen === defaultListen ? undefined : config.listen;
+  const problems = await findProcessProblems({ logfile: config.logfile, listen }, warn);
   try {
     await readSavedState(config, warn);
   } catch (error) {

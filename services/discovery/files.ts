@@ -26,8 +26,8 @@ export interface FilesOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly readText: ReadText;
-  /** Receives problems with single lines of target files. A running service logs them in its first cycle. */
-  readonly onTargetWarning?: (warning: string) => void;
+  /** Set by `config check`, which rejects unusable target files and logs their invalid lines. */
+  readonly strictTargets?: boolean;
 }
 
 /** @throws ConfigError listing every setting whose file cannot be used */
@@ -59,10 +59,13 @@ async function collectProblems<T>(problems: Problem[], opening: Promise<T>): Pro
   }
 }
 
-/** An unusable file is an error at startup, because the entry is probably a mistyped address or the wrong file. */
+/**
+ * An unreadable file is an error at startup, because the entry is probably a mistyped address. Unusable content is
+ * only logged, so that discovery still serves the nodes that report.
+ */
 async function checkTargets(
   targets: readonly string[],
-  { readText, onTargetWarning }: FilesOptions,
+  { readText, log, strictTargets = false }: FilesOptions,
 ): Promise<void> {
   const problems: Problem[] = [];
   for (const [index, target] of targets.entries()) {
@@ -70,15 +73,20 @@ async function checkTargets(
     const path = `targets[${index}]`;
     try {
       const list = parseTargetList(await readText(target));
-      for (const warning of list.warnings) onTargetWarning?.(`${path}: ${target}, ${warning}`);
-      if (list.targets.length === 0) onTargetWarning?.(`${path}: ${target} lists no targets`);
+      // A running service logs invalid lines in its first cycle.
+      if (!strictTargets) continue;
+      for (const warning of list.warnings)
+        log.warn({ event: 'targets_invalid' }, `${path}: ${target}, ${warning}`);
+      if (list.targets.length === 0)
+        log.warn({ event: 'targets_invalid' }, `${path}: ${target} lists no targets`);
     } catch (error) {
       const why = messageOf(target.startsWith('/') ? error : tryNormaliseAddress(target));
       const message =
         error instanceof TargetListError
           ? `${target}: ${error.message}`
           : `is neither host:port nor a readable file: ${why}`;
-      problems.push({ path, message });
+      if (strictTargets || !(error instanceof TargetListError)) problems.push({ path, message });
+      else log.error({ event: 'targets_invalid' }, `${path}: ${message}`);
     }
   }
   if (problems.length > 0) throw new ConfigError('the configuration of discovery', problems);

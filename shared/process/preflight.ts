@@ -10,7 +10,7 @@ import { silentLogger } from '../telemetry/logger.js';
 
 export interface ProcessSettings {
   readonly logfile: string;
-  readonly listen: string;
+  readonly listen: string | undefined;
   readonly listen_nodes?: string;
   readonly monitor_host?: string;
   readonly monitor_port?: number;
@@ -50,7 +50,7 @@ export async function findProcessProblems(
 function listenersOf(settings: ProcessSettings): (readonly [setting: string, address: HostPort])[] {
   const { listen, listen_nodes: nodes, monitor_host: host, monitor_port: port } = settings;
   return [
-    ['listen', parseHostPort(listen)],
+    ...(listen === undefined ? [] : [['listen', parseHostPort(listen)] as const]),
     ...(nodes === undefined ? [] : [['listen_nodes', parseHostPort(nodes)] as const]),
     ...(host === undefined || !port ? [] : [['monitor_port', { host, port }] as const]),
   ];
