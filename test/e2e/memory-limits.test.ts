@@ -1,6 +1,7 @@
 // Floods each listener without a certificate while the programs run under a heap cap, and checks that they stay
 // small and keep working.
 
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { ClientHttp2Session } from 'node:http2';
 import { gzipSync } from 'node:zlib';
@@ -36,7 +37,7 @@ function peakMiB(pid: number): number {
 
 async function connected(address: string): Promise<ClientHttp2Session> {
   const session = rawSession(address, { tls: true });
-  await new Promise((resolve) => session.once('remoteSettings', resolve));
+  await once(session, 'remoteSettings');
   return session;
 }
 
@@ -66,7 +67,12 @@ async function sendCompressed(address: string, path: string, bytes: number): Pro
 test('floods of large, unfinished and compressed requests stay within a memory cap', async () => {
   const site = await Site.start(heapCap, heapCap);
   const agentAddress = `127.0.0.1:${(await freePorts(['agent'])).agent}`;
-  const agent = site.agent({ ...heapCap, SLIPWAY_IDENTITY: 'n1', SLIPWAY_LISTEN: agentAddress });
+  const agent = site.agent({
+    ...heapCap,
+    SLIPWAY_IDENTITY: 'n1',
+    SLIPWAY_CALL_HOME: 'false',
+    SLIPWAY_LISTEN: agentAddress,
+  });
   await site.confirmed();
 
   for (const address of [site.nodes, site.api, agentAddress]) {

@@ -24,7 +24,7 @@ export interface RawCall {
 /** Connects without a client certificate. The connection is closed after the test. */
 export function rawSession(address: string, { tls = false, from = '127.0.0.1' } = {}): ClientHttp2Session {
   const session = tls
-    ? connect(`https://${address}`, { rejectUnauthorized: false, maxSessionMemory: 1000 })
+    ? connect(`https://${address}`, { rejectUnauthorized: false, maxSessionMemory: 10_000 })
     : connect(`http://${address}`, {
         createConnection: () => connectTcp({ ...parseHostPort(address), localAddress: from }),
       });
