@@ -6,8 +6,12 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { stringify } from 'yaml';
 import { ConfigError } from '../../shared/config-error.js';
 import { loggerTo } from '../../shared/telemetry/logger.js';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import { makeAuthority, makeCertificate } from '../../test/support/certificates.js';
 import { FakeClock } from '../../test/support/fakes/fake-clock.js';
+import { helperReply } from '../../test/support/fakes/fake-helper.js';
 import { SiteKeys } from '../../test/support/site-keys.js';
+import { TlsFolder } from '../../test/support/tls-folder.js';
 import { loadProvisionerConfig } from './config.js';
 import { openTrust } from './trust.js';
 
@@ -44,6 +48,31 @@ async function problemsOf(settings: Readonly<Record<string, unknown>>): Promise<
 const keys = { jwt_verify_cert: site.publicKey, jwt_signing_key: 'signing.seed' };
 
 describe('openTrust', () => {
+  it('applies revoked_tokens, cert_allowed_names and tls.roles to enrolment', async () => {
+    const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2099-01-01') };
+    const issuer = await makeAuthority(validity);
+    const files = new TlsFolder();
+    onTestFinished(() => files.remove());
+    files.put(await makeCertificate({ issuer, ...validity }), [issuer]);
+    const now = Date.now() / 1000;
+    const token = await site.token(now);
+    writeFileSync(join(folder, 'revoked'), `sha256:${readProvisioningToken(token).fingerprint}`);
+    const { enrolment, close } = await open({
+      tls: { ...files.paths, roles: { operator: ['DNS:.*\\.ops\\.example\\.net'] } },
+      features: { jwt: true, pki: true },
+      jwt_verify_cert: site.publicKey,
+      revoked_tokens: 'revoked',
+      cert_allowed_names: [],
+    }).trust;
+    onTestFinished(close);
+    await expect(enrolment.tokens?.verify(token, now)).rejects.toMatchObject({ fault: 'REVOKED' });
+    expect(enrolment.allowedNames).toEqual([]);
+    const operator = await makeCertificate({ issuer, dns: ['x.ops.example.net'], usages: ['clientAuth'] });
+    expect(enrolment.certificateGuard?.(helperReply({ certificate: operator.certificatePem }))).toContain(
+      'role operator',
+    );
+  });
+
   it('reports all unusable files at once, with their paths', async () => {
     const problems = await problemsOf({
       tls: { cert: 'cert.pem', key: 'key.pem', ca: 'ca.pem' },

@@ -75,7 +75,7 @@ function findViolation(delivered: readonly Delivered[], site: Site): string | un
       ...delivered.flatMap((each) => parse(each.der) ?? []),
     ];
     const path = buildCertificatePath(certificate, issuers);
-    const subject = `the helper's reply has a certificate in ${field} that ${power}`;
+    const subject = `the helper's reply (field ${field}) contains a certificate that ${power}`;
     if (containsAuthority(path, site.authorities))
       return `${subject} in this site; nothing was sent to the node`;
     // The node could get the missing intermediate elsewhere.
