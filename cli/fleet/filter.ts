@@ -44,7 +44,8 @@ function parseGlob(text: string, before: string | undefined): string {
   return text;
 }
 
-function collectDistinctLabel(
+/** Parses NAME=VALUE, and rejects a second value for the same name. */
+export function collectDistinctLabel(
   text: string,
   before: Readonly<Record<string, string>> = {},
 ): Record<string, string> {

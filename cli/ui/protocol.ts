@@ -95,6 +95,8 @@ export interface NodeRow {
   readonly reason: string;
   /** The meaning of the last run's result. */
   readonly detail: string;
+  /** True if it came back unconfigured after a confirmation, without an operator's request. */
+  readonly returnedUnrequested: boolean;
   readonly changed: string;
   readonly address: string;
   readonly callsHome: boolean;

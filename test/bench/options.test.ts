@@ -59,7 +59,7 @@ test('reports all invalid arguments together', () => {
       '--features pki: expected none or a comma-separated list of jwt and ed25519',
       '--tls maybe: expected required or insecure',
       '--sizes 1,x: expected comma-separated numbers from 1 to 200000',
-      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, cluster, records',
+      'fast: expected one of bare, provision, helper, watch, subscribers, registry, growth, overload, dashboard, cluster, records',
       '--nodes 0: expected a whole number from 1 to 200000',
       '--within soon: expected a duration such as 1s',
     ].join('\n'),
@@ -70,7 +70,7 @@ test('rejects options that do not apply to the benchmark', () => {
   const args = ['overload', '--sizes', '10', '--personas', 'healthy=1'];
   expect(() => parseBenchOptions(args)).toThrow(
     [
-      '--sizes: overload does not support this option; it applies to watch, subscribers, registry, growth, records',
+      '--sizes: overload does not support this option; it applies to watch, subscribers, registry, growth, records, dashboard',
       '--personas: overload does not support this option; it applies to provision',
     ].join('\n'),
   );

@@ -16,6 +16,7 @@ export const benchmarkNames = [
   'registry',
   'growth',
   'overload',
+  'dashboard',
   'cluster',
   'records',
 ] as const;
@@ -76,6 +77,7 @@ Benchmarks:
   registry     Measure discovery's report throughput and memory with 1000, 10000 and 50000 nodes
   growth       Measure CPU per node and memory while provisioning 1000, 5000, 20000 and 50000 nodes
   overload     Make all nodes report at once, then test recovery from an outage of each service
+  dashboard    Time the pages of slipway ui in Chromium with 50000 node records
   cluster      Measure takeover after SIGKILL, throughput of 1, 2 and 3 provisioners with a slow helper,
                and CPU per node with PostgreSQL against the embedded store
   records      Time the provisioner's start and slipway fleet with 50000 node records
@@ -101,7 +103,8 @@ Options:
   --long-rest DURATION  growth: longer idle time for one more reading of the last fleet (default: none)
   --pace DURATION       growth: report_interval; a lease lasts three times as long (default: 1h)
   --warm N              growth: nodes provisioned before each fleet to warm up the JIT compiler (default: none)
-  --sizes LIST          watch, subscribers, registry, growth, records: comma-separated numbers of nodes or subscribers
+  --sizes LIST          watch, subscribers, registry, growth, records, dashboard:
+                        comma-separated numbers of nodes or subscribers
   --json                Print one JSON object to stdout and everything else to stderr
   --keep                Keep the directory with configuration, logs and data
   --help                Show this help
@@ -210,7 +213,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | undef
 const benchmarksByFlag: Readonly<Record<string, readonly BenchmarkName[]>> = {
   nodes: ['bare', 'provision', 'watch', 'subscribers', 'overload', 'cluster'],
   rounds: ['bare', 'provision', 'helper', 'watch', 'subscribers', 'cluster'],
-  sizes: ['watch', 'subscribers', 'registry', 'growth', 'records'],
+  sizes: ['watch', 'subscribers', 'registry', 'growth', 'records', 'dashboard'],
   outage: ['overload'],
   steady: ['overload'],
   pace: ['growth'],

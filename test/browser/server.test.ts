@@ -86,7 +86,8 @@ test('answers bad input with its cause', async () => {
   const { url } = ui;
   const cases: [Promise<Reply>, number, string][] = [
     [send(`${url}api/nodes?state=faild`), 400, 'expected one of WAITING'],
-    [send(`${url}api/nodes?label=rack`), 400, 'expected NAME=VALUE'],
+    [send(`${url}api/nodes?label=rack`), 400, 'Expected NAME=VALUE'],
+    [send(`${url}api/nodes?label=rack=a&label=rack=b`), 400, 'one value for each label'],
     [send(`${url}api/nodes?page=%00`), 400, 'page_token'],
     [send(`${url}api/nodes?search=${'a'.repeat(300)}`), 400, '253'],
     [send(`${url}api/nodes?zone=Nowhere`), 200, '"total":0'],

@@ -37,7 +37,7 @@ export async function startSite(options: Partial<StackOptions> = {}): Promise<Si
     tls: 'required',
     helper: `sh ${quoteWord(script)}`,
     discovery: { interval: '10m' },
-    provisioner: { interval: '10m' },
+    provisioner: { interval: '10m', identify_timeout: '30s' },
     ...options,
   });
   await stack.start('discovery');

@@ -6,6 +6,8 @@ import type { ProvisionerApi } from '../provisioner-api.js';
 import { History } from '../views/history.js';
 import type { Snapshot } from '../views/overview.js';
 
+type PolledApi = Pick<ProvisionerApi, 'getStatus' | 'getFleetTotals' | 'listRefusals'>;
+
 const watchedIntervalMs = 1000;
 const idleIntervalMs = 5000;
 /** The fleet counts as growing for this long after a new node. */
@@ -14,7 +16,7 @@ const shownRefusals = 5;
 
 export class Poller {
   readonly history = new History();
-  readonly #api: ProvisionerApi;
+  readonly #api: PolledApi;
   readonly #clock: Clock;
   readonly #onBug: (error: unknown) => void;
   readonly #listeners = new Set<() => void>();
@@ -24,7 +26,7 @@ export class Poller {
   #stopped = false;
   #growingUntil = 0;
 
-  constructor(api: ProvisionerApi, clock: Clock, onBug: (error: unknown) => void) {
+  constructor(api: PolledApi, clock: Clock, onBug: (error: unknown) => void) {
     this.#api = api;
     this.#clock = clock;
     this.#onBug = onBug;
@@ -66,9 +68,9 @@ export class Poller {
   /** Polls once, and returns the failure if there is one. */
   async poll(): Promise<CommandError | undefined> {
     try {
-      const [status, totals] = await Promise.all([
+      const [status, { totals, totalsError }] = await Promise.all([
         this.#api.getStatus({}),
-        this.#api.getFleetTotals({ filter: undefined }),
+        this.#fetchTotals(),
       ]);
       const refusals =
         status.refusals && (await this.#api.listRefusals({ identity: '', limit: shownRefusals }));
@@ -79,6 +81,7 @@ export class Poller {
       this.#latest = {
         status,
         totals,
+        totalsError,
         refusals,
         confirmedPerSecond: this.history.recentConfirmationRate,
         isGrowing: now < this.#growingUntil,
@@ -90,5 +93,16 @@ export class Poller {
     }
     for (const listener of this.#listeners) listener();
     return this.#latest instanceof CommandError ? this.#latest : undefined;
+  }
+
+  /** Falls back to the previous totals: a member that has lost its database still has a status, which says so. */
+  async #fetchTotals(): Promise<Pick<Snapshot, 'totals' | 'totalsError'>> {
+    const previous = this.#latest;
+    try {
+      return { totals: await this.#api.getFleetTotals({ filter: undefined }) };
+    } catch (error) {
+      if (!(error instanceof CommandError) || previous instanceof CommandError) throw error;
+      return { totals: previous.totals, totalsError: error.message };
+    }
   }
 }

@@ -1,9 +1,11 @@
 // Converts the page's query parameters to API filters and to a rendering context.
 
+import { InvalidArgumentError } from 'commander';
 import type { Clock } from '../../../shared/async/clock.js';
 import { EventFilter, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { NodeFilter, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { collectDistinctLabel } from '../../fleet/filter.js';
 import { type Calendar, calendarOf } from '../../text/calendar.js';
 import { enumListParser } from '../../text/enum-option.js';
 import type { View } from '../../text/view.js';
@@ -35,7 +37,7 @@ export function nodeFilter(query: URLSearchParams): NodeFilter {
     match: search === '' || /[*?]/.test(search) ? search : `*${search}*`,
     states: enumValues(query, 'state', NodeState),
     reasons: reason ? [reason] : [],
-    labels: Object.fromEntries(query.getAll('label').map(parseLabel)),
+    labels: labelsIn(query),
   });
 }
 
@@ -49,10 +51,13 @@ export function eventFilter(query: URLSearchParams): EventFilter {
   });
 }
 
-function parseLabel(text: string): [string, string] {
-  const equals = text.indexOf('=');
-  if (equals < 1) throw new HttpError(400, `label ${JSON.stringify(text)}: expected NAME=VALUE`);
-  return [text.slice(0, equals), text.slice(equals + 1)];
+function labelsIn(query: URLSearchParams): Record<string, string> {
+  return query
+    .getAll('label')
+    .reduce(
+      (labels, text) => parsed(`label ${JSON.stringify(text)}:`, () => collectDistinctLabel(text, labels)),
+      {},
+    );
 }
 
 function enumValues<E extends number>(
@@ -61,9 +66,15 @@ function enumValues<E extends number>(
   all: Readonly<Record<string, E>>,
 ): E[] {
   const text = query.get(name);
+  return text ? parsed(name, () => enumListParser(all)(text)) : [];
+}
+
+/** Runs one of the CLI's option parsers. */
+function parsed<T>(subject: string, parse: () => T): T {
   try {
-    return text ? enumListParser(all)(text) : [];
+    return parse();
   } catch (error) {
-    throw new HttpError(400, `${name} ${(error as Error).message}`);
+    if (error instanceof InvalidArgumentError) throw new HttpError(400, `${subject} ${error.message}`);
+    throw error;
   }
 }

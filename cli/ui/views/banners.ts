@@ -12,9 +12,19 @@ import type { StyledText } from '../../text/style.js';
 import { formatSince } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { Banner } from '../protocol.js';
-import { toned } from './tones.js';
+import { capitalise, toned } from './tones.js';
 
-export function bannersOf(status: GetStatusResponse, view: View): Banner[] {
+/** @param totalsError why the node totals could not be refreshed */
+export function bannersOf(status: GetStatusResponse, totalsError: string | undefined, view: View): Banner[] {
+  const banners = statusBanners(status, view);
+  if (totalsError === undefined) return banners;
+  return [
+    ...banners,
+    { title: 'The node totals are out of date.', text: sentence(capitalise(totalsError)), tone: 'bad' },
+  ];
+}
+
+function statusBanners(status: GetStatusResponse, view: View): Banner[] {
   const { pause, breaker, credentials, discoveries, log, ready, notReadyBecause } = status;
   const banners = [
     ...pauseBanner(pause, view),
@@ -34,9 +44,13 @@ export function bannersOf(status: GetStatusResponse, view: View): Banner[] {
       .slice(1, 2)
       .flatMap((line) => ifHighlighted('Events are not being stored.', line)),
   ];
-  if (ready || banners.some(({ tone }) => tone === 'bad') || pause?.paused) return banners;
+  if (ready || banners.some(({ tone }) => tone === 'bad')) return banners;
   return [
-    { title: 'The provisioner is not ready.', text: sentence(printable(notReadyBecause)), tone: 'bad' },
+    {
+      title: 'The provisioner is not ready.',
+      text: sentence(capitalise(printable(notReadyBecause))),
+      tone: 'bad',
+    },
     ...banners,
   ];
 }
@@ -48,7 +62,7 @@ function ifHighlighted(title: string, line: StyledText): Banner[] {
 }
 
 function pauseBanner(pause: PauseStatus | undefined, view: View): Banner[] {
-  if (pause?.paused !== true) return [];
+  if (pause?.byOperator !== true) return [];
   const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
   const message = pause.message === '' ? '' : `: ${printable(pause.message)}`;
   const text = sentence(`Paused${by} ${formatSince(pause.since, view)}${message}`);

@@ -21,6 +21,7 @@ export function nodeRow(record: NodeRecord, view: View): NodeRow {
       lastOutcome === Outcome.UNSPECIFIED && reason === ''
         ? ''
         : describeRunResult({ outcome: lastOutcome, reason, message }),
+    returnedUnrequested: record.unexpectedReturnAt !== undefined,
     changed: stateSince === undefined ? '' : `${formatDistance(stateSince, view)} ago`,
     address: displayAddress(address),
     callsHome: isCallHome(address),

@@ -39,7 +39,7 @@ test('estimates the finish from the nodes that are still in progress', () => {
 
 test('gives no estimate without confirmations or during a pause', () => {
   expect(overview({}, busy).progress.estimate).toBe('120 nodes in progress, no estimate yet');
-  expect(overview({ pause: { paused: true } }, busy, 2).progress.estimate).toBe(
+  expect(overview({ pause: { paused: true, byOperator: true } }, busy, 2).progress.estimate).toBe(
     'Paused with 120 nodes remaining',
   );
 });
@@ -50,7 +50,7 @@ test.each<[string, Status, string[]]>([
     { credentials: [{ usable: true, expiresAt: fromNoon(30 * 86_400) }], breaker: { failures: 1 } },
     [],
   ],
-  ['a pause', { ready: false, pause: { paused: true } }, ['Provisioning is paused.']],
+  ['a pause', { pause: { paused: true, byOperator: true } }, ['Provisioning is paused.']],
   ['an open breaker', { breaker: { open: true } }, ["The helper's circuit breaker is open."]],
   [
     'an expiring credential',

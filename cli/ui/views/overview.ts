@@ -21,6 +21,8 @@ import { capitalise, factsOf, labelOf } from './tones.js';
 export interface Snapshot {
   readonly status: GetStatusResponse;
   readonly totals: GetFleetTotalsResponse;
+  /** Set if `totals` are from an earlier poll. */
+  readonly totalsError?: string | undefined;
   /** Undefined if there are none. */
   readonly refusals: ListRefusalsResponse | undefined;
   readonly confirmedPerSecond: number;
@@ -50,8 +52,8 @@ export function overviewOf(snapshot: Snapshot, view: View): Overview {
   return {
     site: printable(site),
     caller: { name: printable(caller?.name ?? ''), canOperate: caller?.roles.includes('operator') ?? false },
-    paused: status.pause?.paused ?? false,
-    banners: bannersOf(status, view),
+    paused: status.pause?.byOperator ?? false,
+    banners: bannersOf(status, snapshot.totalsError, view),
     totals: [...doneStates, ...activeStates, ...blockedStates].map((state) => ({
       ...stateNameOf(state),
       count: countIn(totals, [state]),

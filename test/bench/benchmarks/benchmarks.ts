@@ -4,6 +4,7 @@ import type { BenchmarkName, BenchOptions } from '../options.js';
 import { measureBare } from './bare.js';
 import { measureCallHome } from './call-home.js';
 import { measureCluster } from './cluster.js';
+import { measureDashboard } from './dashboard.js';
 import { measureGrowth } from './growth.js';
 import { measureHelper } from './helper.js';
 import { measureOverload } from './overload.js';
@@ -34,6 +35,7 @@ export const benchmarks: Readonly<Record<BenchmarkName, Benchmark>> = {
   registry: measureRegistry,
   growth: measureGrowth,
   overload: measureOverload,
+  dashboard: measureDashboard,
   cluster: measureCluster,
   records: measureRecords,
 };

@@ -116,30 +116,46 @@ function NodeTable({ rows }: { readonly rows: readonly NodeRow[] }): JSX.Element
         </tr>
       </thead>
       <tbody>
-        {rows.map(({ identity, state, reason, detail, changed, address, callsHome, version, labels }) => (
-          <tr key={identity}>
-            <td class="identity">
-              <NodeLink identity={identity} />
-            </td>
-            <td class="state">
-              <StateBadge state={state} />
-            </td>
-            <td class="detail muted" title={detail}>
-              {reason !== '' && <code class="toned bad">{reason}</code>} {detail}
-            </td>
-            <td class="changed muted">{changed}</td>
-            <td class="muted wide">
-              {address} {callsHome && <span class="badge neutral">call-home</span>}
-            </td>
-            <td class="muted wide">{version}</td>
-            {hasLabels && (
-              <td class="wide">
-                <Labels labels={labels.slice(0, maxRowLabels)} />
-                {labels.length > maxRowLabels && <span class="muted"> +{labels.length - maxRowLabels}</span>}
+        {rows.map(
+          ({
+            identity,
+            state,
+            reason,
+            detail,
+            returnedUnrequested,
+            changed,
+            address,
+            callsHome,
+            version,
+            labels,
+          }) => (
+            <tr key={identity}>
+              <td class="identity">
+                <NodeLink identity={identity} />
               </td>
-            )}
-          </tr>
-        ))}
+              <td class="state">
+                <StateBadge state={state} />
+              </td>
+              <td class="detail muted" title={detail}>
+                {returnedUnrequested && <span class="badge warning">Returned unrequested</span>}{' '}
+                {reason !== '' && <code class="toned bad">{reason}</code>} {detail}
+              </td>
+              <td class="changed muted">{changed}</td>
+              <td class="muted wide">
+                {address} {callsHome && <span class="badge neutral">call-home</span>}
+              </td>
+              <td class="muted wide">{version}</td>
+              {hasLabels && (
+                <td class="wide">
+                  <Labels labels={labels.slice(0, maxRowLabels)} />
+                  {labels.length > maxRowLabels && (
+                    <span class="muted"> +{labels.length - maxRowLabels}</span>
+                  )}
+                </td>
+              )}
+            </tr>
+          ),
+        )}
       </tbody>
     </table>
   );

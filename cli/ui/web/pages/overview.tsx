@@ -162,7 +162,7 @@ function Members({ members }: { readonly members: readonly Member[] }): JSX.Elem
             </strong>
             <Badge {...state} />
             <span class="track active">
-              <span class="bar" style={{ width: `${share * 100}%` }} />
+              {share > 0 && <span class="bar" style={{ width: `${share * 100}%` }} />}
             </span>
             <span class="took">{Math.round(share * 100)}%</span>
             {problem !== '' && <p class="toned bad">{problem}</p>}

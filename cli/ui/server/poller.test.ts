@@ -1,0 +1,43 @@
+import { expect, test, vi } from 'vitest';
+import { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
+import { GetFleetTotalsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { CommandError } from '../../command-error.js';
+import { Poller } from './poller.js';
+
+function setUp() {
+  const api = {
+    getStatus: vi.fn(async () => GetStatusResponse.create()),
+    getFleetTotals: vi.fn(async () => GetFleetTotalsResponse.create({ total: 7 })),
+    listRefusals: async () => ListRefusalsResponse.create(),
+  };
+  const clock = new FakeClock();
+  return { api, clock, poller: new Poller(api, clock, (error) => expect.unreachable(String(error))) };
+}
+
+test('polls once a second however many pages are open, less often without any, and not after it stops', async () => {
+  const { api, clock, poller } = setUp();
+  const pollsWithin = async (ms: number) => {
+    api.getStatus.mockClear();
+    await clock.advance(ms);
+    return api.getStatus.mock.calls.length;
+  };
+  poller.start();
+  expect(await pollsWithin(10_000)).toBe(2);
+  const pages = new AbortController();
+  for (let page = 0; page < 3; page += 1) poller.subscribe(() => {}, pages.signal);
+  expect(await pollsWithin(10_000)).toBe(10);
+  poller.stop();
+  expect(await pollsWithin(10_000)).toBe(0);
+});
+
+test('keeps the previous totals if only they cannot be read', async () => {
+  const { api, poller } = setUp();
+  await poller.poll();
+  api.getFleetTotals.mockRejectedValueOnce(new CommandError('no database'));
+  await poller.poll();
+  expect(poller.latest).toMatchObject({ totals: { total: 7 }, totalsError: 'no database' });
+  await poller.poll();
+  expect(poller.latest).toMatchObject({ totalsError: undefined });
+});

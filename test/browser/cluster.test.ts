@@ -1,0 +1,36 @@
+// Tests the dashboard against a cluster whose nodes call home.
+
+import { expect, onTestFinished, test } from 'vitest';
+import { ClusterSite } from '../cluster/support/site.js';
+import { untilBalanced } from '../support/e2e/cluster.js';
+import { exampleHelper } from '../support/e2e/workspace.js';
+import { sharedPostgres } from '../support/postgres/fixture.js';
+import { launchChromium } from './chromium.js';
+import { expectText, openPage, startUi } from './support.js';
+
+const postgres = sharedPostgres();
+
+test("shows the members and their shares, a member's failure, and a node's route", async () => {
+  const site = await ClusterSite.start(postgres(), exampleHelper('minimal.sh'));
+  const [{ member: a }, { member: b }] = await Promise.all([site.addMember('a'), site.addMember('b')]);
+  await Promise.all([a.start(), b.start()]);
+  await untilBalanced([a, b]);
+  await site.addSwarm('branch', 8, ['--call-home']);
+  const { url } = await startUi(site.stack, 'operator', ['--provisioner', a.address]);
+  const browser = await launchChromium();
+  onTestFinished(() => browser.close());
+  const page = await openPage(browser, url);
+  const members = page.getByRole('region', { name: 'Cluster' }).getByRole('listitem');
+
+  await expectText(page.getByRole('region', { name: 'Progress' })).toMatch(/^100% 8 of 8 nodes done/);
+  await expectText(members).toMatch(/^a \S+ Active [3-6]\d% b \S+ Active [3-6]\d%$/);
+  expect(await page.getByRole('button', { name: 'Pause' }).count()).toBe(1);
+  await b.end('SIGKILL');
+  await expectText(members).toMatch(/^a \S+ Active 100% b \S+ Down 0%$/);
+
+  await page.goto(`${url}#/node?id=branch-00001.test`);
+  await expectText(page.getByRole('region', { name: 'Details' })).toMatch(
+    /Address 127\.[\d.]+ Route call-home/,
+  );
+  await expectText(page.getByRole('region', { name: 'Runs' })).toMatch(/PROVISIONED .* configure /);
+});
