@@ -35,7 +35,7 @@ export function nodeRow(node: Node, view: View): string[] {
     formatDistance(node.lastSeen, view),
     enumName(NodeSource, node.source).toLowerCase(),
     printable(node.component),
-    routeOf(node.address),
+    `${routeOf(node.address)}${node.waitingForStream ? ', waiting' : ''}`,
     printable(
       Object.entries(node.labels)
         .map((pair) => pair.join('='))

@@ -1,6 +1,8 @@
 // Tests discovery's call-home services with a node and a provisioner that are written from the contract.
 
-import { createPrivateKey, sign } from 'node:crypto';
+import { createPrivateKey, hash, sign } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   type ChannelCredentials,
   type ClientDuplexStream,
@@ -9,6 +11,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
+import { nodeRow } from '../../cli/nodes/rows.js';
 import {
   type CallHomeRequest,
   type CallHomeResponse,
@@ -18,10 +21,13 @@ import {
   NodeTunnelServiceClient,
   type OpenTunnelResponse,
 } from '../../shared/gen/slipway/discovery/v1/call_home.js';
+import { ListNodesRequest } from '../../shared/gen/slipway/discovery/v1/discovery.js';
+import { callUnary } from '../../shared/grpc/client/call.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import { loggerTo } from '../../shared/telemetry/logger.js';
 import { frameOf, maxFrameBytes, maxTunnelsPerStream } from '../../shared/tunnel/protocol.js';
 import type { TestCertificate } from '../support/certificates.js';
+import { plainView } from '../support/views.js';
 import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
 import {
   captureReport,
@@ -31,7 +37,7 @@ import {
   startDiscovery,
   Watch,
 } from './discovery-support.js';
-import { startMockNode, startRegistry } from './mock-node-support.js';
+import { startMockNode, startRegistry, temporaryFolder } from './mock-node-support.js';
 
 /** Records a stream's messages and its end. */
 function record<Req, Res>(call: ClientDuplexStream<Req, Res>) {
@@ -47,7 +53,7 @@ function record<Req, Res>(call: ClientDuplexStream<Req, Res>) {
 
 async function startSite(settings: Readonly<Record<string, unknown>> = {}) {
   const site = await Site.make();
-  const key = new TokenKey(site.folder.paths.cert.replace(/[^/]*$/, ''));
+  const key = new TokenKey(temporaryFolder());
   const token = await key.token();
   const app = await startDiscovery({
     tls: site.tls,
@@ -113,7 +119,7 @@ async function startSite(settings: Readonly<Record<string, unknown>> = {}) {
     const text = () => tunnel.received.map(({ frame }: OpenTunnelResponse) => String(frame?.data)).join('');
     return { ...tunnel, opened, text };
   };
-  return { site, app, boot, callHome, openTunnel };
+  return { site, app, token, boot, callHome, openTunnel };
 }
 
 function helloOf(report: Uint8Array, nonce: Buffer, certificate: TestCertificate): Hello {
@@ -231,6 +237,33 @@ test('closes a tunnel instead of buffering for a node that ignores the window', 
   tunnel.call.pause();
   for (let count = 0; count < 256; count++) stream.send(data(Buffer.alloc(maxFrameBytes)));
   await expect.poll(() => stream.frames().at(-1)?.type).toBe(FrameType.CLOSE);
+});
+
+test('a node loses its stream and its tunnel when its token is revoked, although it sends no report', async () => {
+  const revoked = join(temporaryFolder(), 'revoked');
+  writeFileSync(revoked, '');
+  const { token, boot, callHome, openTunnel } = await startSite({ revoked_tokens: revoked });
+  const node = await boot('n1');
+  const stream = await callHome(node);
+  const tunnel = openTunnel(node);
+  await tunnel.opened;
+  writeFileSync(revoked, `sha256:${hash('sha256', token.slice(0, token.lastIndexOf('.')))}\n`);
+  await Promise.all([stream.ended, tunnel.ended]);
+  expect((await callHome(node)).answer).toMatchObject({ reason: 'TOKEN_REVOKED' });
+});
+
+test('lists a node that found the pool full as waiting', async () => {
+  const { site, app, boot, callHome } = await startSite({ max_streams: 1 });
+  await callHome(await boot('n1'));
+  expect((await callHome(await boot('n2'))).answer).toMatchObject({
+    held: false,
+    nextReportIn: { seconds: 1n },
+  });
+  const client = discoveryClient(app, await site.forConsumer('viewer'));
+  const { nodes } = await callUnary(client.listNodes.bind(client), ListNodesRequest.create(), {
+    timeoutMs: 60_000,
+  });
+  expect(nodes.map((node) => nodeRow(node, plainView).at(-2))).toEqual(['call-home', 'call-home, waiting']);
 });
 
 test('refuses a source address outside node_networks', async () => {

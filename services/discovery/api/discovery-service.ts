@@ -38,6 +38,8 @@ export interface DiscoveryServiceOptions {
   readonly registry: Registry;
   /** The nodes that watchers may see. Default: all nodes in the registry. */
   readonly snapshotSource?: SnapshotSource;
+  /** True if a call-home node holds no stream. */
+  readonly isWaiting?: (lease: Lease) => boolean;
   readonly events: EventLog;
   readonly cycles: Cycles;
   readonly intervalMs: number;
@@ -70,7 +72,7 @@ export function discoveryService(options: DiscoveryServiceOptions) {
     listNodes: unary(log, (request: ListNodesRequest, { signal }) =>
       slicer.run(() => {
         signal.throwIfAborted();
-        return listNodes(options.registry, request);
+        return listNodes(options, request);
       }),
     ),
     discover: unary(log, (): Promise<DiscoverResponse> => cycles.discover()),
@@ -105,10 +107,16 @@ function watchNodes(
   });
 }
 
-function listNodes(registry: Registry, request: ListNodesRequest): ListNodesResponse {
+function listNodes(
+  { registry, isWaiting }: DiscoveryServiceOptions,
+  request: ListNodesRequest,
+): ListNodesResponse {
   const filter = filterArgument(request.filter);
   const page = pageOf(matching(registry.live(), filter), afterOf(request), sizeOf(request));
-  const found = page.items.map((lease) => wireNode(nodeOf(lease)));
+  const found = page.items.map((lease) => ({
+    ...wireNode(nodeOf(lease)),
+    ...(isWaiting?.(lease) && { waitingForStream: true }),
+  }));
   const nodes = found.slice(
     0,
     countFitting(found, (node) => WireNode.encode(node).finish().length),

@@ -100,6 +100,7 @@ export class Listeners {
       clock,
       log,
       registry,
+      isWaiting: (lease) => switchboard.isWaiting(lease),
       snapshotSource: {
         live: () => switchboard.offered(registry.live()),
         provisionedEvents: () => registry.provisionedEvents(),

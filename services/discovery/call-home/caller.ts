@@ -14,6 +14,8 @@ export interface Caller extends Boot {
   reports: number;
   /** If the node holds no stream: the latest time at which a live node calls again. */
   dueAt: number;
+  /** When the node got its place. */
+  placedAt: number;
   /** When the node got its place, or last had a tunnel. */
   usedAt: number;
   /** A provisioner has declared that it does not need the node before this time. */
@@ -37,6 +39,7 @@ export function newCaller(
     stream: undefined,
     reports: 0,
     dueAt,
+    placedAt: 0,
     usedAt: 0,
     idleUntil: 0,
     withheld: undefined,

@@ -115,6 +115,23 @@ test('a stream does not give way while it has a tunnel, and does after stream_id
   expect([first.isHeld(), second.isHeld()]).toEqual([false, true]);
 });
 
+test('keeps a stream beyond the idle timeout while the provisioner works through older ones', async () => {
+  const { clock, boot, pass } = await start({ max_streams: 3, stream_idle_timeout: '1m' });
+  const nodes = [boot('n1'), boot('n2'), boot('n3'), boot('n4')] as const;
+  for (const node of nodes) {
+    await node.report();
+    await clock.advance(1);
+  }
+  for (const node of nodes.slice(0, 2)) {
+    await pass(50, ...nodes);
+    node.tunnel();
+  }
+  await pass(50, ...nodes);
+  expect(nodes[2].isHeld()).toBe(true);
+  await pass(20, ...nodes);
+  expect(nodes[2].isHeld()).toBe(false);
+});
+
 test('keeps the place of a lost stream for a moment, also if the node returns from another address', async () => {
   const { clock, events, boot } = await start({ max_streams: 1 });
   const [first, second] = [boot('n1'), boot('n2')];
@@ -156,6 +173,9 @@ test('a waiting node keeps its identity while it reports, and loses it to a new 
   expect(events.at(-1)).toBe('CONFLICT n1');
   await newcomer.report();
   await clock.advance(10_000);
+  // The shared source address does not make the newcomer a reboot, so the incumbent must first miss a report.
+  expect(registry.leaseOf(newcomer.identity)?.bootId).toBe(incumbent.bootId);
+  await clock.advance(15_000);
   expect(registry.leaseOf(newcomer.identity)?.bootId).toBe(newcomer.bootId);
   expect(incumbent.tunnel()).toBe('NODE_REBOOTED');
 });

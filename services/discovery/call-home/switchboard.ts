@@ -63,6 +63,8 @@ export class Switchboard {
   /** Configured nodes have their own pool, so that they never displace a waiting node. */
   readonly #keptOpen: StreamPool<Caller>;
   readonly #metrics: CallHomeMetrics;
+  /** How far provisioners have worked through the pool: the latest `placedAt` that got a tunnel, and when one last did. */
+  readonly #progress = { placedAt: 0, at: 0 };
 
   constructor(options: SwitchboardOptions) {
     const { clock } = options;
@@ -93,11 +95,14 @@ export class Switchboard {
     this.#options.emit(event);
   }
 
+  /** True for a call-home node that watchers cannot see, because it holds no stream. */
+  isWaiting(lease: Lease): boolean {
+    return isCallHome(lease.address) && this.find(lease)?.stream === undefined;
+  }
+
   /** Yields the leases that a watcher's snapshot may include. */
   *offered(leases: Iterable<Lease>): Generator<Lease> {
-    for (const lease of leases) {
-      if (!isCallHome(lease.address) || this.find(lease)?.stream !== undefined) yield lease;
-    }
+    for (const lease of leases) if (!this.isWaiting(lease)) yield lease;
   }
 
   /** Returns the state of a boot, or undefined if it does not hold a call-home lease. */
@@ -137,7 +142,10 @@ export class Switchboard {
       previous.closeTunnels();
       previous.link.dismiss();
     }
-    if (!hadPlace) caller.usedAt = this.#now();
+    if (!hadPlace) {
+      caller.placedAt = this.#now();
+      caller.usedAt = caller.placedAt;
+    }
     if (lease.phase === 'PROVISIONING') this.#offer(caller, lease, !hadPlace && !this.#isReleased(caller));
     return { held: true, nextReportMs: reply.nextReportMs };
   }
@@ -171,6 +179,10 @@ export class Switchboard {
     }
     caller.usedAt = this.#now();
     this.#pool.setIdle(caller, false);
+    if (this.#pool.has(caller)) {
+      this.#progress.placedAt = Math.max(this.#progress.placedAt, caller.placedAt);
+      this.#progress.at = caller.usedAt;
+    }
     this.#metrics.tunnelOpened();
     const tunnel = stream.open(peer);
     const close = () => {
@@ -266,7 +278,10 @@ export class Switchboard {
   }
 
   #updateIdle(caller: Caller): void {
-    const isUnused = this.#isReleased(caller) || this.#now() - caller.usedAt > this.#options.idleTimeoutMs;
+    const cutoff = this.#now() - this.#options.idleTimeoutMs;
+    // A node in a slow queue must not lose its turn, so the timeout applies only if it was passed over or nothing moves.
+    const isQueued = caller.placedAt > this.#progress.placedAt && this.#progress.at >= cutoff;
+    const isUnused = this.#isReleased(caller) || (caller.usedAt < cutoff && !isQueued);
     this.#pool.setIdle(caller, isUnused && (caller.stream?.tunnels ?? 0) === 0);
   }
 

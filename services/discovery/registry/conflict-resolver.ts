@@ -5,6 +5,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Semaphore } from '../../../shared/async/semaphore.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import type { Announcement, Outcome } from '../model/announcement.js';
 import { isSameBoot } from '../model/boot.js';
 import type { Prober } from '../model/prober.js';
@@ -187,10 +188,11 @@ export class ConflictResolver {
 
   /**
    * One failed probe may only be a stall, so the incumbent keeps its lease until it has also missed a report. A
-   * reboot at its address, and a move with its key, need no such wait.
+   * reboot at its address, and a move with its key, need no such wait. Nodes that call home share addresses.
    */
   #isProtected(lease: Lease, candidate: Announcement): boolean {
-    if (candidate.address === lease.address || isSameBoot(lease, candidate)) return false;
+    const isReboot = candidate.address === lease.address && !isCallHome(lease.address);
+    if (isReboot || isSameBoot(lease, candidate)) return false;
     return !this.#handler.hasMissedReport(lease);
   }
 

@@ -167,7 +167,11 @@ export interface Node {
     | ActivationFailure
     | undefined;
   /** True if the node calls home. Its address then has port 0. Not set for a node that is dialled directly. */
-  callHome?: boolean | undefined;
+  callHome?:
+    | boolean
+    | undefined;
+  /** Only in ListNodes: true if the node calls home and holds no stream, so that it is not offered for provisioning. */
+  waitingForStream?: boolean | undefined;
 }
 
 export interface Node_LabelsEntry {
@@ -690,6 +694,7 @@ function createBaseNode(): Node {
     source: 0,
     activationFailure: undefined,
     callHome: undefined,
+    waitingForStream: undefined,
   };
 }
 
@@ -730,6 +735,9 @@ export const Node: MessageFns<Node> = {
     }
     if (message.callHome !== undefined) {
       writer.uint32(240).bool(message.callHome);
+    }
+    if (message.waitingForStream !== undefined) {
+      writer.uint32(248).bool(message.waitingForStream);
     }
     return writer;
   },
@@ -846,6 +854,14 @@ export const Node: MessageFns<Node> = {
             message.callHome = reader.bool();
             continue;
           }
+          case 31: {
+            if (tag !== 248) {
+              break;
+            }
+
+            message.waitingForStream = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -885,6 +901,7 @@ export const Node: MessageFns<Node> = {
       ? ActivationFailure.fromPartial(object.activationFailure)
       : undefined;
     message.callHome = object.callHome ?? undefined;
+    message.waitingForStream = object.waitingForStream ?? undefined;
     return message;
   },
 };
