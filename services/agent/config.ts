@@ -69,7 +69,7 @@ const proxy = secret().transform((url, context) => {
   }
 });
 
-const hook = text('a shell command (put true and false in quotes)').optional();
+const hook = text('a shell command (put true and false in quotes)').meta({ format: 'shell' }).optional();
 
 export const agentSchema = z
   .object({
