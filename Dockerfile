@@ -14,6 +14,7 @@ FROM dependencies AS build
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY tsconfig.json tsconfig.build.json ./
 COPY shared shared
+COPY client client
 COPY services services
 COPY cli cli
 COPY packaging/dashboard.ts packaging/dashboard.ts

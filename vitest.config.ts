@@ -38,6 +38,7 @@ function project(
       name,
       include,
       exclude: ['**/node_modules/**', '**/dist/**', ...exclude],
+      setupFiles: ['test/support/isolate-contexts.ts'],
       testTimeout: 180_000,
       hookTimeout: 180_000,
       expect: { poll: { timeout: 60_000 } },
@@ -51,10 +52,14 @@ export default defineConfig({
     // By default vitest leaves one core unused, which is half of a two-core machine.
     maxWorkers: '100%',
     projects: [
-      project('unit', ['{services,shared,cli}/**/*.test.ts', 'test/{support,check,bench}/**/*.test.ts'], {
-        ...sharedProcess,
-        exclude: slowUnitTests,
-      }),
+      project(
+        'unit',
+        ['{services,shared,client,cli}/**/*.test.ts', 'test/{support,check,bench}/**/*.test.ts'],
+        {
+          ...sharedProcess,
+          exclude: slowUnitTests,
+        },
+      ),
       project('matrix', ['test/faults/{matrix,model}/**/*.test.ts'], sharedProcess),
       project('contract', contractTests),
       project('smoke', [smokeTest], { ...serial, testTimeout: 300_000 }),

@@ -128,6 +128,11 @@ export const commandTable: readonly CommandGroup[] = [
         'Create credentials and configuration for a new site',
         async () => (await import('./init/command.js')).defineInit,
       ),
+      entry(
+        'context',
+        'Save and select connection settings',
+        async () => (await import('./context/commands.js')).defineContext,
+      ),
       entry('helper', 'Test the helper', async () => (await import('./helper/commands.js')).defineHelper),
       entry(
         'config',
@@ -148,6 +153,25 @@ export const commandTable: readonly CommandGroup[] = [
         'token',
         'Create, view and verify tokens',
         async () => (await import('./token/commands.js')).defineToken,
+      ),
+    ],
+  },
+  {
+    heading: 'General commands:',
+    commands: [
+      // runSlipway turns `help COMMAND` into `COMMAND --help`.
+      entry('help [COMMAND...]', 'Show the help of a command', async () => (command) => {
+        command.action(() => command.parent?.outputHelp());
+      }),
+      entry(
+        'version',
+        'Show the versions of this command and of the provisioner',
+        async () => (await import('./version/command.js')).defineVersion,
+      ),
+      entry(
+        'completion <SHELL>',
+        'Print the completion script for bash, zsh or fish',
+        async () => (await import('./completion/command.js')).defineCompletion,
       ),
     ],
   },

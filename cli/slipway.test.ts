@@ -26,6 +26,19 @@ describe('the slipway command', () => {
     });
   });
 
+  test.each([[[]], [['events']], [['token', 'view']]])('help %j prints the same as --help', async (words) => {
+    expect(await slipway(['help', ...words])).toEqual(await slipway([...words, '--help']));
+  });
+
+  test('version succeeds without connection settings', async () => {
+    const { code, out } = await slipway(['version', '--json']);
+    expect({ code, ...JSON.parse(out) }).toEqual({
+      code: 0,
+      client: expect.stringMatching(/^\d/),
+      server: null,
+    });
+  });
+
   test.each(serviceNames)('%s gets all that follows its name', async (name) => {
     const services: unknown[] = [];
     const flags = ['--config', 'x.yaml', '--version', '-h', '--unknown=1', 'more'];
@@ -38,6 +51,8 @@ describe('the slipway command', () => {
     { argv: [], expected: 'Usage' },
     { argv: ['certs'], expected: 'Usage' },
     { argv: ['crets'], expected: 'certs' },
+    { argv: ['help', 'crets'], expected: 'certs' },
+    { argv: ['completion', 'csh'], expected: 'bash, zsh, fish' },
     { argv: ['keys', 'nwe'], expected: 'new' },
     { argv: ['keys', 'new', 'a', 'b'], expected: 'too many arguments' },
   ])('exits with code 2 and a hint for $argv', async ({ argv, expected }) => {

@@ -1,6 +1,7 @@
 // Parses the command line, runs the command, and maps errors to messages and exit codes.
 
 import { Command, CommanderError } from 'commander';
+import { SettingsError } from '../client/settings-error.js';
 import { monthWarning } from '../shared/config/durations.js';
 import { printable } from '../shared/telemetry/printable.js';
 import { productVersion } from '../shared/telemetry/version.js';
@@ -16,8 +17,11 @@ import type { Terminal } from './terminal.js';
  */
 export async function runSlipway(args: readonly string[], terminal: Terminal): Promise<number> {
   try {
-    const slipway = await slipwayCommand(args, terminal);
-    await slipway.parseAsync([...args], { from: 'user' });
+    if (args[0] === '__complete') await complete(args.slice(1), terminal);
+    else {
+      const canonical = withHelpAsFlag(withContextLast(args));
+      await (await slipwayCommand(canonical, terminal)).parseAsync([...canonical], { from: 'user' });
+    }
     return exitCodes.done;
   } catch (error) {
     // Commander has already printed the error or the requested help.
@@ -27,8 +31,39 @@ export async function runSlipway(args: readonly string[], terminal: Terminal): P
     if (message === undefined) throw error;
     // The message may contain untrusted text from a service, a node or a file.
     terminal.err(`slipway: ${message.split('\n').map(printable).join('\n')}\n`);
+    if (error instanceof SettingsError) return exitCodes.usage;
     return error instanceof CommandError ? error.exitCode : exitCodes.failed;
   }
+}
+
+/** Accepts `--context NAME` before the command too, as kubectl and docker do. */
+function withContextLast(args: readonly string[]): readonly string[] {
+  const length = args[0] === '--context' ? 2 : args[0]?.startsWith('--context=') ? 1 : 0;
+  if (length === 0 || args.length <= length) return args;
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  return [...args.slice(length, end), ...args.slice(0, length), ...args.slice(end)];
+}
+
+/** An unknown command is passed on without the flag, so that it gets an error and a suggestion. */
+function withHelpAsFlag(args: readonly string[]): readonly string[] {
+  const [first, name, ...rest] = args;
+  if (first !== 'help' || name === undefined || name.startsWith('-')) return args;
+  const entries = commandTable.flatMap(({ commands }) => commands);
+  return entries.some(({ signature }) => signature.split(' ')[0] === name)
+    ? [name, ...rest, '--help']
+    : [name];
+}
+
+/** Serves the scripts of `slipway completion`. */
+async function complete(typed: readonly string[], terminal: Terminal): Promise<void> {
+  const { completionLines } = await import('./completion/candidates.js');
+  const before = typed.slice(0, -1);
+  // A leading --context has no command yet, so its value is completed as for any command that connects.
+  const isLeadingContext = before.length === 1 && before[0] === '--context';
+  const leading = before[0] === '--context' ? 2 : 0;
+  const words = isLeadingContext ? ['status', ...typed] : typed.slice(leading);
+  const slipway = await slipwayCommand(words.slice(words[0] === 'help' ? 1 : 0, -1), terminal);
+  terminal.out(completionLines(slipway, words, terminal.env));
 }
 
 /** Builds the program. All commands are listed, but only the invoked one gets its options and action. */
@@ -57,7 +92,7 @@ export async function slipwayCommand(args: readonly string[], terminal: Terminal
 
 /** Warns if an option's duration uses `M`, which means months but is often typed for minutes. */
 function warnAboutMonths(command: Command, terminal: Terminal): void {
-  for (const option of command.options.filter(({ flags }) => /<(?:DURATION|AGE)>/.test(flags))) {
+  for (const option of command.options.filter(({ flags }) => /<(?:DURATION|AGE)[|>]/.test(flags))) {
     command.on(`option:${option.name()}`, (text: string) => {
       const warning = monthWarning(text);
       if (warning !== undefined) terminal.err(`warning: ${option.long}: ${warning}\n`);
@@ -74,7 +109,8 @@ Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration,
 
 /** Returns the message of an expected error, or undefined for a bug. */
 function expectedErrorMessage(error: unknown): string | undefined {
-  if (error instanceof CommandError || error instanceof TrustError) return error.message;
+  if (error instanceof CommandError || error instanceof TrustError || error instanceof SettingsError)
+    return error.message;
   // System errors, such as "ENOENT: no such file or directory, open '/x'".
   if (error instanceof Error && 'syscall' in error) return error.message;
   return undefined;

@@ -90,7 +90,7 @@ async function withClient<Client extends { close(): void }, T>(
 ): Promise<T> {
   const target = resolveTarget(peer, options, terminal);
   const identity = await identityFor(target, terminal);
-  const client = new Class(target.address, identity.credentials, channelOptions);
+  const client = new Class(target.addresses[0] ?? '', identity.credentials, channelOptions);
   const call: Connection<Client>['call'] = (method, request) =>
     callUnary(method.bind(client) as typeof method, request, { timeoutMs: target.timeoutMs }).catch(
       (error: unknown) => {

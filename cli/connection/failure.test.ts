@@ -8,7 +8,12 @@ function messageFor(
   target: Partial<Target>,
   error = new RpcError(status.UNAVAILABLE, 'connection refused'),
 ): string {
-  const defaults = { peer: 'provisioner', address: '127.0.0.1:7420', tls: undefined, timeoutMs: 5 } as const;
+  const defaults = {
+    peer: 'provisioner',
+    addresses: ['127.0.0.1:7420'],
+    tls: undefined,
+    timeoutMs: 5,
+  } as const;
   return toCommandError(error, { ...defaults, ...target }).message;
 }
 
@@ -17,10 +22,10 @@ test('suggests the address option if the default address is unreachable', () => 
     'cannot reach the provisioner at 127.0.0.1:7420: connection refused; to use another address, set --provisioner or ' +
       'SLIPWAY_PROVISIONER',
   );
-  expect(messageFor({ peer: 'discovery', address: '127.0.0.1:7412' })).toMatch(
+  expect(messageFor({ peer: 'discovery', addresses: ['127.0.0.1:7412'] })).toMatch(
     /--discovery or SLIPWAY_DISCOVERY$/,
   );
-  expect(messageFor({ address: '10.0.0.7:7420' })).toMatch(/connection refused$/);
+  expect(messageFor({ addresses: ['10.0.0.7:7420'] })).toMatch(/connection refused$/);
 });
 
 test('escapes terminal control sequences in a service error', () => {

@@ -1,18 +1,20 @@
 // Maps a failed RPC to an error message and an exit code.
 
 import { status } from '@grpc/grpc-js';
+import { addressVariable, defaultAddress } from '../../client/settings.js';
 import { formatDuration } from '../../shared/config/durations.js';
 import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { type RpcError, statusName } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
-import { addressVariable, defaultAddress, type Peer, type Target } from './options.js';
+import type { Peer, Target } from './options.js';
 
 export function toCommandError(error: RpcError, target: Target): CommandError {
   return new CommandError(describeError(error, target), { exitCode: exitCodeOf(error.code), cause: error });
 }
 
-function describeError(error: RpcError, { peer, address, timeoutMs }: Target): string {
+function describeError(error: RpcError, { peer, addresses, timeoutMs }: Target): string {
+  const address = addresses.join(', ');
   const detail = printable(describeCallFailure(error.message));
   const service = `${peer === 'provisioner' ? 'the provisioner' : 'discovery'} at ${address}`;
   switch (error.code) {

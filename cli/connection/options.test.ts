@@ -9,7 +9,7 @@ function target(
   env: Record<string, string> = {},
   peer: 'provisioner' | 'discovery' = 'provisioner',
 ) {
-  return resolveTarget(peer, { timeout: 5, ...options }, { env });
+  return resolveTarget(peer, { timeout: 5, ...options }, { env, err: () => {} });
 }
 
 describe('the service address', () => {
@@ -20,17 +20,27 @@ describe('the service address', () => {
     ['provisioner', { provisioner: 'q:2' }, { SLIPWAY_PROVISIONER: 'p:1' }, 'q:2'],
     ['discovery', { discovery: '[::1]:3' }, {}, '[::1]:3'],
     ['provisioner', { provisioner: 'p' }, {}, 'p:7420'],
+    ['provisioner', {}, { SLIPWAY_PROVISIONER: 'a:1, b' }, 'a:1,b:7420'],
     ['discovery', {}, { SLIPWAY_DISCOVERY: 'https://d' }, 'd:7412'],
   ] as const)('%s, %j, %j: %s', (peer, options, env, address) => {
-    expect(target({ ...tls, ...options }, env, peer)).toMatchObject({ address, timeoutMs: 5 });
+    expect(target({ ...tls, ...options }, env, peer)).toMatchObject({
+      addresses: address.split(','),
+      timeoutMs: 5,
+    });
   });
 
   test.each([
     [{ provisioner: 'https://p/path' }, {}, '--provisioner: '],
     [{ provisioner: 'p:0' }, {}, '--provisioner: p:0: port 0 cannot be dialled'],
-    [{}, { SLIPWAY_PROVISIONER: 'a:1,b:1' }, 'SLIPWAY_PROVISIONER lists several addresses'],
+    [{}, { SLIPWAY_PROVISIONER: 'a:1,b:0' }, 'SLIPWAY_PROVISIONER: b:0: port 0'],
   ])('rejects %j with environment %j', (options, env, expected) => {
     expect(() => target({ ...tls, ...options }, env)).toThrow(expected);
+  });
+
+  test('rejects several discovery addresses', () => {
+    expect(() => target(tls, { SLIPWAY_DISCOVERY: 'a:1,b:1' }, 'discovery')).toThrow(
+      'SLIPWAY_DISCOVERY lists several addresses',
+    );
   });
 });
 

@@ -9,13 +9,15 @@ import type { Terminal } from '../terminal.js';
 import { enumListParser } from '../text/enum-option.js';
 import { follow } from './follow.js';
 import { parsePosition } from './position.js';
-import { printAll, printNewest } from './read.js';
+import { printAll, printNewest, startAt } from './read.js';
+import { parseSince } from './since.js';
 import type { Start } from './watch.js';
 
 interface Options extends ConnectionOptions {
   readonly follow?: true;
   readonly after?: LogPosition;
   readonly earliest?: true;
+  readonly since?: Date;
   readonly last: number;
   readonly type?: EventType[];
   readonly host?: string;
@@ -34,9 +36,14 @@ export function defineEvents(command: Command, terminal: Terminal): void {
         .conflicts('earliest'),
     )
     .option('--earliest', 'start at the oldest retained event')
+    .addOption(
+      new Option('--since <AGE|TIME>', 'start at a time, such as 10m, 14:30 or 2030-01-02T14:30:00Z')
+        .argParser((text) => parseSince(text, terminal))
+        .conflicts(['after', 'earliest']),
+    )
     .option(
       '--last <N>',
-      'list the newest N events; ignored with --follow, --after or --earliest',
+      'list the newest N events; ignored with --follow, --after, --since or --earliest',
       parseCount,
       defaultCount,
     )
@@ -56,9 +63,9 @@ export function defineEvents(command: Command, terminal: Terminal): void {
     .option('--json', 'print JSON (one line per event with --follow)')
     .addHelpText('after', help);
   addConnectionOptions(command, 'provisioner').action(async (options: Options) => {
-    await withEvents(options, terminal, (connection) => {
+    await withEvents(options, terminal, async (connection) => {
       const filter = filterOf(options);
-      const start = startOf(options);
+      const start = options.since ? await startAt(connection, options.since) : startOf(options);
       const json = options.json === true;
       if (options.follow === true) {
         return follow(connection, { start: start ?? { $case: 'now', value: {} }, filter, json }, terminal);

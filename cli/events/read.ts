@@ -2,7 +2,7 @@
 
 import {
   type Event,
-  type EventFilter,
+  EventFilter,
   type Gap,
   ListEventsResponse,
   type LogPosition,
@@ -93,6 +93,21 @@ export async function printAll(
     },
   });
   printer.end();
+}
+
+/**
+ * Returns the position after the newest event that is older than `since`. If there is none, it returns the start of
+ * the log, so that expired events are reported as a gap.
+ */
+export async function startAt(connection: Events, since: Date): Promise<Start> {
+  const position = { logId: '', sequence: 0n };
+  for await (const { logId, events } of newestFirst(connection, EventFilter.create(), Infinity)) {
+    const older = events.find(({ time }) => time !== undefined && time < since);
+    position.logId = logId;
+    position.sequence = older?.sequence ?? 0n;
+    if (older !== undefined) break;
+  }
+  return { $case: 'after', value: position };
 }
 
 /** Returns the position of the newest matching event, with sequence 0 if none matches. */

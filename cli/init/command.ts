@@ -2,13 +2,21 @@
 
 import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { formatHostPort, parseIp } from '../../shared/net/addresses.js';
+import { contextNameRule, isContextName } from '../../client/contexts.js';
+import { parseIp } from '../../shared/net/addresses.js';
 import { type Host, parseHost } from '../certs/hosts.js';
 import { UsageError } from '../command-error.js';
 import { quoteWord } from '../launch/quote.js';
 import type { Terminal } from '../terminal.js';
+import { operatorContext, type SavedContext, type SiteContext, saveSiteContext } from './context.js';
 import { createSite, tokenValidityDays, validityDays } from './create-site.js';
-import { ports, type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
+import { type SiteNetwork, siteNetwork, sitePaths } from './layout.js';
+
+interface Options {
+  readonly host: Host;
+  readonly force?: true;
+  readonly context?: string | false;
+}
 
 const forceHelp = `
 --force overwrites the configuration files and the helper, and renews the certificates and the token. It keeps the CA,
@@ -24,11 +32,19 @@ export function defineInit(init: Command, terminal: Terminal): void {
       parseHostOption,
     )
     .option('--force', 'replace existing files')
+    .option('--context <NAME>', "name of the operator's context (default: the name of DIR)", parseContextName)
+    .option('--no-context', 'do not save a context')
     .addHelpText('after', forceHelp)
-    .action(async (directory: string, { host, force }: { host: Host; force?: true }) => {
+    .action(async (directory: string, { host, force, context: wanted }: Options) => {
       if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');
       await createSite({ directory, host, force: force === true, now: terminal.now() });
-      terminal.out(nextSteps(resolve(directory), siteNetwork(host)));
+      const [site, network] = [resolve(directory), siteNetwork(host)];
+      const context = operatorContext(site, network);
+      const saved =
+        wanted === false
+          ? undefined
+          : await saveSiteContext(context, { directory: site, wanted, env: terminal.env });
+      terminal.out(nextSteps(site, network, connectionSteps(context, saved)));
     });
 }
 
@@ -45,9 +61,29 @@ function parseHostOption(text: string): Host {
   return host;
 }
 
-function nextSteps(directory: string, network: SiteNetwork): string {
+function parseContextName(text: string): string {
+  if (isContextName(text)) return text;
+  throw new InvalidArgumentError(`Expected ${contextNameRule}.`);
+}
+
+/** Ends with the commands, if any, that connect the operator to the site. */
+function connectionSteps(context: SiteContext, saved: SavedContext | undefined): string {
+  if (saved?.kind === 'saved') {
+    const intro = `Watch as the operator. The address and the certificate are saved as the context ${saved.name}`;
+    return saved.isCurrent
+      ? `${intro}, which is selected:\n`
+      : `${intro}:\n\n  slipway context use ${saved.name}`;
+  }
+  return `${saved === undefined ? '' : `No context was saved: ${saved.why}.\n`}Watch as the operator. Use a separate terminal, because the services also read these variables:
+
+  export SLIPWAY_TLS_CERT=${shellWord(context.tls_cert)}
+  export SLIPWAY_TLS_KEY=${shellWord(context.tls_key)}
+  export SLIPWAY_TLS_CA=${shellWord(context.tls_ca)}
+  export SLIPWAY_PROVISIONER=${shellWord(context.provisioner)} SLIPWAY_DISCOVERY=${shellWord(context.discovery)}`;
+}
+
+function nextSteps(directory: string, network: SiteNetwork, connection: string): string {
   const path = (...names: string[]) => shellWord(join(directory, ...names));
-  const local = (port: number) => shellWord(formatHostPort(network.localHost, port));
   const otherMachines = network.isLoopback
     ? 'This site listens on loopback only. To provision other machines, create a site with a --host that they can reach.'
     : `To provision another machine, boot an image that contains the agent package with ${path(sitePaths.userData)} as its user data.`;
@@ -59,12 +95,7 @@ Start the services, and an agent for this machine, each in its own terminal:
   slipway provisioner --config ${path(sitePaths.provisioner)}
   slipway agent --config ${path(sitePaths.agent)}
 
-Watch as the operator. Use a separate terminal, because the services also read these variables:
-
-  export SLIPWAY_TLS_CERT=${path(sitePaths.certificates, 'operator.pem')}
-  export SLIPWAY_TLS_KEY=${path(sitePaths.certificates, 'operator-key.pem')}
-  export SLIPWAY_TLS_CA=${path(sitePaths.certificates, 'ca.pem')}
-  export SLIPWAY_PROVISIONER=${local(ports.provisioner)} SLIPWAY_DISCOVERY=${local(ports.discovery)}
+${connection}
   slipway status
   slipway events
   slipway why IDENTITY

@@ -8,7 +8,7 @@ import { commandFrom } from './report.js';
 import { type RolloutApi, type RolloutOptions, roll } from './rollout.js';
 
 function rpcError(code: status, reason = '') {
-  const target = { peer: 'provisioner', address: 'p:1', tls: undefined, timeoutMs: 1_000 } as const;
+  const target = { peer: 'provisioner', addresses: ['p:1'], tls: undefined, timeoutMs: 1_000 } as const;
   return toCommandError(new RpcError(code, 'it failed', { reason }), target);
 }
 

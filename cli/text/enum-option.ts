@@ -9,10 +9,13 @@ import { enumNames } from './enum-name.js';
  * and repeated options accumulate.
  */
 export function enumListParser<E extends number>(all: Readonly<Record<string, E>>) {
-  return (text: string, before: readonly E[] = []): E[] => [
+  const parse = (text: string, before: readonly E[] = []): E[] => [
     ...before,
     ...text.split(',').map((word) => enumNamed(word, all)),
   ];
+  // Shell completion offers these.
+  const listValues = enumNames(all).map((name) => name.toLowerCase().replaceAll('_', '-'));
+  return Object.assign(parse, { listValues });
 }
 
 function enumNamed<E extends number>(word: string, all: Readonly<Record<string, E>>): E {

@@ -36,7 +36,7 @@ export function withApi<T>(
 function apiOf({ client, target, call }: Connection<ProvisionerServiceClient>, signal: AbortSignal) {
   // The credentials are ignored, because the clients use the existing channel.
   const channel = [
-    target.address,
+    target.addresses[0] ?? '',
     credentials.createInsecure(),
     { channelOverride: client.getChannel() },
   ] as const;

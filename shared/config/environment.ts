@@ -12,7 +12,7 @@ const prefix = 'SLIPWAY_';
 export const configVariable = 'SLIPWAY_CONFIG';
 
 /** Variables of the `slipway` CLI. They cause no warning in a service's environment. */
-const cliVariables: readonly string[] = ['SLIPWAY_PROVISIONER', 'SLIPWAY_DISCOVERY'];
+const cliVariables: readonly string[] = ['SLIPWAY_PROVISIONER', 'SLIPWAY_DISCOVERY', 'SLIPWAY_CONTEXT'];
 
 /** The file's settings with the environment overrides applied. */
 export interface Overlaid {

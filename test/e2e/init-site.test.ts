@@ -11,7 +11,7 @@ import { builtFile } from '../../cli/launch/project.js';
 import { until } from '../../cli/launch/until.js';
 import { testFolder } from '../support/fakes/fake-terminal.js';
 
-test('the three commands confirm this machine and write only inside the site', async () => {
+test('the three commands confirm this machine and write only the site and its context', async () => {
   const root = testFolder();
   const site = join(root, `Ann's "first" site`);
   const elsewhere = join(root, 'elsewhere');
@@ -45,11 +45,8 @@ test('the three commands confirm this machine and write only inside the site', a
     });
   }
 
-  const certs = join(site, 'certs');
-  const listConfirmed = [
-    ...['events', '--earliest', '--json', '--type', 'node-confirmed', '--tls-ca', join(certs, 'ca.pem')],
-    ...['--tls-cert', join(certs, 'operator.pem'), '--tls-key', join(certs, 'operator-key.pem')],
-  ];
+  // The context that init saved provides the address and the certificate.
+  const listConfirmed = ['events', '--since', '1h', '--json', '--type', 'node-confirmed'];
   // The command fails until the provisioner is listening.
   const isConfirmed = () =>
     slipway(...listConfirmed).then(
@@ -65,6 +62,12 @@ test('the three commands confirm this machine and write only inside the site', a
   expect(readFileSync(join(site, 'node/hello.txt'), 'utf8')).toBe(
     `${identity} was provisioned by Slipway.\n`,
   );
-  expect(readdirSync(elsewhere)).toEqual([]);
+  expect(await slipway('version')).toMatch(/^Client: (\S+)\nServer: \1\n$/);
+  expect(readdirSync(elsewhere, { recursive: true }).toSorted()).toEqual([
+    '.config',
+    ...['', '/contexts', '/contexts/Ann-s-first-site.json', '/current-context'].map(
+      (path) => `.config/slipway${path}`,
+    ),
+  ]);
   expect(readdirSync(root)).toHaveLength(2);
 });

@@ -10,7 +10,13 @@ import { type ServiceName, serviceNames, type Terminal } from '../../cli/termina
 import { Page, quoted } from './manual-support.js';
 
 const page = new Page('docs/reference/cli.md');
-const sections = ['Status commands', 'Control commands', 'Setup commands', 'Service commands'];
+const sections = [
+  'Status commands',
+  'Control commands',
+  'Setup commands',
+  'General commands',
+  'Service commands',
+];
 
 const flagPattern = /--[a-z][a-z0-9-]*/g;
 

@@ -234,6 +234,25 @@ describe('slipway events', () => {
     expect(requests[0]).toMatchObject({ start: { $case: 'after' }, filter: { identityPrefix: 'n' } });
   });
 
+  test.each([
+    { since: fromNoon(6), after: 5n },
+    { since: fromNoon(1), after: 0n },
+  ])('--since starts after the newest older event: $after', async ({ since, after }) => {
+    const listEvents = answering(({ pageToken }: ListEventsRequest) =>
+      ListEventsResponse.create(
+        pageToken === ''
+          ? { logId, events: [event(7), event(6)], nextPageToken: '2' }
+          : { logId, events: [event(5), event(4)] },
+      ),
+    ).handler;
+    const { watchEvents, requests } = scripted([batch(6, 7)]);
+    const { code } = await events({ listEvents, watchEvents }, ['--since', since.toISOString()], {
+      now: fromNoon(9),
+    });
+    expect(code).toBe(0);
+    expect(requests).toMatchObject([{ start: { $case: 'after', value: { logId, sequence: after } } }]);
+  });
+
   test('finds matching events beyond an empty first page', async () => {
     const pages: Record<string, Partial<ListEventsResponse>> = {
       '': { nextPageToken: '2' },
