@@ -4,6 +4,7 @@ import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
 import { agentSchema } from '../../services/agent/config.js';
+import { callHomeMetrics } from '../../services/discovery/call-home/metrics.js';
 import { discoverySchema } from '../../services/discovery/config.js';
 import { discoveryMetrics, registerExpiryMetric } from '../../services/discovery/metrics.js';
 import { usage } from '../../services/mock-node/flags.js';
@@ -116,6 +117,7 @@ function discoveryServiceMetrics(): Promise<Metric[]> {
   const metrics = new Metrics({ site: 'manual', service: 'discovery' });
   discoveryMetrics(metrics, { liveCount: 0, configuredCount: 0 });
   registerExpiryMetric(metrics, () => undefined);
+  callHomeMetrics(metrics, () => ({ streams: { PROVISIONING: 0, KEEP_OPEN: 0 }, waiting: 0, tunnels: 0 }));
   return slipwayMetrics(metrics);
 }
 
