@@ -29,7 +29,7 @@ export interface DiscoveryInstance {
 export interface TunnelsOptions {
   readonly instances: () => readonly DiscoveryInstance[];
   readonly credentials: ChannelCredentials;
-  /** How long to wait for a node whose stream is missing to reconnect. */
+  /** How long to wait for a node whose stream is missing to reconnect. At most 10 s are used. */
   readonly reconnectWaitMs: number;
   readonly clock: Clock;
 }
@@ -37,6 +37,8 @@ export interface TunnelsOptions {
 /** Discovery allows 100. */
 const streamsPerConnection = 64;
 const lingerMs = 60_000;
+/** A node that has not returned by then is gone, and would only occupy a worker. */
+const maxReconnectWaitMs = 10_000;
 const pollMs = 150;
 const callTimeoutMs = 5000;
 
@@ -45,7 +47,7 @@ export class Tunnels {
   readonly #pools = new Map<string, ClientPool<NodeTunnelServiceClient>>();
 
   constructor(options: TunnelsOptions) {
-    this.#options = options;
+    this.#options = { ...options, reconnectWaitMs: Math.min(options.reconnectWaitMs, maxReconnectWaitMs) };
   }
 
   /**
