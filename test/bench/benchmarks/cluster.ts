@@ -1,7 +1,7 @@
 // The `cluster` benchmark: takeover time, scaling with a slow helper, and CPU per node against the embedded store.
 
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { quoteWord } from '../../../cli/launch/quote.js';
 import { until } from '../../../cli/launch/until.js';
 import { schemaOf } from '../../../services/provisioner/store/postgres/database.js';
@@ -21,6 +21,8 @@ const slowHelper = {
   helper: `sh -c ${quoteWord(`sleep 0.5; exec ${helperSettings('exec-sh').helper}`)}`,
   helper_mode: 'exec',
   helper_concurrency: 8,
+  // More workers would only wait, after a burst of handshakes that can overload the one swarm process.
+  workers: 16,
 };
 
 /** About 20 s of work for each member with the slow helper. */
@@ -29,7 +31,7 @@ const slowNodesPerMember = 320;
 interface RunningCluster {
   readonly members: readonly ClusterMember[];
   startNodes(): Promise<RunningSwarm>;
-  /** Waits until this many nodes are confirmed, and returns the rate of finished runs per second. */
+  /** Waits until this many nodes are confirmed, and returns the rate of successful runs per second. */
   untilConfirmed(nodes: number): Promise<number>;
 }
 
@@ -38,6 +40,8 @@ export async function measureCluster(
   newDirectory: () => string,
   progress: (text: string) => void,
 ): Promise<object> {
+  // Under root, PostgreSQL runs as another user, which must reach its folder in the benchmark's directory.
+  chmodSync(dirname(newDirectory()), 0o711);
   await using postgres = await PostgresServer.create();
   const run = <T>(
     size: number,
@@ -157,7 +161,7 @@ async function withCluster<T>(
         const [row] = await postgres.sql<{ confirmed: number; rate: number | null }>(
           database,
           `select (count(*) filter (where type = 'NODE_CONFIRMED'))::int as confirmed,
-                  1000 * count(*) filter (where type = 'RUN_FINISHED')
+                  1000 * count(*) filter (where outcome = 'PROVISIONED')
                     / (max(at) filter (where type = 'RUN_FINISHED') - min(at) filter (where type = 'RUN_STARTED')) as rate
              from ${schemaOf('demo')}.events`,
         );
