@@ -3,8 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { freePorts } from '../../cli/launch/ports.js';
 import { quoteWord } from '../../cli/launch/quote.js';
 import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
+import { launchNode } from '../support/e2e/lone-node.js';
 import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
 import { prepareStack, testHelper } from '../support/e2e/workspace.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
@@ -76,4 +78,27 @@ test('reprovisions, restarts and shuts down nodes from their records after a res
   expect(shutdown.results).toContainEqual(expect.objectContaining({ identity: first, result: 'SKIPPED' }));
   expect(shutdown.results).toContainEqual(expect.objectContaining({ identity: second, result: 'SUCCEEDED' }));
   expect((await operate(stack, ['fleet', '--limit', '0'])).out).toBe('5 nodes: 5 shut down\n');
+});
+
+test('reaches a static target and a node that calls home', { timeout: 300_000 }, async () => {
+  const { port } = await freePorts(['port']);
+  const stack = await prepareStack({
+    nodes: 2,
+    tls: 'required',
+    helper: testHelper('stamped.sh'),
+    swarm: ['--call-home-keep-open'],
+    discovery: { interval: '2s', targets: [`127.0.0.1:${port}`] },
+    provisioner: { restart_splay: '0s' },
+  });
+  await launchNode(stack, { identity: 'static.example.net', port });
+  await stack.startAll();
+  await untilConfirmed(stack, 3);
+  for (const [command, done] of [
+    ['restart', 'restarted'],
+    ['reprovision', 'reprovisioned'],
+    ['shutdown', 'shut down'],
+  ] as const) {
+    const { out } = await operate(stack, [command, '--all', '--yes', '--wait', '1m']);
+    expect(out).toContain(`3 nodes: 3 ${done}`);
+  }
 });

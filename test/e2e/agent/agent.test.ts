@@ -29,6 +29,9 @@ test('a site from slipway init confirms this machine, which can then be reset an
 
   expect((await site.operator('reprovision', status.identity)).code).toBe(0);
   await site.confirmed(3);
+  const installed = snapshot(join(site.directory, 'node'));
+  expect(await site.operator('restart', '--all', '--yes', '--wait', '1m')).toMatchObject({ code: 0 });
+  expect(snapshot(join(site.directory, 'node'))).toEqual(installed);
 
   expect(await site.agent().exited).toBe(1);
   expect(await agent.stop()).toBe(0);

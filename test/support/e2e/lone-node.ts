@@ -10,8 +10,8 @@ export interface LoneNode {
   /** The address to listen on. Defaults to 127.0.0.1. */
   readonly host?: string;
   readonly port: number;
-  /** The host:port to send reports to. */
-  readonly discovery: string;
+  /** The host:port to send reports to. Without it, the node does not report. */
+  readonly discovery?: string;
   readonly flags?: readonly string[];
 }
 
@@ -22,7 +22,7 @@ export async function launchNode(stack: Stack, node: LoneNode): Promise<ServiceP
     args: [
       ...['--identity', node.identity],
       ...['--listen', `${node.host ?? '127.0.0.1'}:${node.port}`],
-      ...['--discovery', node.discovery],
+      ...(node.discovery === undefined ? [] : ['--discovery', node.discovery]),
       ...['--jwt-file', stack.trust?.provisioningToken ?? ''],
       ...['--dir', stack.nodesDirectory],
       ...(node.flags ?? []),
