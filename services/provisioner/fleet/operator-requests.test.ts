@@ -200,6 +200,9 @@ describe('an operator-supplied address', () => {
     harness.stillThere.pop();
     harness.fleet.handle(sighted('a', 2));
     await settle();
+    // One failed check may be a stall, so a second one follows.
+    expect(harness.fleet.hostReader.get(a)?.node.address).toBe(elsewhere.address);
+    await harness.clock.advance(10_000);
     expect(harness.fleet.hostReader.get(a)?.node).toEqual(node('a', 2));
     harness.fleet.handle(sighted('a', 2, { address: '192.0.2.99:7430' }));
     expect(harness.fleet.hostReader.get(a)?.node.address).toBe('192.0.2.99:7430');
