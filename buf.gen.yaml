@@ -21,3 +21,25 @@ plugins:
       - outputJsonMethods=false
       - annotateFilesWithVersion=false
       - useDate=true
+  # The result types of the exported client. client/readable.ts converts messages to them.
+  - local: [node, --import, tsx, packaging/protoc-gen-readable.ts]
+    out: shared/gen/readable
+    strategy: all
+    types:
+      - slipway.provisioner.v1.ProvisionerService
+      - slipway.provisioner.v1.FleetService
+      - slipway.provisioner.v1.ProvisioningEventService
+      - slipway.discovery.v1.RefusalService
+    opt:
+      - onlyTypes=true
+      - outputServices=none
+      - importSuffix=.js
+      - Mgoogle/protobuf/duration.proto=../../../../../grpc/duration-ms.js
+      - forceLong=number
+      - stringEnums=true
+      - enumsAsLiterals=true
+      - unrecognizedEnum=true
+      - useOptionals=messages
+      - exportCommonSymbols=false
+      - annotateFilesWithVersion=false
+      - useDate=true

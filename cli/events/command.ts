@@ -1,6 +1,7 @@
 // The `slipway events` command, which lists or follows events as text or JSON.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { Start } from '../../client/watch.js';
 import { EventFilter, EventType, type LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { withEvents } from '../connection/connect.js';
@@ -11,7 +12,6 @@ import { follow } from './follow.js';
 import { parsePosition } from './position.js';
 import { printAll, printNewest, startAt } from './read.js';
 import { parseSince } from './since.js';
-import type { Start } from './watch.js';
 
 interface Options extends ConnectionOptions {
   readonly follow?: true;

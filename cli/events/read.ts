@@ -1,20 +1,19 @@
 // Implements `slipway events` without `--follow`: prints stored events, oldest first, in bounded memory.
 
+import { pageSize } from '../../client/pages.js';
+import { inOrder, type Start } from '../../client/watch.js';
 import {
-  type Event,
   EventFilter,
-  type Gap,
   ListEventsResponse,
   type LogPosition,
-  type ProvisioningEventServiceClient,
+  type ProvisioningEventServiceService,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import type { Connection } from '../connection/connect.js';
-import { pageSize } from '../connection/pages.js';
 import type { Terminal } from '../terminal.js';
 import { openEventPrinter } from './printer.js';
-import { type Start, watchEvents } from './watch.js';
+import { printWatch } from './watch.js';
 
-type Events = Connection<ProvisioningEventServiceClient>;
+type Events = Connection<ProvisioningEventServiceService>;
 
 interface ReadOptions {
   readonly filter: EventFilter;
@@ -77,20 +76,11 @@ export async function printAll(
   const newest = await newestOf(connection, filter);
   const end = newest.sequence;
   const printer = await openEventPrinter(newest.logId, json, terminal);
-  const stop = new AbortController();
-  terminal.onStop(() => stop.abort());
-  await watchEvents(connection, {
-    start,
-    filter,
-    drained: terminal.drained,
-    stop: stop.signal,
-    watcher: {
-      events: (_, events) => printer.events(events.filter(({ sequence }) => sequence <= end)),
-      gap: printer.gap,
-      disconnected: (why) => terminal.err(`${why}; reconnecting\n`),
-      reconnected: () => terminal.err('reconnected to the provisioner\n'),
-      reached: ({ logId, sequence }) => logId === newest.logId && sequence >= end,
-    },
+  await printWatch(connection, { start, filter }, terminal, (message) => {
+    if (message.kind === 'events') printer.events(message.events.filter(({ sequence }) => sequence <= end));
+    if (message.kind === 'gap') printer.gap(message.gap);
+    const { logId, sequence } = message.position;
+    return logId === newest.logId && sequence >= end ? 'done' : 'more';
   });
   printer.end();
 }
@@ -118,16 +108,4 @@ async function newestOf(connection: Events, filter: EventFilter): Promise<LogPos
     position.sequence = events[0]?.sequence ?? 0n;
   }
   return position;
-}
-
-/** Merges events and gaps by sequence. Gaps in a previous log come first. */
-export function inOrder({ events, gaps, logId }: ListEventsResponse): (Event | Gap)[] {
-  const position = (item: Event | Gap): bigint => {
-    if ('id' in item) return item.sequence;
-    return item.logId === logId ? item.first : -1n;
-  };
-  return [...gaps, ...events].toSorted((one, other) => {
-    const [first, second] = [position(one), position(other)];
-    return first < second ? -1 : first > second ? 1 : 0;
-  });
 }

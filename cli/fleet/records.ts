@@ -1,14 +1,14 @@
 // Reads node records page by page.
 
+import { pageSize } from '../../client/pages.js';
 import type {
-  FleetServiceClient,
+  FleetServiceService,
   NodeFilter,
   NodeRecord,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { Connection } from '../connection/connect.js';
-import { pageSize } from '../connection/pages.js';
 
-export type FleetConnection = Connection<FleetServiceClient>;
+export type FleetConnection = Connection<FleetServiceService>;
 
 /** Yields the matching records in identity order, at most `limit` in all. */
 export async function* recordPages(

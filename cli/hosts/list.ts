@@ -1,11 +1,11 @@
 // The `slipway hosts` command.
 
 import type { Command } from 'commander';
+import { pageSize, pagesOf } from '../../client/pages.js';
 import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import { ListHostsResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { withProvisioner } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
-import { pageSize, pagesOf } from '../connection/pages.js';
 import { openList, printPages } from '../json/list.js';
 import type { Terminal } from '../terminal.js';
 import { enumListParser } from '../text/enum-option.js';

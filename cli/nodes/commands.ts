@@ -1,11 +1,11 @@
 // The `slipway nodes` and `slipway discover` commands, which call the discovery service.
 
 import { type Command, Option } from 'commander';
+import { pageSize, pagesOf } from '../../client/pages.js';
 import { DiscoverResponse, ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { UsageError } from '../command-error.js';
 import { withDiscovery } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
-import { pageSize, pagesOf } from '../connection/pages.js';
 import { openList, printPages } from '../json/list.js';
 import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';

@@ -1,13 +1,13 @@
 // The `slipway nodes --refused` command.
 
 import { status } from '@grpc/grpc-js';
+import { pageSize } from '../../client/pages.js';
 import { ListRefusalsResponse } from '../../shared/gen/slipway/discovery/v1/refusals.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError } from '../command-error.js';
 import { withRefusals } from '../connection/connect.js';
 import type { ConnectionOptions, Peer } from '../connection/options.js';
-import { pageSize } from '../connection/pages.js';
 import { printJson } from '../json/print.js';
 import type { Terminal } from '../terminal.js';
 import { viewOf } from '../text/view.js';
@@ -36,7 +36,7 @@ export async function listRefused(
  */
 async function fetchRefusals(options: ConnectionOptions, terminal: Terminal): Promise<ListRefusalsResponse> {
   const from = (peer: Peer) =>
-    withRefusals(peer, options, terminal, ({ client, call }) =>
+    withRefusals[peer](options, terminal, ({ client, call }) =>
       call(client.listRefusals, { identity: '', limit: pageSize }),
     );
   if (options.provisioner !== undefined) return from('provisioner');

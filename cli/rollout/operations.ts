@@ -2,7 +2,7 @@
 
 import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import type { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { Connection } from '../connection/connect.js';
 import { shortMessage } from '../fleet/lines.js';
 import type { FleetConnection } from '../fleet/records.js';
@@ -11,7 +11,7 @@ export type OperationName = 'provision' | 'reprovision' | 'restart' | 'shutdown'
 
 export interface Connections {
   readonly fleet: FleetConnection;
-  readonly provisioner: Connection<ProvisionerServiceClient>;
+  readonly provisioner: Connection<ProvisionerServiceService>;
 }
 
 /** The end of an operation on one node. UNFINISHED means that the request was sent and its result is unknown. */

@@ -1,17 +1,13 @@
-// The dashboard's only access to the provisioner. All services share one connection.
+// The dashboard's only access to the provisioner. All services share one transport.
 
-import { setMaxListeners } from 'node:events';
-import { credentials } from '@grpc/grpc-js';
-import { RefusalServiceClient } from '../../shared/gen/slipway/discovery/v1/refusals.js';
-import { ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { FleetServiceClient } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
-import { RpcError } from '../../shared/grpc/errors.js';
+import type { Method } from '../../client/transport.js';
+import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.js';
+import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { type Connection, withProvisioner } from '../connection/connect.js';
-import { toCommandError } from '../connection/failure.js';
 import type { ConnectionOptions } from '../connection/options.js';
-import { type WatchOptions, watchEvents } from '../events/watch.js';
+import { watch } from '../events/watch.js';
 import type { Terminal } from '../terminal.js';
 
 /** One function for each RPC that the dashboard uses. They reject with a CommandError. */
@@ -26,43 +22,27 @@ export function withApi<T>(
   terminal: Pick<Terminal, 'env' | 'err'>,
   use: (api: ProvisionerApi) => Promise<T>,
 ): Promise<T> {
-  return withProvisioner(options, terminal, (connection) => {
-    const closed = new AbortController();
-    setMaxListeners(0, closed.signal);
-    return use(apiOf(connection, closed.signal)).finally(() => closed.abort());
-  });
+  return withProvisioner(options, terminal, (connection) => use(apiOf(connection)));
 }
 
-function apiOf({ client, target, call }: Connection<ProvisionerServiceClient>, signal: AbortSignal) {
-  // The credentials are ignored, because the clients use the existing channel.
-  const channel = [
-    target.addresses[0] ?? '',
-    credentials.createInsecure(),
-    { channelOverride: client.getChannel() },
-  ] as const;
-  const events = new ProvisioningEventServiceClient(...channel);
-  const fleet = new FleetServiceClient(...channel);
-  const refusals = new RefusalServiceClient(...channel);
+function apiOf(connection: Connection<ProvisionerServiceService>) {
+  const { client, target, call } = connection;
   const rpc =
-    <Req, Res>(owner: object, method: UnaryMethod<Req, Res>, timeoutMs = target.timeoutMs) =>
+    <Req, Res>(method: Method<Req, Res>, timeoutMs?: number) =>
     (request: Req): Promise<Res> =>
-      callUnary(method.bind(owner) as typeof method, request, { timeoutMs, signal }).catch(
-        (error: unknown) => {
-          throw error instanceof RpcError ? toCommandError(error, { ...target, timeoutMs }) : error;
-        },
-      );
+      call(method, request, timeoutMs);
   const nodeTimeoutMs = Math.max(target.timeoutMs, nodeCallTimeoutMs);
   return {
-    getStatus: rpc(client, client.getStatus),
-    getHost: rpc(client, client.getHost),
-    pause: rpc(client, client.pause),
-    resume: rpc(client, client.resume),
-    provisionHost: rpc(client, client.provisionHost, nodeTimeoutMs),
-    reprovisionHost: rpc(client, client.reprovisionHost, nodeTimeoutMs),
-    getFleetTotals: rpc(fleet, fleet.getFleetTotals),
-    listNodeRecords: rpc(fleet, fleet.listNodeRecords),
-    listRefusals: rpc(refusals, refusals.listRefusals),
-    listEvents: rpc(events, events.listEvents),
-    watchEvents: (watch: WatchOptions) => watchEvents({ client: events, target, call }, watch),
+    getStatus: rpc(client.getStatus),
+    getHost: rpc(client.getHost),
+    pause: rpc(client.pause),
+    resume: rpc(client.resume),
+    provisionHost: rpc(client.provisionHost, nodeTimeoutMs),
+    reprovisionHost: rpc(client.reprovisionHost, nodeTimeoutMs),
+    getFleetTotals: rpc(FleetServiceService.getFleetTotals),
+    listNodeRecords: rpc(FleetServiceService.listNodeRecords),
+    listRefusals: rpc(RefusalServiceService.listRefusals),
+    listEvents: rpc(ProvisioningEventServiceService.listEvents),
+    watchEvents: (options: Parameters<typeof watch>[1]) => watch(connection, options),
   };
 }

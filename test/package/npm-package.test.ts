@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { projectRoot } from '../../cli/launch/project.js';
+import { expectEveryEvent, expectLightImport } from './client-consumer.js';
 
 const workspace = mkdtempSync(join(tmpdir(), 'slipway-package-'));
 const clone = join(workspace, 'clone');
@@ -63,22 +64,36 @@ test('npm ci --omit=dev succeeds in a checkout and keeps the build', async () =>
 describe.each([
   { source: 'the tarball', spec: () => tarball },
   { source: 'a git URL', spec: () => `git+${pathToFileURL(clone)}` },
-])('installing from $source', ({ spec }) => {
-  test('gives a project the command, the contracts and the generated code', async () => {
-    const project = mkdtempSync(join(workspace, 'project-'));
+])('installing from $source', ({ source, spec }) => {
+  let project: string;
+
+  beforeAll(async () => {
+    project = mkdtempSync(join(workspace, 'project-'));
     writeFileSync(join(project, 'package.json'), '{}');
     await run(project, 'npm', 'install', spec());
+  });
 
+  test('gives a project the command, the contracts and the generated code', async () => {
     const demo = await run(project, join(project, 'node_modules/.bin/slipway'), 'demo');
     expect(demo).toContain('25 of 25 nodes confirmed');
     const imports = `
       require.resolve('slipway/proto/slipway/node/v1/node.proto');
+      require.resolve('slipway/package.json');
+      require.resolve('slipway/dist/cli/ui/assets/index.html');
+      require.resolve('slipway/dist/services/provisioner/main');
       require.resolve('slipway/dist/shared/gen/slipway/provisioner/v1/events.d.ts');
       import('slipway/dist/shared/gen/slipway/provisioner/v1/events.js').then((events) => console.log(Object.keys(events)));`;
     expect(await run(project, process.execPath, '--eval', imports)).toContain(
       'ProvisioningEventServiceClient',
     );
   });
+
+  test('exports a client that loads no native module and no service code', () =>
+    expectLightImport(project, run));
+
+  if (source === 'a git URL')
+    test('lets a strict TypeScript program receive every event across kills', () =>
+      expectEveryEvent(project, run));
 
   test('gives a global command with --global', async () => {
     const prefix = mkdtempSync(join(workspace, 'prefix-'));

@@ -1,10 +1,10 @@
 // Sends server-sent events to one page. A page that reads slowly misses updates instead of buffering them.
 
 import type { ServerResponse } from 'node:http';
+import { inOrder } from '../../../client/watch.js';
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import { type Event, EventType, type Gap } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { CommandError } from '../../command-error.js';
-import { inOrder } from '../../events/read.js';
 import { enumNames } from '../../text/enum-name.js';
 import type { View } from '../../text/view.js';
 import { type LiveMessage, liveEventRows } from '../protocol.js';
@@ -85,18 +85,13 @@ async function followEvents(
   const page = await api.listEvents({ filter, pageSize: liveEventRows, pageToken: '', newestFirst: true });
   on.newest(inOrder(page));
   const [end, newest] = [log?.logId === page.logId ? log.last : 0n, page.events[0]?.sequence ?? 0n];
-  await api.watchEvents({
-    start: { $case: 'after', value: { logId: page.logId, sequence: end > newest ? end : newest } },
+  const after = { logId: page.logId, sequence: end > newest ? end : newest };
+  for await (const message of api.watchEvents({
+    start: { $case: 'after', value: after },
     filter,
-    stop,
-    drained: () => undefined,
-    watcher: {
-      events: (_, events) => on.added(events),
-      gap: (gap) => on.added([gap]),
-      // The poller reports outages.
-      disconnected: () => {},
-      reconnected: () => {},
-      reached: () => false,
-    },
-  });
+    signal: stop,
+  })) {
+    if (message.kind === 'events') on.added(message.events);
+    if (message.kind === 'gap') on.added([message.gap]);
+  }
 }

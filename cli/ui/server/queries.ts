@@ -1,9 +1,9 @@
 // Answers the page's requests for nodes and stored events.
 
+import { pageSize } from '../../../client/pages.js';
+import { inOrder } from '../../../client/watch.js';
 import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { pageSize } from '../../connection/pages.js';
-import { inOrder } from '../../events/read.js';
 import type { View } from '../../text/view.js';
 import type { EventRow, NodeDetails, NodePage, Page } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';

@@ -32,9 +32,9 @@ function parseImports(from: string, text: string): Import[] {
   }));
 }
 
-/** A service imports only itself and shared/, and shared/ only itself. Their tests may also use test/support/. */
+/** A service or the client imports only itself and shared/, and shared/ only itself. Their tests may also use test/support/. */
 function checkBoundary({ from, to }: Import): string[] {
-  const owner = /^(?:services\/[^/]+|shared)\//.exec(from)?.[0];
+  const owner = /^(?:services\/[^/]+|client|shared)\//.exec(from)?.[0];
   if (owner === undefined) return [];
   const allowed = [...new Set([owner, 'shared/']), ...(isTest(from) ? ['test/support/'] : [])];
   if (allowed.some((folder) => to.startsWith(folder))) return [];

@@ -1,0 +1,132 @@
+// Declares the client's public interface. The declarations need no gRPC or Node.js types.
+
+import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
+import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.js';
+import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
+import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+import type { Position, PositionStore } from './position.js';
+import type { SlipwayError } from './slipway-error.js';
+
+/** Each setting comes from the first of: its option, its variable, the context, the default. */
+export interface ConnectOptions {
+  /** A context saved by `slipway context add` or `slipway init`. Default: `SLIPWAY_CONTEXT`, or the current one. */
+  readonly context?: string | undefined;
+  /** HOST:PORT, or several members of one cluster to fail over between. `SLIPWAY_PROVISIONER`. Default: `127.0.0.1:7420`. */
+  readonly provisioner?: string | readonly string[] | undefined;
+  /** The path of the client's PEM certificate. `SLIPWAY_TLS_CERT`. */
+  readonly tlsCert?: string | undefined;
+  /** The path of its private key. `SLIPWAY_TLS_KEY`. */
+  readonly tlsKey?: string | undefined;
+  /** The path of the site's CA certificate. `SLIPWAY_TLS_CA`. */
+  readonly tlsCa?: string | undefined;
+  /** Connects without TLS. `SLIPWAY_TLS_MODE=insecure`. */
+  readonly insecure?: boolean | undefined;
+  /** The deadline of each call. Default: 10 s, or 60 s for calls that wait for a node, a run or the helper. */
+  readonly timeoutMs?: number | undefined;
+  /** Default: `process.env`. Pass `{}` to ignore variables and contexts. */
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  /** Receives problems that the client recovers from, such as an outage. Default: `process.emitWarning`. */
+  readonly onWarning?: ((message: string) => void) | undefined;
+}
+
+/** Makes every field optional and every list read-only. An item must match all fields that are set. */
+type Filter<T> = { readonly [Key in keyof T]?: Readonly<T[Key]> | undefined };
+
+export type EventFilter = Filter<events.EventFilter>;
+export type NodeFilter = Filter<fleet.NodeFilter>;
+export type HostFilter = Filter<Pick<provisioner.ListHostsRequest, 'states' | 'identityPrefix'>>;
+
+type CamelCase<Name extends string> = Name extends `${infer First}_${infer Rest}`
+  ? `${Lowercase<First>}${Capitalize<CamelCase<Rest>>}`
+  : Lowercase<Name>;
+
+/** An event of one type. Its details are in the field of the same name, such as `runFinished`. */
+export type EventOf<Type extends events.EventType> = events.Event & {
+  type: Type;
+  /** Pass it as `position` to continue after this event. */
+  position: Position;
+} & { [Key in CamelCase<Type> & keyof events.Event]-?: NonNullable<events.Event[Key]> };
+
+/** Checking `type` narrows it. A type from a newer provisioner is `UNRECOGNIZED`. */
+export type SlipwayEvent = { [Type in events.EventType]: EventOf<Type> }[events.EventType];
+
+/** A range of events that cannot be delivered. Filters never hide it. */
+export interface GapEvent extends events.Gap {
+  type: 'GAP';
+  /** Pass it as `position` to continue after this gap. */
+  position: Position;
+}
+
+export interface EventsOptions {
+  readonly filter?: EventFilter | undefined;
+  /** Where to start, or a store that provides the start and receives each new position. Default: `'now'`. */
+  readonly position?: PositionStore | Position | 'earliest' | 'now' | undefined;
+  /** Where to start if the store is empty. Default: `'earliest'`. */
+  readonly start?: 'earliest' | 'now' | undefined;
+  /** Ends the iteration without an error, after the current event. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called once per outage, while the client keeps retrying. Default: a warning. */
+  readonly onDisconnect?: ((error: SlipwayError) => void) | undefined;
+  readonly onReconnect?: (() => void) | undefined;
+}
+
+export interface NodeCallOptions {
+  /** The agent's HOST:PORT. Default: the recorded address. */
+  readonly address?: string | undefined;
+}
+
+/**
+ * A connection to a site's provisioner. Methods fail with SlipwayError, or with SettingsError if a TLS file or the
+ * position file cannot be used. Lists fetch their pages as they are consumed.
+ */
+export interface Client {
+  /**
+   * Follows the event log, and reconnects until it is stopped. Each event is yielded once, in order, and missing
+   * events are yielded as a `GAP`. It throws only errors that a retry cannot fix.
+   *
+   * A store receives an event's position when the loop asks for the next one. If the loop is left by `break`, an
+   * exception or a crash, the next run therefore starts with the same event.
+   */
+  events(options?: EventsOptions): AsyncGenerator<SlipwayEvent | GapEvent, void, undefined>;
+  /** Lists the stored events, by default oldest first, and then ends. */
+  listEvents(options?: {
+    readonly filter?: EventFilter | undefined;
+    readonly newestFirst?: boolean | undefined;
+  }): AsyncGenerator<SlipwayEvent | GapEvent, void, undefined>;
+
+  status(): Promise<provisioner.GetStatusResponse>;
+  /** Lists the persistent node records, ordered by identity. */
+  nodes(filter?: NodeFilter): AsyncGenerator<fleet.NodeRecord, void, undefined>;
+  /** Counts the node records by state and by reason. */
+  totals(filter?: NodeFilter): Promise<fleet.GetFleetTotalsResponse>;
+  /** Lists the hosts that the provisioner is tracking, ordered by identity. */
+  hosts(filter?: HostFilter): AsyncGenerator<provisioner.Host, void, undefined>;
+  /** Returns a host with its recent runs and the conditions that it is waiting for. */
+  host(identity: string): Promise<provisioner.GetHostResponse>;
+  /** Returns up to 1,000 refusals of the last hour, of one node or of all. */
+  refusals(identity?: string): Promise<ListRefusalsResponse>;
+
+  /** Stops admitting hosts and starting runs. This method and the following ones need the operator role. */
+  pause(message?: string): Promise<provisioner.PauseResponse>;
+  resume(message?: string): Promise<provisioner.ResumeResponse>;
+  /** Queues a host now. `force` overrides a fence that is far in the future. */
+  provision(
+    identity: string,
+    options?: NodeCallOptions & { readonly force?: boolean | undefined },
+  ): Promise<provisioner.ProvisionHostResponse>;
+  /** Returns a configured node to provisioning mode. */
+  reprovision(identity: string, options?: NodeCallOptions): Promise<provisioner.ReprovisionHostResponse>;
+  /** Restarts a node's agent. */
+  restart(identity: string, options?: NodeCallOptions): Promise<fleet.RestartNodeResponse>;
+  /** Stops a node's agent. */
+  shutdown(identity: string, options?: NodeCallOptions): Promise<fleet.ShutdownNodeResponse>;
+  /** Stops tracking a host, so that its next sighting admits it again. */
+  release(identity: string): Promise<provisioner.ReleaseHostResponse>;
+  /** Dry-runs the helper on a host's last input, or on the given JSON text. */
+  testHelper(
+    input: { readonly identity: string } | { readonly inputJson: string },
+  ): Promise<provisioner.TestHelperResponse>;
+
+  /** Ends all subscriptions, cancels the calls in progress and closes the connections. */
+  close(): void;
+}

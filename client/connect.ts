@@ -1,0 +1,191 @@
+// Implements the public client on top of the transport.
+
+import { maxTimerMs } from '../shared/async/clock.js';
+import { suggestion } from '../shared/config/nearest.js';
+import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
+import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
+import { ProvisioningEventServiceService as eventLog } from '../shared/gen/slipway/provisioner/v1/events.js';
+import {
+  FleetServiceService as fleet,
+  NodeFilter,
+  NodeState,
+} from '../shared/gen/slipway/provisioner/v1/fleet.js';
+import { HostState } from '../shared/gen/slipway/provisioner/v1/host.js';
+import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
+import { RpcError, statusName } from '../shared/grpc/errors.js';
+import type { Client, ConnectOptions } from './api.js';
+import { readableItem, subscribe, wireEventFilter } from './events.js';
+import { pageSize, pagesOf } from './pages.js';
+import { readableResponse, wireFilter } from './readable.js';
+import { resolveSettings } from './settings.js';
+import { SettingsError } from './settings-error.js';
+import { SlipwayError, type StatusCode } from './slipway-error.js';
+import { type Method, Transport } from './transport.js';
+import { inOrder, type Start, watchEvents } from './watch.js';
+
+const defaultTimeoutMs = { quick: 10_000, slow: 60_000 };
+
+const optionNames = {
+  connect: [
+    'context',
+    'provisioner',
+    'tlsCert',
+    'tlsKey',
+    'tlsCa',
+    'insecure',
+    'timeoutMs',
+    'env',
+    'onWarning',
+  ],
+  events: ['filter', 'position', 'start', 'signal', 'onDisconnect', 'onReconnect'],
+  listEvents: ['filter', 'newestFirst'],
+} as const;
+
+/**
+ * Returns a client, which connects at its first call. An idle client does not keep the process alive.
+ *
+ * @throws SettingsError if the settings are invalid or incomplete
+ */
+export function connect(options: ConnectOptions = {}): Client {
+  checkOptions('connect', options);
+  const { timeoutMs: quick = defaultTimeoutMs.quick, timeoutMs: slow = defaultTimeoutMs.slow } = options;
+  if (!(Number.isFinite(quick) && quick > 0 && quick <= maxTimerMs))
+    throw new SettingsError(`timeoutMs must be a number from 1 to ${maxTimerMs}`);
+  const warn = options.onWarning ?? ((message) => process.emitWarning(message, 'SlipwayWarning'));
+  const messages = { nameOf: (option: string) => option, warn };
+  const settings = resolveSettings('provisioner', {
+    given: { ...options, provisioner: options.provisioner?.toString() },
+    env: options.env ?? process.env,
+    ...messages,
+  });
+
+  const closed = new AbortController();
+  let opening: Promise<Transport> | undefined;
+  const transport = async () => {
+    if (closed.signal.aborted) throw new SlipwayError('CANCELLED', 'the client is closed');
+    opening ??= Transport.open(settings, messages).catch((error: unknown) => {
+      // The next call tries again, because the files may have been repaired.
+      opening = undefined;
+      throw error;
+    });
+    return opening;
+  };
+  const rethrow = (error: unknown): never => {
+    throw error instanceof RpcError ? toSlipwayError(error, settings.addresses.join(', ')) : error;
+  };
+  const wireCall = async <Req, Res>(method: Method<Req, Res>, request: Req, timeoutMs = quick) =>
+    (await transport()).call(method, request, timeoutMs).catch(rethrow);
+  const call = async <Readable, Req>(method: Method<Req, object>, request: NoInfer<Req>, timeoutMs = quick) =>
+    readableResponse<Readable>(method.path, await wireCall(method, request, timeoutMs));
+  const nodeFilter = (filter: object = {}) => wireFilter(filter, NodeFilter.create(), { states: NodeState });
+
+  return {
+    async *events(given = {}) {
+      checkOptions('events', given);
+      const filter = wireEventFilter(given.filter);
+      const signal = AbortSignal.any([closed.signal, ...(given.signal ? [given.signal] : [])]);
+      const { onReconnect, onDisconnect: report = ({ message }) => warn(`${message}; trying again`) } = given;
+      const onDisconnect = (error: RpcError, address: string) => report(toSlipwayError(error, address));
+      const opened = await transport();
+      const watch = (start: Start) =>
+        watchEvents(opened, {
+          start,
+          filter,
+          timeoutMs: quick,
+          failFast: false,
+          signal,
+          onDisconnect,
+          onReconnect,
+        });
+      try {
+        yield* subscribe(watch, given, signal);
+      } catch (error) {
+        rethrow(error);
+      }
+    },
+    async *listEvents(given = {}) {
+      checkOptions('listEvents', given);
+      const request = {
+        pageSize,
+        filter: wireEventFilter(given.filter),
+        newestFirst: given.newestFirst ?? false,
+      };
+      for await (const page of pagesOf((pageToken) =>
+        wireCall(eventLog.listEvents, { ...request, pageToken }),
+      )) {
+        const items = inOrder(page).map((item) => readableItem(page.logId, item));
+        yield* request.newestFirst ? items.reverse() : items;
+      }
+    },
+    async *nodes(filter) {
+      const request = { pageSize, filter: nodeFilter(filter) };
+      const pages = pagesOf<ListNodeRecordsResponse>((pageToken) =>
+        call(fleet.listNodeRecords, { ...request, pageToken }),
+      );
+      for await (const { records } of pages) yield* records;
+    },
+    async *hosts(filter = {}) {
+      const request = {
+        pageSize,
+        ...wireFilter(filter, { states: [], identityPrefix: '' }, { states: HostState }),
+      };
+      const pages = pagesOf<ListHostsResponse>((pageToken) =>
+        call(provisioner.listHosts, { ...request, pageToken }),
+      );
+      for await (const { hosts } of pages) yield* hosts;
+    },
+    status: () => call(provisioner.getStatus, {}),
+    totals: async (filter) => call(fleet.getFleetTotals, { filter: nodeFilter(filter) }),
+    host: (identity) => call(provisioner.getHost, { identity }),
+    refusals: (identity = '') => call(RefusalServiceService.listRefusals, { identity, limit: pageSize }),
+    pause: (message = '') => call(provisioner.pause, { message }),
+    resume: (message = '') => call(provisioner.resume, { message }),
+    provision: (identity, { address = '', force = false } = {}) =>
+      call(provisioner.provisionHost, { identity, address, force }, slow),
+    reprovision: (identity, { address = '' } = {}) =>
+      call(provisioner.reprovisionHost, { identity, address }, slow),
+    restart: (identity, { address = '' } = {}) => call(fleet.restartNode, { identity, address }, slow),
+    shutdown: (identity, { address = '' } = {}) => call(fleet.shutdownNode, { identity, address }, slow),
+    release: (identity) => call(provisioner.releaseHost, { identity }, slow),
+    testHelper(given) {
+      const input =
+        'identity' in given
+          ? ({ $case: 'identity', value: given.identity } as const)
+          : ({ $case: 'inputJson', value: given.inputJson } as const);
+      return call(provisioner.testHelper, { input }, slow);
+    },
+    close() {
+      closed.abort();
+      opening?.then(
+        (opened) => opened.close(),
+        () => {},
+      );
+    },
+  };
+}
+
+/** A misspelled option in JavaScript would otherwise select the default site or lose the position. */
+function checkOptions(method: keyof typeof optionNames, options: object): void {
+  if (typeof options !== 'object' || options === null)
+    throw new SettingsError(`${method} takes an object of options`);
+  const known: readonly string[] = optionNames[method];
+  const unknown = Object.keys(options).find((name) => !known.includes(name));
+  if (unknown !== undefined)
+    throw new SettingsError(
+      `${method} has no option ${unknown} (it has ${known.join(', ')})${suggestion(unknown, known)}`,
+    );
+}
+
+function toSlipwayError(error: RpcError, address: string): SlipwayError {
+  const { reason, retryAfterMs } = error;
+  const code = statusName(error.code) as StatusCode;
+  const isUnreachable = (code === 'UNAVAILABLE' || code === 'DEADLINE_EXCEEDED') && reason === '';
+  const prefix = isUnreachable ? `cannot reach the provisioner at ${address}: ` : '';
+  return new SlipwayError(code, prefix + describeCallFailure(error.message), {
+    reason,
+    retryAfterMs,
+    cause: error,
+  });
+}

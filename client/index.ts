@@ -1,0 +1,23 @@
+// The entry point of `import ... from 'slipway'`.
+
+export type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
+export type { EventType, GapReason } from '../shared/gen/readable/slipway/provisioner/v1/events.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/host.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+export type {
+  Client,
+  ConnectOptions,
+  EventFilter,
+  EventOf,
+  EventsOptions,
+  GapEvent,
+  HostFilter,
+  NodeCallOptions,
+  NodeFilter,
+  SlipwayEvent,
+} from './api.js';
+export { connect } from './connect.js';
+export { type Position, type PositionStore, positionFile } from './position.js';
+export { SettingsError } from './settings-error.js';
+export { SlipwayError, type StatusCode } from './slipway-error.js';

@@ -1,0 +1,152 @@
+// Holds the channels to one service, and fails over between its addresses. Messages are the generated wire types.
+
+import { setMaxListeners } from 'node:events';
+import {
+  type ChannelOptions,
+  Client,
+  type ClientReadableStream,
+  connectivityState,
+  status,
+} from '@grpc/grpc-js';
+import { systemClock } from '../shared/async/clock.js';
+import { callUnary, type UnaryMethod } from '../shared/grpc/client/call.js';
+import { serviceChannelOptions } from '../shared/grpc/client/channel.js';
+import { GuardedCredentials } from '../shared/grpc/client/guarded-credentials.js';
+import { RpcError } from '../shared/grpc/errors.js';
+import type { Identity } from './identity.js';
+import type { Settings, SettingsSources } from './settings.js';
+
+/** A method of a generated service definition, such as `FleetServiceService.getFleetTotals`. */
+export interface Method<Req, Res> {
+  readonly path: string;
+  readonly requestSerialize: (request: Req) => Buffer;
+  readonly responseDeserialize: (bytes: Buffer) => Res;
+}
+
+/** A TestHelper response contains the helper's input (up to 4 MiB) and its reply (up to 32 MiB). */
+const channelOptions: ChannelOptions = {
+  ...serviceChannelOptions,
+  'grpc.max_receive_message_length': 40 << 20,
+};
+
+/** By the API's naming convention, these methods change nothing and can be repeated. */
+const readOnlyMethod = /\/(?:Get|List)\w+$/;
+
+export class Transport {
+  readonly addresses: readonly string[];
+  readonly #identity: Identity;
+  readonly #channels = new Map<string, Client>();
+  readonly #closed = new AbortController();
+  #preferred = 0;
+
+  private constructor(addresses: readonly string[], identity: Identity) {
+    this.addresses = addresses;
+    this.#identity = identity;
+    setMaxListeners(0, this.#closed.signal);
+  }
+
+  /**
+   * Loads the TLS files. Channels connect at their first call.
+   *
+   * @throws SettingsError if a file cannot be used
+   */
+  static async open(
+    { peer, addresses, tls }: Settings,
+    messages: Pick<SettingsSources, 'nameOf' | 'warn'>,
+  ): Promise<Transport> {
+    // The certificate code dominates the startup time, so it is imported only if TLS is used.
+    if (tls !== undefined)
+      return new Transport(
+        addresses,
+        await (await import('./identity.js')).openIdentity(tls, peer, messages),
+      );
+    return new Transport(addresses, { credentials: new GuardedCredentials(systemClock), close: () => {} });
+  }
+
+  /** Aborted by `close`. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
+  }
+
+  /** The address that the next call tries first. */
+  get address(): string {
+    return this.addresses[this.#preferred] ?? '';
+  }
+
+  /**
+   * Makes a unary call, and tries each address at most once. A request that changes something moves to the next
+   * address only if it was never sent.
+   *
+   * @param timeoutMs applies to each address
+   * @throws RpcError
+   */
+  async call<Req, Res>(method: Method<Req, Res>, request: Req, timeoutMs: number): Promise<Res> {
+    const { path, requestSerialize, responseDeserialize } = method;
+    const untried = new Set(this.addresses);
+    for (let { address } = this; ; ) {
+      untried.delete(address);
+      const invoke: UnaryMethod<Req, Res> = (message, metadata, options, callback) =>
+        this.#channel(address).makeUnaryRequest(
+          path,
+          requestSerialize,
+          responseDeserialize,
+          message,
+          metadata,
+          options,
+          (error, response) => callback(error, response as Res),
+        );
+      try {
+        return await callUnary(invoke, request, { timeoutMs, signal: this.closed });
+      } catch (error) {
+        if (!(error instanceof RpcError) || !isUnreachable(error)) throw error;
+        this.failOver(address, error);
+        const [next] = untried;
+        if (next === undefined || !(error.neverConnected || readOnlyMethod.test(path))) throw error;
+        address = untried.has(this.address) ? this.address : next;
+      }
+    }
+  }
+
+  /** Opens a server stream, which the caller must cancel. */
+  stream<Req, Res>(address: string, method: Method<Req, Res>, request: Req): ClientReadableStream<Res> {
+    const { path, requestSerialize, responseDeserialize } = method;
+    return this.#channel(address).makeServerStreamRequest(
+      path,
+      requestSerialize,
+      responseDeserialize,
+      request,
+    );
+  }
+
+  /** Makes later calls prefer the address after the one that failed. */
+  failOver(address: string, error: RpcError): void {
+    if (address === this.address) this.#preferred = (this.#preferred + 1) % this.addresses.length;
+    if (error.code !== status.DEADLINE_EXCEEDED) return;
+    // grpc-js has no handshake timeout, so it would wait forever on a connection whose peer stays silent. A ready
+    // connection is left to keepalive, because other calls may be using it.
+    const channel = this.#channels.get(address);
+    if (channel?.getChannel().getConnectivityState(false) !== connectivityState.CONNECTING) return;
+    this.#channels.delete(address);
+    channel.close();
+  }
+
+  /** Cancels the calls in progress and closes the channels. */
+  close(): void {
+    this.#closed.abort(new RpcError(status.CANCELLED, 'the client is closed'));
+    for (const channel of this.#channels.values()) channel.close();
+    this.#channels.clear();
+    this.#identity.close();
+  }
+
+  #channel(address: string): Client {
+    const channel =
+      this.#channels.get(address) ?? new Client(address, this.#identity.credentials, channelOptions);
+    this.#channels.set(address, channel);
+    return channel;
+  }
+}
+
+/** If a reason is set, the service itself answered and reports that something else is unreachable. */
+function isUnreachable({ code, reason }: RpcError): boolean {
+  return (code === status.UNAVAILABLE || code === status.DEADLINE_EXCEEDED) && reason === '';
+}

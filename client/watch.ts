@@ -1,0 +1,174 @@
+// Watches a provisioner's events, reconnecting with backoff and resuming from the last position.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ServiceError, status } from '@grpc/grpc-js';
+import { backoffMs } from '../shared/async/backoff.js';
+import { maxTimerMs } from '../shared/async/clock.js';
+import {
+  type Event,
+  type EventFilter,
+  type Gap,
+  type ListEventsResponse,
+  type LogPosition,
+  ProvisioningEventServiceService,
+  type WatchEventsRequest,
+  type WatchEventsResponse,
+} from '../shared/gen/slipway/provisioner/v1/events.js';
+import { fromServiceError, RpcError } from '../shared/grpc/errors.js';
+import type { Transport } from './transport.js';
+
+export type Start = NonNullable<WatchEventsRequest['start']>;
+
+/** `position` is the place to resume from after the message has been handled. */
+export type WatchMessage = { readonly position: LogPosition } & (
+  | { readonly kind: 'events'; readonly events: readonly Event[] }
+  | { readonly kind: 'gap'; readonly gap: Gap }
+  | { readonly kind: 'bookmark' }
+);
+
+export interface WatchOptions {
+  readonly start: Start;
+  readonly filter: EventFilter;
+  /** Limits the wait for the first message of each stream, which the server sends immediately. */
+  readonly timeoutMs: number;
+  /** Limits the wait for later messages. The default is three times the longest interval between bookmarks. */
+  readonly idleTimeoutMs?: number;
+  /** If no address has answered yet, fails after one attempt at each instead of retrying. */
+  readonly failFast: boolean;
+  /** Ends the watch without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called once per outage. */
+  readonly onDisconnect?: ((error: RpcError, address: string) => void) | undefined;
+  readonly onReconnect?: (() => void) | undefined;
+}
+
+const backoff = { initialMs: 250, maxMs: 5_000 };
+
+const retryableCodes: ReadonlySet<status> = new Set([
+  status.UNAVAILABLE,
+  status.DEADLINE_EXCEEDED,
+  status.RESOURCE_EXHAUSTED,
+  status.ABORTED,
+  status.INTERNAL,
+  status.UNKNOWN,
+  status.CANCELLED,
+]);
+
+/**
+ * Yields each message once, in order, until the signal is aborted or the transport is closed. It reads only as fast
+ * as the caller consumes.
+ *
+ * @throws RpcError if a retry cannot help
+ */
+export async function* watchEvents(
+  transport: Transport,
+  options: WatchOptions,
+): AsyncGenerator<WatchMessage> {
+  const signal = AbortSignal.any([transport.closed, ...(options.signal ? [options.signal] : [])]);
+  let { start } = options;
+  let mustFailFast = options.failFast;
+  let failures = 0;
+  let isReported = false;
+  while (!signal.aborted) {
+    const { address } = transport;
+    try {
+      for await (const response of watchOnce(transport, address, { ...options, start }, signal)) {
+        if (isReported) options.onReconnect?.();
+        [failures, isReported, mustFailFast] = [0, false, false];
+        const message = messageOf(response);
+        if (message === undefined) continue;
+        start = { $case: 'after', value: message.position };
+        yield message;
+      }
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      if (signal.aborted) return;
+      if (!retryableCodes.has(error.code)) throw error;
+      transport.failOver(address, error);
+      const rounds = ++failures / transport.addresses.length;
+      if (mustFailFast && rounds >= 1) throw error;
+      if (!mustFailFast && !isReported) {
+        isReported = true;
+        options.onDisconnect?.(error, address);
+      }
+      // The delay grows only between rounds, so that a healthy address is found quickly.
+      const attempt = Number.isInteger(rounds) ? rounds : 1;
+      const delayMs = Math.max(backoffMs(attempt, backoff, Math.random), error.retryAfterMs ?? 0);
+      await sleep(Math.min(delayMs, maxTimerMs), undefined, { signal }).catch(() => {});
+    }
+  }
+}
+
+/** Runs one stream, and throws the RpcError that ends it. */
+async function* watchOnce(
+  transport: Transport,
+  address: string,
+  { start, filter, timeoutMs, idleTimeoutMs = 30_000 }: WatchOptions,
+  signal: AbortSignal,
+): AsyncGenerator<WatchEventsResponse> {
+  const stream = transport.stream(address, ProvisioningEventServiceService.watchEvents, { start, filter });
+  // Cancelling emits an error, possibly after the loop has ended.
+  stream.on('error', () => {});
+  const cancel = () => stream.cancel();
+  signal.addEventListener('abort', cancel);
+  // Keepalive does not detect a dead provisioner behind a proxy that answers pings itself. The timer runs only while
+  // waiting for the server, so a slow consumer does not trigger it.
+  let isSilent = false;
+  const expectWithin = (ms: number) =>
+    setTimeout(
+      () => {
+        isSilent = true;
+        cancel();
+      },
+      Math.min(ms, maxTimerMs),
+    );
+  let timer = expectWithin(timeoutMs);
+  try {
+    for await (const response of stream) {
+      clearTimeout(timer);
+      if (signal.aborted) break;
+      yield response;
+      timer = expectWithin(Math.max(idleTimeoutMs, timeoutMs));
+    }
+  } catch (error) {
+    throw isSilent
+      ? new RpcError(status.DEADLINE_EXCEEDED, 'no answer in time')
+      : fromServiceError(error as ServiceError);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', cancel);
+    cancel();
+  }
+  throw new RpcError(status.UNAVAILABLE, 'the provisioner ended the watch');
+}
+
+/** Returns undefined for a message that this version does not know. */
+function messageOf({ message }: WatchEventsResponse): WatchMessage | undefined {
+  switch (message?.$case) {
+    case 'events': {
+      const { logId, events } = message.value;
+      const last = events.at(-1);
+      return last && { kind: 'events', events, position: { logId, sequence: last.sequence } };
+    }
+    case 'gap':
+      return { kind: 'gap', gap: message.value, position: positionAfter(message.value) };
+    case 'bookmark':
+      return message.value.position && { kind: 'bookmark', position: message.value.position };
+    case undefined:
+      return undefined;
+  }
+}
+
+/** The end of a replaced log is unknown (0), so the position stays until a message from the new log arrives. */
+export function positionAfter({ logId, first, last }: Gap): LogPosition {
+  return { logId, sequence: last > 0n ? last : first - 1n };
+}
+
+/** Merges a page's events and gaps, oldest first. Gaps in a previous log come first. */
+export function inOrder({ events, gaps, logId }: ListEventsResponse): (Event | Gap)[] {
+  const position = (item: Event | Gap): bigint => {
+    if ('id' in item) return item.sequence;
+    return item.logId === logId ? item.first : -1n;
+  };
+  return [...gaps, ...events].toSorted((one, other) => Number(position(one) - position(other)));
+}
