@@ -6,10 +6,11 @@ import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
-import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { unary } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
+import { ipTarget } from '../support/ip-target.js';
 import { startTestServer } from './grpc-support.js';
 import { startPeer } from './peers.js';
 

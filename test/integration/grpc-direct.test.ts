@@ -6,13 +6,15 @@ import { constants, createServer, type IncomingHttpHeaders, type ServerHttp2Stre
 import type { Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { Client, Metadata, status } from '@grpc/grpc-js';
-import { expect, onTestFinished, test } from 'vitest';
+import { StreamDecoder } from '@grpc/grpc-js/build/src/stream-decoder.js';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
-import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
 import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
 import { DirectConnection } from '../../shared/grpc/client/direct/connection.js';
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { RpcError, toStatus } from '../../shared/grpc/errors.js';
+import { ipTarget } from '../support/ip-target.js';
 import { deferred } from './grpc-support.js';
 import { startPeer } from './peers.js';
 
@@ -160,6 +162,17 @@ test('sends the same request as a channel', async () => {
     'grpc-timeout': expect.stringMatching(/^(1\d|20)\d{3}m$/),
   });
   expect(direct?.body).toEqual(overChannel?.body);
+});
+
+test('assembles a reply without the grpc-js decoder, which keeps every fragment', async () => {
+  const write = vi.spyOn(StreamDecoder.prototype, 'write');
+  onTestFinished(() => write.mockRestore());
+  const { address } = await serve(replying(framed('reply')));
+  await callOverChannel(address);
+  expect(write).toHaveBeenCalled();
+  write.mockClear();
+  expect(String(await connect(address).call())).toBe('reply');
+  expect(write).not.toHaveBeenCalled();
 });
 
 test('names an unknown compression algorithm', async () => {

@@ -13,7 +13,7 @@ import {
   NodeAgentServiceService,
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
-import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
 import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { AuthorisedStreams } from '../../shared/grpc/server/authorised-streams.js';
 import { unary } from '../../shared/grpc/server/handler.js';
@@ -22,6 +22,7 @@ import { type RunningServer, startServer } from '../../shared/grpc/server/server
 import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { makeCertificate, type TestCertificate } from '../support/certificates.js';
+import { ipTarget } from '../support/ip-target.js';
 import { open } from './grpc-support.js';
 
 let certificates: [TestCertificate, TestCertificate];

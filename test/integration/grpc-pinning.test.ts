@@ -5,7 +5,7 @@ import { type ChannelCredentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
 import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
-import { ipTarget, nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
@@ -16,6 +16,7 @@ import { unary } from '../../shared/grpc/server/handler.js';
 import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
 import { dayMs, makeCertificate, type TestCertificate } from '../support/certificates.js';
+import { ipTarget } from '../support/ip-target.js';
 import { startTestServer } from './grpc-support.js';
 import { startPeer, startTls } from './peers.js';
 

@@ -23,7 +23,6 @@ import {
   NodeAgentServiceClient,
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
-import { ipTarget } from '../../shared/grpc/client/channel.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import { routeLibraryLog } from '../../shared/grpc/library-log.js';
 import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
@@ -32,6 +31,7 @@ import { AddressError, formatHostPort } from '../../shared/net/addresses.js';
 import { ListenError } from '../../shared/net/listen-error.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
+import { ipTarget } from '../support/ip-target.js';
 import { deferred, numbered, startTestServer, untilStable } from './grpc-support.js';
 
 const log = silentLogger();

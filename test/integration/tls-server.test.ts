@@ -12,7 +12,7 @@ import {
   NodeAgentServiceService,
 } from '../../shared/gen/slipway/node/v1/node.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
-import { ipTarget, nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.js';
 import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.js';
 import { unary } from '../../shared/grpc/server/handler.js';
@@ -24,6 +24,7 @@ import {
 import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { defaultRolePatterns } from '../../shared/tls/roles.js';
 import { makeCertificate, type TestCertificate } from '../support/certificates.js';
+import { ipTarget } from '../support/ip-target.js';
 import { deferred, open, startTestServer } from './grpc-support.js';
 import { ofService, TestSite } from './tls-support.js';
 

@@ -1,7 +1,6 @@
 // Channel options for nodes (thousands of short-lived channels) and for services (a few long-lived ones).
 
 import type { ChannelOptions } from '@grpc/grpc-js';
-import { formatHostPort, isIpv6, parseHostPort } from '../../net/addresses.js';
 
 const maxServiceMessageBytes = 4 << 20;
 
@@ -46,13 +45,3 @@ export const serviceChannelOptions: Readonly<ChannelOptions> = Object.freeze({
   'grpc.initial_reconnect_backoff_ms': 250,
   'grpc.max_reconnect_backoff_ms': 5_000,
 });
-
-/**
- * Converts an IP address and port to a grpc-js target that needs no DNS lookup.
- *
- * @throws AddressError if the address is not host:port
- */
-export function ipTarget(address: string): string {
-  const { host, port } = parseHostPort(address);
-  return `${isIpv6(host) ? 'ipv6' : 'ipv4'}:${formatHostPort(host, port)}`;
-}

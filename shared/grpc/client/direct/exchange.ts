@@ -2,9 +2,11 @@
 
 import { type Metadata, type StatusObject, status } from '@grpc/grpc-js';
 import { CompressionFilter } from '@grpc/grpc-js/build/src/compression-filter.js';
+import { DEFAULT_MAX_RECEIVE_MESSAGE_LENGTH } from '@grpc/grpc-js/build/src/constants.js';
 import { getDeadlineTimeoutString } from '@grpc/grpc-js/build/src/deadline.js';
 import type { Transport } from '@grpc/grpc-js/build/src/transport.js';
 import { fromStatus, RpcError } from '../../errors.js';
+import { RequestDecoder } from '../../server/request-decoder.js';
 
 export interface Request {
   /** `/package.Service/Method`. */
@@ -52,6 +54,7 @@ export function exchange(transport: Transport, request: Request, deadline: numbe
     onReceiveStatus: end,
   };
   const call = transport.createCall(metadata, transport.getPeerName(), path, listener, {});
+  Object.assign(call, { decoder: replyDecoder(transport) });
   try {
     call.sendMessageWithContext({}, framedRequest);
     call.halfClose();
@@ -69,6 +72,18 @@ export function exchange(transport: Transport, request: Request, deadline: numbe
     }),
     cancel: () => call.cancelWithStatus(status.CANCELLED, 'Cancelled on client'),
   };
+}
+
+/** The grpc-js decoder keeps an object for each fragment, so a reply in one-byte frames takes 100 times its size. */
+function replyDecoder(transport: Transport): RequestDecoder {
+  return new RequestDecoder({
+    maxMessageBytes:
+      transport.getOptions()['grpc.max_receive_message_length'] ?? DEFAULT_MAX_RECEIVE_MESSAGE_LENGTH,
+    maxMessages: Number.POSITIVE_INFINITY,
+    // The compression filter inflates the reply.
+    encoding: 'identity',
+    account: { charge: () => true },
+  });
 }
 
 /** Prepends the compression flag (0) and the length, as in gRPC's Length-Prefixed-Message. */

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type CallOptions, type ClientUnaryCall, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { ConfigureRequest, NodeAgentServiceClient } from '../../../../shared/gen/slipway/node/v1/node.js';
-import { ipTarget, nodeChannelOptions } from '../../../../shared/grpc/client/channel.js';
+import { nodeChannelOptions } from '../../../../shared/grpc/client/channel.js';
 import {
   insecureNodeCredentials,
   pinnedNodeCredentials,
@@ -14,6 +14,7 @@ import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.js';
 import { toDuration } from '../../../../shared/grpc/time.js';
 import { newRunId } from '../../../../shared/model/identity.js';
 import { proof } from '../../../../shared/trust/proof.js';
+import { ipTarget } from '../../../support/ip-target.js';
 import { sampleInput } from '../../fleet/helper.js';
 
 export interface ReportedNode {
