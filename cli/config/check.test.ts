@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
@@ -24,6 +24,22 @@ describe('slipway config check', () => {
     const { code, err } = await slipway(['config', 'check', 'provisioner', file(text)]);
     expect(code).toBe(0);
     expect(err).toMatch(/^warning: helper .*no-such-helper\.py.*; runs will fail until it can be started$/m);
+  });
+
+  test('warns about tracing variables that the start would ignore', async () => {
+    const text = `${insecure}discovery: [d:1]\nhelper: sh\ndata_dir: data\n`;
+    const env = { OTEL_EXPORTER_OTLP_ENDPOINT: 'collector:4318' };
+    const { code, err } = await slipway(['config', 'check', 'provisioner', file(text)], { env });
+    expect(code).toBe(0);
+    expect(err).toMatch(/^warning: traces are not exported: /m);
+  });
+
+  test.each(['events/data.mdb', 'nodes.journal'])('fails if %s cannot be opened', async (name) => {
+    const path = file(`${insecure}discovery: [d:1]\nhelper: sh\ndata_dir: data\n`);
+    mkdirSync(join(path, '../data', name), { recursive: true });
+    const { code, err } = await slipway(['config', 'check', 'provisioner', path]);
+    expect(code).toBe(2);
+    expect(err).toContain(name);
   });
 
   test('prints every problem with its path', async () => {

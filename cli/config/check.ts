@@ -47,9 +47,11 @@ export async function checkService(
       for (const warning of warnings) warn(warning);
       const { openTrust } = await import('../../services/provisioner/trust.js');
       const { findDataDirProblem } = await import('../../services/provisioner/store/local/data-dir.js');
-      const message = findDataDirProblem(config.data_dir);
+      const message = findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
       const problems = message === undefined ? [] : [{ path: 'data_dir', message }];
       await finishCheck(service, openTrust(config, dependencies), config, problems, warn);
+      const { tracingEndpoint } = await import('../../services/provisioner/tracing/open-tracer.js');
+      tracingEndpoint(source.env, dependencies.log);
       const { findCommandProblem } = await import('../../services/provisioner/helper/command.js');
       const problem = await findCommandProblem(config.helper, source.env.PATH);
       if (problem !== undefined) warn(`${problem}; runs will fail until it can be started`);

@@ -31,6 +31,16 @@ it.each(['utf8', 'utf16le'] as const)('reads the URL from a %s file with a BOM a
   expect(config.member?.url.reveal()).toBe(url);
 });
 
+it('follows a new password in url_file, but not an invalid file or another database', () => {
+  const { cluster, member } = load({ cluster: { url_file: 'url' } }, url).config;
+  const rotated = url.replace('hunter2', 'hunter3');
+  for (const content of [rotated, '', url.replace('db.', 'other.')]) {
+    writeFileSync(cluster.url_file ?? '', content);
+    expect(member?.url.reveal()).toBe(rotated);
+  }
+  expect(inspect(member, { depth: null }) + JSON.stringify(member)).not.toContain('hunter');
+});
+
 it.each([
   [url, 'db.example.net:5432/slipway'],
   ['postgresql://u:hun%40ter%2F2@[::1]:6432/db?sslmode=verify-full', '[::1]:6432/db'],
@@ -54,6 +64,11 @@ it.each([
   [{ url_file: url }, 'got a URL'],
   [{ url_file: 'url' }, 'the file is empty'],
   [{ url_file: 'absent' }, 'cannot be read'],
+  [{ url: `${url}?sslrootcert=/no/ca.pem` }, 'sslrootcert /no/ca.pem: ENOENT'],
+  [{ url: `${url}?sslkey=/dev/zero` }, 'is not a regular file'],
+  [{ url, advertise: '0.0.0.0' }, 'wildcard'],
+  [{ url, advertise: '[::]:7420' }, 'wildcard'],
+  [{ url, advertise: 'a b' }, 'cluster.advertise'],
   [{ url, name: 'a b' }, 'cluster.name'],
 ])('rejects %j without printing the password', (cluster, why) => {
   expect(() => load({ cluster })).toThrow(why);

@@ -4,10 +4,13 @@ import { hostname } from 'node:os';
 import { z } from 'zod';
 import { duration, flag, hostPort, path, secret, text } from '../../shared/config/fields.js';
 import { ConfigError } from '../../shared/config-error.js';
-import { readTextFile, TextFileError } from '../../shared/files/text-file.js';
+import { messageOf } from '../../shared/errors.js';
+import { readTextFile, TextFileError, type TextOptions } from '../../shared/files/text-file.js';
+import { parseHostPort, parseIp } from '../../shared/net/addresses.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import { Secret } from '../../shared/trust/secret.js';
-import { urlProblem } from './store/postgres/url.js';
+import { readTlsFiles } from './store/postgres/tls-files.js';
+import { describeUrl, urlProblem } from './store/postgres/url.js';
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/;
 const nameFormat = 'a name of 1 to 253 letters, digits, dots, hyphens and underscores';
@@ -27,7 +30,12 @@ export const clusterFields = z
     /** This member's name, which must stay the same across restarts; default: the host name. */
     name: text(nameFormat, namePattern).optional(),
     /** The address at which other members reach this member's API. */
-    advertise: hostPort(defaultPorts.provisioner).optional(),
+    advertise: hostPort(defaultPorts.provisioner)
+      .refine(
+        (address) => parseIp(parseHostPort(address).host)?.range() !== 'unspecified',
+        'expected an address that other members can dial, got a wildcard address',
+      )
+      .optional(),
     /** How long a silent member keeps its partitions. */
     lease: duration({ min: '1s', max: '5m' }).prefault('3s'),
     /** Declares that only synchronous standbys are promoted, so that the event log keeps its ID in a failover. */
@@ -49,11 +57,16 @@ export interface MemberConfig {
 /**
  * Returns undefined if no cluster is configured.
  *
- * @throws ConfigError if `cluster.url_file` is unusable, or the host name is not a valid member name
+ * @throws ConfigError if `cluster.url_file` or a TLS file in the URL is unusable, or the host name is not a valid member name
  */
 export function memberConfigOf(settings: ClusterSettings): MemberConfig | undefined {
-  const url = settings.url_file === undefined ? settings.url : readUrlFile(settings.url_file);
+  const url = settings.url_file === undefined ? settings.url : new UrlFile(settings.url_file);
   if (url === undefined) return undefined;
+  try {
+    readTlsFiles(url.reveal());
+  } catch (error) {
+    throw problem(settings.url_file === undefined ? 'cluster.url' : 'cluster.url_file', messageOf(error));
+  }
   const { name = hostname(), advertise, synchronous_failover: synchronousFailover } = settings;
   if (!namePattern.test(name)) {
     throw problem('cluster.name', `is required: the host name ${JSON.stringify(name)} is not ${nameFormat}`);
@@ -69,14 +82,42 @@ export function clusterWarnings(settings: ClusterSettings): string[] {
     .map((key) => `cluster.${key} has no effect: cluster.url is not set`);
 }
 
-function readUrlFile(file: string): Secret {
+/**
+ * Rereads the file for each use, so that the password can be rotated without a restart. Keeps the previous URL if the
+ * file is invalid or names another database, because all of a member's connections must reach the same one.
+ */
+class UrlFile extends Secret {
+  readonly #file: string;
+  #url: string;
+
+  /** @throws ConfigError */
+  constructor(file: string) {
+    const url = readUrlFile(file);
+    super(url);
+    this.#file = file;
+    this.#url = url;
+  }
+
+  override reveal(): string {
+    try {
+      // A pipe cannot be read twice.
+      const url = readUrlFile(this.#file, { regularOnly: true });
+      if (describeUrl(url) === describeUrl(this.#url)) this.#url = url;
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error;
+    }
+    return this.#url;
+  }
+}
+
+function readUrlFile(file: string, options?: TextOptions): string {
   // A URL given in place of the path must not be printed.
   if (/postgres(ql)?:\//i.test(file)) {
     throw problem('cluster.url_file', 'expected a path, got a URL; set cluster.url instead');
   }
   let url: string;
   try {
-    url = readTextFile(file, maxUrlFileBytes).trim();
+    url = readTextFile(file, maxUrlFileBytes, options).trim();
   } catch (error) {
     const { message } = error as Error;
     throw problem(
@@ -86,7 +127,7 @@ function readUrlFile(file: string): Secret {
   }
   const message = url === '' ? 'the file is empty' : urlProblem(url);
   if (message !== undefined) throw problem('cluster.url_file', `${file}: ${message}`);
-  return new Secret(url);
+  return url;
 }
 
 function problem(setting: string, message: string): ConfigError {

@@ -1,7 +1,7 @@
 // Tests the connection pool and schema migration against a real PostgreSQL server.
 
 import { execFileSync } from 'node:child_process';
-import { chownSync, copyFileSync, rmSync, statSync } from 'node:fs';
+import { chownSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
@@ -91,7 +91,7 @@ test("verifies the server's certificate, and survives the loss of the CA file", 
     { stdio: 'ignore' },
   );
   chownSync(key, statSync(folder).uid, statSync(folder).gid);
-  copyFileSync(cert, ca);
+  writeFileSync(ca, `\ufeff${readFileSync(cert, 'utf8')}`, 'utf16le');
   await postgres().sql('postgres', 'alter system set ssl = on');
   await postgres().stop();
   await postgres().start();

@@ -3,11 +3,20 @@
 import type { Tracer } from '../model/trace.js';
 import type { TracerOptions } from './otlp-tracer.js';
 
-/** Returns undefined if tracing is off. Invalid variables turn it off with a warning, so that nodes are still served. */
+/** Returns undefined if tracing is off. */
 export async function openTracer(
   env: NodeJS.ProcessEnv,
   options: TracerOptions,
 ): Promise<Tracer | undefined> {
+  const endpoint = tracingEndpoint(env, options.log);
+  if (endpoint === undefined) return undefined;
+  const { createOtlpTracer } = await import('./otlp-tracer.js');
+  options.log.info({ event: 'tracing_enabled', collector: new URL(endpoint).origin }, 'exporting traces');
+  return createOtlpTracer(options);
+}
+
+/** Returns undefined if tracing is off. Invalid variables turn it off with a warning, so that nodes are still served. */
+export function tracingEndpoint(env: NodeJS.ProcessEnv, log: TracerOptions['log']): string | undefined {
   const read = (name: string) => env[name]?.trim() || undefined;
   const exporterSetting = (name: string) =>
     read(`OTEL_EXPORTER_OTLP_TRACES_${name}`) ?? read(`OTEL_EXPORTER_OTLP_${name}`);
@@ -16,13 +25,9 @@ export async function openTracer(
     read('OTEL_SDK_DISABLED')?.toLowerCase() === 'true' || read('OTEL_TRACES_EXPORTER') === 'none';
   if (endpoint === undefined || isDisabled) return undefined;
   const problem = problemWith(endpoint, exporterSetting('PROTOCOL'));
-  if (problem !== undefined) {
-    options.log.warn({ event: 'tracing_disabled' }, `traces are not exported: ${problem}`);
-    return undefined;
-  }
-  const { createOtlpTracer } = await import('./otlp-tracer.js');
-  options.log.info({ event: 'tracing_enabled', collector: new URL(endpoint).origin }, 'exporting traces');
-  return createOtlpTracer(options);
+  if (problem === undefined) return endpoint;
+  log.warn({ event: 'tracing_disabled' }, `traces are not exported: ${problem}`);
+  return undefined;
 }
 
 /** The endpoint is not quoted, because it may contain a password. */

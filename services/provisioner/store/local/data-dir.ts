@@ -1,8 +1,9 @@
 // Creates data_dir and checks that it is writable, so that a problem appears at startup and not during an urgent
 // pause.
 
+import { closeSync, existsSync, openSync } from 'node:fs';
 import { access, mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { messageOf } from '../../../../shared/errors.js';
 import { assertWritableFolder } from '../../../../shared/files/writable.js';
 import { StartError } from '../../../../shared/process/start-error.js';
@@ -17,10 +18,18 @@ export async function prepareDataDir(folder: string): Promise<void> {
   }
 }
 
-/** Returns why {@link prepareDataDir} would fail, without creating the folder. */
-export function findDataDirProblem(folder: string): string | undefined {
+/** The embedded stores cannot start without these files. An earlier start as root leaves them inaccessible. */
+const embeddedFiles = ['events/data.mdb', 'events/lock.mdb', 'nodes.journal'];
+
+/** Returns why a start would fail to write to the folder or the embedded stores, without creating anything. */
+export function findDataDirProblem(
+  folder: string,
+  { isEmbedded }: { readonly isEmbedded: boolean },
+): string | undefined {
   try {
     assertWritableFolder(folder);
+    const files = isEmbedded ? embeddedFiles.map((name) => join(folder, name)) : [];
+    for (const file of files.filter(existsSync)) closeSync(openSync(file, 'r+'));
     return undefined;
   } catch (error) {
     return describe(folder, error);

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import type { Pool, PoolClient, PoolConfig, QueryConfig, QueryResultRow } from 'pg';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { StoreError } from '../log-store.js';
+import { readTlsFiles } from './tls-files.js';
 import { describeUrl } from './url.js';
 
 /** A statement failed, or its result is unknown. The message never contains the password. */
@@ -66,10 +67,14 @@ export class Database implements Queryable {
     const { default: pg } = await import('pg');
     const types = new pg.TypeOverrides();
     types.setTypeParser(int8, Number);
-    // Each connection reads the URL's TLS files anew. The pool would turn a read error into an uncaught exception.
+    // Each connection reads the URL and its TLS files anew. The pool would turn a read error into an uncaught exception.
     function Client(settings: PoolConfig) {
       try {
-        return new pg.Client(settings);
+        const connectionString = url.reveal();
+        const files = readTlsFiles(connectionString);
+        const client = new pg.Client({ ...settings, connectionString });
+        if (typeof client.ssl === 'object') Object.assign(client.ssl, files);
+        return client;
       } catch (error) {
         return Object.assign(new pg.Client(), {
           connect: (done: (error: unknown) => void) => setImmediate(done, error),
@@ -78,7 +83,6 @@ export class Database implements Queryable {
     }
     const config: PoolConfig = {
       Client: Client as unknown as typeof pg.Client,
-      connectionString: url.reveal(),
       fallback_application_name: 'slipway',
       max: limits.connections,
       connectionTimeoutMillis: limits.timeoutMs,
