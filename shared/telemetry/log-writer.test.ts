@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
@@ -36,6 +36,15 @@ test('reopens a rotated file, and keeps the old one if that fails', () => {
   expect(() => file.reopen()).toThrow(/EISDIR/);
   file.write(Buffer.from('b'));
   expect([1, 2].map((number) => readFileSync(`${path}.${number}`, 'utf8'))).toEqual(['', 'ab']);
+});
+
+test('opens a named pipe that has no reader, and does not wait when it is full', () => {
+  const path = join(temporaryDirectory(), 'log');
+  execFileSync('mkfifo', [path]);
+  const file = logFile(path);
+  expect(file.write(Buffer.alloc(4 << 20))).toBeLessThan(4 << 20);
+  file.reopen();
+  expect(() => file.write(Buffer.from('a'))).toThrow(/EAGAIN/);
 });
 
 test('a process exits although nobody reads its output and a child has made it blocking', async () => {
