@@ -65,6 +65,7 @@ export function credentialLine(credential: CredentialStatus, view: View): Styled
   const { name, expiresAt, usable, message } = credential;
   if (!usable)
     return { text: `${printable(name)}: unusable, so runs are blocked${colon(message)}`, style: 'bad' };
+  if (message !== '') return { text: `${printable(name)}: ${printable(message)}`, style: 'bad' };
   if (expiresAt === undefined) return `${printable(name)}: does not expire`;
   const left = expiresAt.getTime() - view.now;
   const verb = left < 0 ? 'expired' : 'expires';

@@ -203,6 +203,16 @@ describe('a reload repeats the startup checks:', () => {
     expect(lines.join('')).toContain('jwt_verify_key_reload_failed');
   });
 
+  it('an emptied token_file is ignored, and reported in the status', async () => {
+    const { trust, clock } = await started();
+    writeFileSync(join(folder, 'secrets'), '');
+    while (trust.staleFiles().length === 0) await clock.advance(1000);
+    expect(trust.staleFiles()).toEqual([
+      { name: 'token_file', problem: expect.stringContaining('stay in use') },
+    ]);
+    expect(trust.tokens()).toHaveLength(1);
+  });
+
   it('a world-readable signing key or token_file causes a warning', async () => {
     const { trust, clock, lines } = await started();
     for (const name of ['signing.seed', 'secrets']) chmodSync(join(folder, name), 0o644);

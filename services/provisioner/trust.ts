@@ -18,6 +18,7 @@ import { isSameKeyText, SigningFiles } from './enrolment/signing.js';
 import { TokenFile } from './enrolment/token-file.js';
 import type { CredentialName } from './metrics.js';
 import type { Enrolment } from './run/run-context.js';
+import type { StaleFile } from './status/credentials.js';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */
@@ -27,6 +28,8 @@ export interface Trust {
   readonly enrolment: Enrolment;
   /** The files for signing server tokens; undefined if features.ed25519 is off. */
   readonly signing: SigningFiles | undefined;
+  /** Returns the files in which a withdrawal may not have taken effect, because they are invalid. */
+  readonly staleFiles: () => readonly StaleFile[];
   /** Stops watching the files. */
   close(): void;
 }
@@ -47,6 +50,8 @@ export interface TrustOptions {
 export async function openTrust(config: ProvisionerConfig, options: TrustOptions): Promise<Trust> {
   const file = config.token_file;
   if (file !== undefined) await warnIfWorldReadable('token_file', file, options.log);
+  const urlFile = config.cluster.url_file;
+  if (urlFile !== undefined) await warnIfWorldReadable('cluster.url_file', urlFile, options.log);
   const problems: Problem[] = [];
   const revoked = await collectProblems(problems, RevokedTokens.open(config.revoked_tokens, options));
   const [tls, tokens, signing] = await Promise.all([
@@ -79,6 +84,10 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
       serverJwtValidityMs: config.server_jwt_validity,
     },
     signing,
+    staleFiles: () =>
+      Object.entries({ token_file: tokenFile, revoked_tokens: revoked }).flatMap(([name, watched]) =>
+        watched?.problem === undefined ? [] : { name, problem: watched.problem },
+      ),
     close: () => {
       tls?.files.close();
       revoked?.close();

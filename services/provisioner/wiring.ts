@@ -366,6 +366,7 @@ export function createProvisioner(
       stopping,
       certificate: tls?.files,
       signer: signing,
+      staleFiles: trust.staleFiles(),
       sightings,
       eventLog,
       database,
@@ -396,7 +397,13 @@ export function createProvisioner(
       membership?.suspendedReason ??
       (database?.outage && `no runs start while the database is unavailable: ${database.outage}`),
     log: logStatus,
-    credentials: () => credentialStates({ certificate: tls?.files, signer: signing, hasSigningToken }),
+    credentials: () =>
+      credentialStates({
+        certificate: tls?.files,
+        signer: signing,
+        hasSigningToken,
+        staleFiles: trust.staleFiles(),
+      }),
     clock,
   });
   registerGauges(metrics, {

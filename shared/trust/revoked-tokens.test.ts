@@ -59,6 +59,16 @@ it('keeps the list and warns once per problem while the file is invalid or missi
   expect(warnings).toHaveLength(2);
 });
 
+it('applies a valid entry although another line is invalid, and reports the problem until it is fixed', async () => {
+  const { path, list, isRevokedNow } = await open('');
+  writeFileSync(path, `sha256:ab\n${entry}`);
+  expect([await isRevokedNow(), await isRevokedNow()]).toEqual([true, true]);
+  expect(list?.problem).toContain('line 1');
+  writeFileSync(path, entry);
+  expect(await isRevokedNow()).toBe(true);
+  expect(list?.problem).toBeUndefined();
+});
+
 it('identifies a token by its signed part alone', async () => {
   const site = new SiteKeys();
   const text = await site.token(1_800_000_000);

@@ -40,24 +40,30 @@ export function isRevoked(list: RevocationList, { fingerprint, id }: TokenNames)
 
 /** @throws RevocationListError */
 export async function readRevocationList(path: string): Promise<RevocationList> {
+  const entries = new Set<string>();
+  await readEntries(path, entries);
+  return entries;
+}
+
+/** Adds every valid entry, even if it then throws because of an invalid line. */
+async function readEntries(path: string, entries: Set<string>): Promise<void> {
   const text = await readTextFileAsync(path, maxRevocationListBytes, { regularOnly: true }).catch(
     (cause: unknown) => {
       throw new RevocationListError(`${path} ${describeReadError(cause)}`, { cause });
     },
   );
-  const entries = new Set<string>();
+  let invalidLine: number | undefined;
   for (const [index, line] of text.split(/\r\n|[\r\n]/).entries()) {
     const content = (line.split('#', 1)[0] ?? '').trim();
     if (content === '') continue;
     const entry = parseRevocationEntry(content);
-    if (entry === undefined) {
-      throw new RevocationListError(
-        `${path}, line ${index + 1}: expected sha256:FINGERPRINT or jti:ID; add a token with \`slipway token revoke\``,
-      );
-    }
-    entries.add(entry);
+    if (entry === undefined) invalidLine ??= index + 1;
+    else entries.add(entry);
   }
-  return entries;
+  if (invalidLine === undefined) return;
+  throw new RevocationListError(
+    `${path}, line ${invalidLine}: expected sha256:FINGERPRINT or jti:ID; add a token with \`slipway token revoke\``,
+  );
 }
 
 function describeReadError(error: unknown): string {
@@ -73,7 +79,7 @@ export interface RevokedTokensOptions {
 
 const pollIntervalMs = 1_000;
 
-/** The file's current entries. Keeps the previous entries while the file is missing or invalid. */
+/** The file's current entries. While the file is missing or has an invalid line, entries are only added. */
 export class RevokedTokens {
   readonly #path: string;
   readonly #options: RevokedTokensOptions;
@@ -81,7 +87,7 @@ export class RevokedTokens {
   /** The result of the last read, and the file's version before it. */
   #lastRead: RevocationList;
   #version: string;
-  #loggedProblem = '';
+  #problem: string | undefined;
   #timer: Timer | undefined;
 
   private constructor(path: string, version: string, entries: RevocationList, options: RevokedTokensOptions) {
@@ -118,6 +124,11 @@ export class RevokedTokens {
     return isRevoked(this.#entries, token);
   }
 
+  /** Why the file cannot be applied in full. Undefined if it is valid. */
+  get problem(): string | undefined {
+    return this.#problem;
+  }
+
   /** Checks the file now. Additions apply at once, and removals when a second check finds the file unchanged. */
   async refresh(): Promise<void> {
     const { log } = this.#options;
@@ -126,22 +137,23 @@ export class RevokedTokens {
       this.#entries = this.#lastRead;
       return;
     }
+    const read = new Set<string>();
     try {
-      this.#lastRead = await readRevocationList(this.#path);
-      // A file that is being rewritten lacks entries for a moment.
-      this.#entries = new Set([...this.#entries, ...this.#lastRead]);
+      await readEntries(this.#path, read);
+      this.#lastRead = read;
       this.#version = version;
-      this.#loggedProblem = '';
+      this.#problem = undefined;
       const fields = { event: 'revoked_tokens_reloaded', entries: this.#lastRead.size };
       log.info(fields, `revoked_tokens ${this.#path} has changed and was read again`);
     } catch (error) {
-      const problem = messageOf(error);
-      if (problem === this.#loggedProblem) return;
-      this.#loggedProblem = problem;
-      log.warn(
-        { event: 'revoked_tokens_invalid' },
-        `revoked_tokens: ${problem}; the previous list stays in use`,
-      );
+      const problem = `${messageOf(error)}; the previous list stays in use, with any valid new entries`;
+      if (problem !== this.#problem)
+        log.warn({ event: 'revoked_tokens_invalid' }, `revoked_tokens: ${problem}`);
+      this.#problem = problem;
+      this.#version = '';
+    } finally {
+      // A file that is being rewritten lacks entries for a moment, and one typo must not hold up a revocation.
+      if (read.size > 0) this.#entries = new Set([...this.#entries, ...read]);
     }
   }
 

@@ -34,6 +34,8 @@ function statusBanners(status: GetStatusResponse, view: View): Banner[] {
     ...ifHighlighted("The helper's circuit breaker is open.", breakerLine(breaker, view)),
     ...credentials.flatMap((credential) => {
       const line = credentialLine(credential, view);
+      if (credential.usable && credential.message !== '')
+        return ifHighlighted('A credential file is invalid.', line);
       const isBad = toned(line).tone === 'bad';
       return ifHighlighted(isBad ? 'A credential is unusable.' : 'A credential expires soon.', line);
     }),

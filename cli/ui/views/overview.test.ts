@@ -57,6 +57,7 @@ test.each<[string, Status, string[]]>([
     { credentials: [{ usable: true, expiresAt: fromNoon(3600) }] },
     ['A credential expires soon.'],
   ],
+  ['a stale file', { credentials: [{ usable: true, message: 'empty' }] }, ['A credential file is invalid.']],
   ['an unusable credential', { credentials: [{ usable: false }] }, ['A credential is unusable.']],
   ['a lost discovery', { ready: false, discoveries: [{ connected: false }] }, ['Discovery is unreachable.']],
   ['a failing event log', { log: { failing: true, lost: 3n } }, ['Events are not being stored.']],

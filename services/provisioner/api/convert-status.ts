@@ -103,11 +103,11 @@ function toLogStatus(log: EventLogStatus): LogStatus {
   };
 }
 
-function toCredentialStatus({ name, expiresAt, whyNot }: CredentialState): CredentialStatus {
+function toCredentialStatus({ name, expiresAt, whyNot, problem }: CredentialState): CredentialStatus {
   return {
     name,
     expiresAt: expiresAt === undefined ? undefined : toTimestamp(expiresAt),
     usable: whyNot === undefined,
-    message: whyNot ?? '',
+    message: whyNot ?? problem ?? '',
   };
 }

@@ -67,7 +67,7 @@ describe('a token file', () => {
   });
 
   it('keeps its previous secrets and warns once if it becomes invalid', async () => {
-    const { path, logged, current, advanceUntil, clock } = open('old\n');
+    const { path, logged, file, current, advanceUntil, clock } = open('old\n');
     rmSync(path);
     await advanceUntil(() => logged.length > 0);
     for (let turn = 0; turn < 5; turn += 1) await clock.advance(1_000);
@@ -76,8 +76,10 @@ describe('a token file', () => {
     writeFileSync(path, '\n');
     await advanceUntil(() => logged.length > 1);
     expect(logged[1]).toMatch(/contains no provisioning secret/);
+    expect(file.problem).toMatch(/To withdraw them/);
     writeFileSync(path, 'new\n');
     await advanceUntil(() => current()[0] === 'new');
+    expect(file.problem).toBeUndefined();
   });
 
   it('is not polled after close()', () => {

@@ -37,8 +37,7 @@ export class TokenFile {
   #tokens: readonly Secret[];
   /** The secrets from the last successful poll. */
   #lastRead: readonly Secret[];
-  /** The last problem that was logged; empty if the file was valid. */
-  #loggedProblem = '';
+  #problem: string | undefined;
   #timer: Timer | undefined;
   #closed = false;
 
@@ -53,6 +52,11 @@ export class TokenFile {
 
   get current(): readonly Secret[] {
     return this.#tokens;
+  }
+
+  /** Why the file is ignored. Undefined if it is valid. */
+  get problem(): string | undefined {
+    return this.#problem;
   }
 
   close(): void {
@@ -75,12 +79,12 @@ export class TokenFile {
       // A partly written secret looks valid, so wait until two polls in a row read the same content.
       if (isSame(tokens, this.#lastRead)) await this.#use(tokens);
       this.#lastRead = tokens;
-      this.#loggedProblem = '';
+      this.#problem = undefined;
     } catch (error) {
       const { message } = toTokenFileError(this.#path, error);
-      if (message !== this.#loggedProblem)
-        log.warn({ event: 'token_file_invalid' }, `token_file: ${message}; the previous secrets stay in use`);
-      this.#loggedProblem = message;
+      const problem = `${message}; the previous secrets stay in use. To withdraw them, write a new secret to the file`;
+      if (problem !== this.#problem) log.warn({ event: 'token_file_invalid' }, `token_file: ${problem}`);
+      this.#problem = problem;
     }
   }
 

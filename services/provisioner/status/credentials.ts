@@ -9,6 +9,15 @@ export interface CredentialState {
   readonly expiresAt: number | undefined;
   /** Why the credential is unusable, or undefined if it is usable. */
   readonly whyNot: string | undefined;
+  /** Why the credential's file is not applied, although the credential is usable. */
+  readonly problem?: string;
+}
+
+/** A file that has become invalid, so that its previous content is still in use. */
+export interface StaleFile {
+  /** The name of the setting. */
+  readonly name: string;
+  readonly problem: string;
 }
 
 /** The service's own certificate. */
@@ -33,15 +42,21 @@ export interface CredentialSources {
   readonly signer: SignerSource | undefined;
   /** Whether `jwt_signing_token` is set. */
   readonly hasSigningToken: boolean;
+  readonly staleFiles?: readonly StaleFile[];
 }
 
-/** Returns one entry per configured credential. */
+/** Returns one entry per configured key or certificate, and one per stale file. */
 export function credentialStates({
   certificate,
   signer,
   hasSigningToken,
+  staleFiles = [],
 }: CredentialSources): readonly CredentialState[] {
-  const states: CredentialState[] = [];
+  const states: CredentialState[] = staleFiles.map((file) => ({
+    ...file,
+    expiresAt: undefined,
+    whyNot: undefined,
+  }));
   if (certificate !== undefined) {
     const { current, expiryMessage: whyNot } = certificate;
     states.push({ name: 'tls.cert', expiresAt: current.expiresAt, whyNot });

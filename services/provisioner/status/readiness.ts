@@ -8,7 +8,7 @@ import type { Sightings } from '../sightings/sightings.js';
 import type { DatabaseHealth } from '../store/database-health.js';
 import type { CredentialSources } from './credentials.js';
 
-export interface ReadinessSources extends Pick<CredentialSources, 'certificate' | 'signer'> {
+export interface ReadinessSources extends Pick<CredentialSources, 'certificate' | 'signer' | 'staleFiles'> {
   readonly stopping: boolean;
   readonly sightings: Pick<Sightings, 'disconnectedReason'>;
   readonly eventLog: Pick<EventStore, 'status'>;
@@ -17,7 +17,7 @@ export interface ReadinessSources extends Pick<CredentialSources, 'certificate' 
   readonly breaker: Pick<Breaker, 'status'>;
 }
 
-/** A failing event log, helper or signing key leaves the provisioner ready, with a warning in `but`. */
+/** A failing event log, helper or credential file leaves the provisioner ready, with a warning in `but`. */
 export function readinessOf(sources: ReadinessSources): Readiness {
   const { stopping, certificate, signer, sightings, eventLog, breaker } = sources;
   const outage = sources.database?.outage;
@@ -38,6 +38,7 @@ export function readinessOf(sources: ReadinessSources): Readiness {
     ...(signing?.kind === 'UNUSABLE'
       ? [`runs wait for ${signing.setting}, which cannot be used: ${signing.why}`]
       : []),
+    ...(sources.staleFiles ?? []).map(({ name, problem }) => `${name}: ${problem}`),
   ];
   return { ready: true, warning: warnings.length === 0 ? undefined : warnings.join('; ') };
 }

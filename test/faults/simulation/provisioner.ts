@@ -72,6 +72,7 @@ export class SimulatedProvisioner {
         serverJwtValidityMs: config.server_jwt_validity,
       },
       signing: undefined,
+      staleFiles: () => [],
       close: () => {},
     };
     this.#provisioner = createProvisioner(

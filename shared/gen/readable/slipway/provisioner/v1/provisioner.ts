@@ -339,7 +339,7 @@ export interface CredentialStatus {
     | undefined;
   /** False if it has expired or cannot be read. Runs that need it wait until it is usable. */
   usable: boolean;
-  /** The human-readable reason why it is unusable. Empty if it is usable. */
+  /** The human-readable reason why it is unusable or, if it is usable, why its file is not applied. Otherwise empty. */
   message: string;
 }
 
