@@ -59,6 +59,11 @@ export const commandTable: readonly CommandGroup[] = [
         async () => (await import('./events/command.js')).defineEvents,
       ),
       entry(
+        'webhooks',
+        'Show, test and unblock webhooks',
+        async () => (await import('./webhooks/command.js')).defineWebhooks,
+      ),
+      entry(
         'nodes',
         'List discovered nodes in provisioning mode',
         async () => (await import('./nodes/commands.js')).defineNodes,

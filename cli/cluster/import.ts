@@ -59,9 +59,9 @@ async function runImport(options: ImportOptions, terminal: Terminal): Promise<vo
   const log = loggerTo({ write }, { service: 'provisioner', site, level: 'warn' });
   const dataDir = resolve(options.dataDir ?? configured);
   const result = await importDataDir(member.url, { dataDir, site, clock: systemClock, log });
-  const { database, logId, lastSequence, events, nodeRecords, paused } = result;
+  const { database, logId, lastSequence, events, nodeRecords, webhooks, paused } = result;
   if (options.json === true) {
-    const counts = { last_sequence: lastSequence, events, node_records: nodeRecords };
+    const counts = { last_sequence: lastSequence, events, node_records: nodeRecords, webhooks };
     terminal.out(jsonDocument({ site, database, log_id: logId, ...counts, paused }));
     return;
   }
@@ -69,6 +69,7 @@ async function runImport(options: ImportOptions, terminal: Terminal): Promise<vo
     `Imported site ${site} into ${database}.\n` +
       `  events:        ${events}, up to number ${lastSequence} of log ${logId}\n` +
       `  node records:  ${nodeRecords}\n` +
+      `  webhooks:      ${webhooks}\n` +
       `  paused:        ${paused ? 'yes' : 'no'}\n` +
       'Start the provisioners with cluster.url set. Do not start one on this data directory without it.\n',
   );

@@ -6,6 +6,7 @@ import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/ref
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import type { Terminal } from '../terminal.js';
@@ -25,6 +26,7 @@ export interface Connection<Service> {
 export const withProvisioner = connector(ProvisionerServiceService, 'provisioner');
 export const withFleet = connector(FleetServiceService, 'provisioner');
 export const withEvents = connector(ProvisioningEventServiceService, 'provisioner');
+export const withWebhooks = connector(WebhookServiceService, 'provisioner');
 export const withDiscovery = connector(NodeDiscoveryServiceService, 'discovery');
 export const withRefusals = {
   provisioner: connector(RefusalServiceService, 'provisioner'),

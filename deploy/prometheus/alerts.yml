@@ -300,6 +300,30 @@ groups:
             service.
           manual: docs/reference/outcomes-and-errors.md#refused-reports
 
+      - alert: SlipwayWebhookBehind
+        expr: >-
+          max by (site, webhook) (slipway_provisioner_webhook_lag_seconds) > 600
+          or max by (site, webhook) (slipway_provisioner_webhook_delivering) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Webhook {{ $labels.webhook }} in site {{ $labels.site }} is not delivering its events in time"
+          description: >-
+            "slipway webhooks" shows the last error. Repair the receiver, raise "batch" if it is only slow, or use
+            "slipway webhooks skip" if it rejects one event. Events wait until retention removes them.
+          manual: docs/guides/webhooks.md#failures
+
+      - alert: SlipwayWebhookGap
+        expr: increase(slipway_provisioner_webhook_events_total{result="GAP"}[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Webhook {{ $labels.webhook }} in site {{ $labels.site }} missed events"
+          description: >-
+            The receiver got a gap event with the range and the reason. Reconcile it with "slipway fleet --json".
+          manual: docs/guides/webhooks.md#write-a-receiver
+
       - alert: SlipwayNodeConflict
         expr: increase(slipway_provisioner_sightings_total{type="CONFLICT"}[15m]) > 0
         labels:

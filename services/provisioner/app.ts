@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { systemClock } from '../../shared/async/clock.js';
+import { systemRandom } from '../../shared/async/random.js';
 import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
 import type { App } from '../../shared/process/run-process.js';
 import { ShutdownPhases } from '../../shared/process/shutdown.js';
@@ -14,6 +15,7 @@ import { fleetService } from './api/fleet-service.js';
 import { createHistoryLoader } from './api/load-history.js';
 import { provisionerService } from './api/provisioner-service.js';
 import { recordedEvents } from './api/recorded-events.js';
+import { webhookService } from './api/webhook-service.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
 import { openCluster } from './open-cluster.js';
@@ -21,6 +23,7 @@ import { openStores } from './open-stores.js';
 import { prepareDataDir } from './store/local/data-dir.js';
 import { openTracer } from './tracing/open-tracer.js';
 import { openTrust } from './trust.js';
+import { Webhooks } from './webhooks/webhooks.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
 export interface ProvisionerApp extends App, AsyncDisposable {
@@ -42,7 +45,7 @@ export async function createApp(
   log: Logger,
   { env, ...overrides }: Pick<Dependencies, 'env'> & Overrides,
 ): Promise<ProvisionerApp> {
-  const { clock = systemClock } = overrides;
+  const { clock = systemClock, random = systemRandom } = overrides;
   await prepareDataDir(config.data_dir);
   const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
@@ -53,6 +56,17 @@ export async function createApp(
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });
   const cluster = openCluster(config, { store: stores.ownership, instance, trust, metrics, clock, log });
   const { membership } = cluster;
+  const webhooks = new Webhooks({
+    settings: config.webhooks,
+    site: config.site,
+    events: eventLog,
+    store: stores.webhooks,
+    membership,
+    metrics,
+    clock,
+    random,
+    log,
+  });
   let server: RunningServer | undefined;
   let monitor: Monitor | undefined;
   const subscribers = () => events.subscribers;
@@ -83,6 +97,7 @@ export async function createApp(
       membership.beginLeaving();
       return provisioner.stopRuns(leftMs * runsShare);
     })
+    .add('webhooks', () => webhooks.close())
     .add('partitions', () => membership.leave())
     .add('discovery, helpers and confirmations', () => provisioner.close())
     .add('api', (leftMs) => server?.stop(leftMs))
@@ -101,6 +116,7 @@ export async function createApp(
     // This comes before any other I/O, so that it reads the events that retention is about to remove.
     // In a cluster, each partition is restored when this member takes it over.
     if (!membership.isShared) await provisioner.restore(allPartitions);
+    await webhooks.register();
     // Restore the pause before the API can change it.
     await provisioner.pause.restore();
     server = await startServer({
@@ -118,6 +134,7 @@ export async function createApp(
           }),
           fleetService({ records: provisioner.records, control: provisioner.control, log }),
           events,
+          webhookService(webhooks, log),
           refusalService(provisioner.refusals, log),
         ],
         provisioner.pause,

@@ -34,6 +34,7 @@ import { allowedNameProblem } from './enrolment/csr.js';
 import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
 import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
 import { CommandError, parseHelperCommand } from './helper/command.js';
+import { webhooksField, webhookWarnings } from './webhooks-config.js';
 
 const fields = {
   ...commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 }),
@@ -140,6 +141,8 @@ const fields = {
       max_count: wholeNumber(1_000).default(200_000),
     })
     .prefault({}),
+  /** The HTTP receivers of events. */
+  webhooks: webhooksField,
 };
 
 type Features = Readonly<{ features: { jwt: boolean; ed25519: boolean; pki: boolean } }>;
@@ -282,7 +285,11 @@ function tokensOf({ token, token_file: file }: Settings): readonly Secret[] {
 }
 
 function warningsAbout(config: ProvisionerConfig): string[] {
-  const warnings = [...insecureWarnings(config), ...clusterWarnings(config.cluster)];
+  const warnings = [
+    ...insecureWarnings(config),
+    ...clusterWarnings(config.cluster),
+    ...webhookWarnings(config.webhooks),
+  ];
   const { jwt, ed25519, pki, upgrades } = config.features;
   if (!jwt && !ed25519 && !pki) {
     warnings.push(

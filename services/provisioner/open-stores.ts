@@ -14,11 +14,14 @@ import { hasEmbeddedLog, openStore } from './store/local/open.js';
 import { LocalOwnershipStore } from './store/local/ownership.js';
 import { PauseFile } from './store/local/pause-file.js';
 import { openRecordJournal } from './store/local/record-journal.js';
+import { WebhookFile } from './store/local/webhook-file.js';
 import type { NodeRecordStore } from './store/node-record-store.js';
 import type { OwnershipStore } from './store/ownership-store.js';
 import type { PauseStore } from './store/pause-store.js';
 import { openPostgres } from './store/postgres/open.js';
 import { PostgresOwnershipStore } from './store/postgres/ownership.js';
+import { PostgresWebhookStore } from './store/postgres/postgres-webhooks.js';
+import type { WebhookStore } from './store/webhook-store.js';
 
 export interface Stores {
   readonly events: EventStore;
@@ -27,6 +30,7 @@ export interface Stores {
   readonly database?: DatabaseHealth;
   readonly records: NodeRecordStore;
   readonly ownership: OwnershipStore;
+  readonly webhooks: WebhookStore;
   /** Writes buffered events and closes all stores. */
   close(): Promise<void>;
 }
@@ -62,6 +66,7 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
     pause: new PauseFile(dataDir),
     ownership: new LocalOwnershipStore(clock),
     records,
+    webhooks: new WebhookFile(dataDir),
     close: async () => {
       await events.close();
       await highWaterMark.close();
@@ -88,6 +93,7 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
     pause: postgres.pause,
     records: postgres.records,
     ownership,
+    webhooks: new PostgresWebhookStore(postgres.database),
     database: events.health,
     close: async () => {
       await events.close();

@@ -19,6 +19,7 @@ import { TokenFile } from './enrolment/token-file.js';
 import type { CredentialName } from './metrics.js';
 import type { Enrolment } from './run/run-context.js';
 import type { StaleFile } from './status/credentials.js';
+import { checkSecretFiles } from './webhooks/signing.js';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */
@@ -58,6 +59,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     collectProblems(problems, loadTls(config.tls, { service: 'provisioner', ...options })),
     collectProblems(problems, openTokens(config, revoked, options)),
     collectProblems(problems, openSigning(config, options)),
+    collectProblems(problems, checkSecretFiles(config.webhooks, options.log)),
   ]);
   if (problems.length > 0) {
     tls?.files.close();

@@ -19,6 +19,7 @@ import {
   type ShippedQuery,
   shippedQueries,
 } from '../support/queries/shipped.js';
+import { Receiver } from '../support/webhooks/receiver.js';
 
 /** The public metrics and their types. Each also has the label `site`. */
 const expectedMetrics = {
@@ -107,7 +108,7 @@ test('the alerts and the dashboard use only series and labels that exist', async
     tls: 'required',
     helper: `${testHelper('nothing-for.sh')} 7`,
     discovery: { interval: '2s', targets: ['127.0.0.1:1'] },
-    provisioner: { interval: '2s' },
+    provisioner: { interval: '2s', webhooks: [(await Receiver.start()).settings('cmdb')] },
     swarm: ['--fault', 'identify:error:UNAVAILABLE:x1'],
   });
   await stack.startAll();

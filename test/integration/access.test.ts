@@ -21,6 +21,7 @@ import {
   fleetAccess,
   peerAccess,
   provisionerAccess,
+  webhookAccess,
 } from '../../services/provisioner/api/access.js';
 import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
@@ -51,6 +52,7 @@ const events = 'slipway.provisioner.v1.ProvisioningEventService';
 const fleet = 'slipway.provisioner.v1.FleetService';
 const peers = 'slipway.provisioner.v1.PeerService';
 const provisioner = 'slipway.provisioner.v1.ProvisionerService';
+const webhooks = 'slipway.provisioner.v1.WebhookService';
 
 const table: Readonly<Record<string, Requirement>> = {
   [`${discovery}/WatchNodes`]: watchers,
@@ -88,6 +90,9 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${provisioner}/ReprovisionHost`]: operators,
   [`${provisioner}/ReleaseHost`]: operators,
   [`${provisioner}/TestHelper`]: operators,
+  [`${webhooks}/ListWebhooks`]: readers,
+  [`${webhooks}/TestWebhook`]: operators,
+  [`${webhooks}/SkipWebhookEvent`]: operators,
 };
 
 interface Rpc {
@@ -124,6 +129,7 @@ test('the access rules of the services match the table', () => {
     [agent, agentAccess],
     [events, eventsAccess],
     [fleet, fleetAccess],
+    [webhooks, webhookAccess],
     [peers, peerAccess],
     [provisioner, provisionerAccess],
   ] as const) {

@@ -42,6 +42,10 @@ const healthy: Readonly<Record<string, Values>> = {
   [provisionerSeries('confirmations_missed_total')]: '0x300',
   [provisionerSeries('activation_failures_total')]: '0x300',
   [provisionerSeries('events_lost_total')]: '0x300',
+  [provisionerSeries('webhook_delivering', 'webhook="cmdb"')]: '1x300',
+  [provisionerSeries('webhook_lag_seconds', 'webhook="cmdb"')]: '2x300',
+  [provisionerSeries('webhook_events_total', 'webhook="cmdb",result="DELIVERED"')]: '0+9x300',
+  [provisionerSeries('webhook_events_total', 'webhook="cmdb",result="GAP"')]: '0x300',
   [provisionerSeries('database_unavailable')]: '0x300',
   [provisionerSeries('database_outages_total')]: '0x300',
   [provisionerSeries('credential_expiry_seconds', 'name="tls"')]: '5000000-60x300',
@@ -71,6 +75,28 @@ const cases: readonly Case[] = [
   },
   { title: 'there is no provisioner', overrides: { [provisionerSeries('paused')]: '' }, fires: ['Absent'] },
   { title: 'there is no discovery', overrides: { [discoverySeries('watchers')]: '' }, fires: ['Absent'] },
+  {
+    title: 'a webhook receiver has been failing for 20 minutes',
+    overrides: { [provisionerSeries('webhook_lag_seconds', 'webhook="cmdb"')]: '0x279 0+60x20' },
+    fires: ['WebhookBehind'],
+  },
+  {
+    title: 'nobody delivers a webhook',
+    overrides: { [provisionerSeries('webhook_delivering', 'webhook="cmdb"')]: '1x280 0x20' },
+    fires: ['WebhookBehind'],
+  },
+  {
+    title: 'another member delivers a webhook',
+    overrides: {
+      'slipway_provisioner_webhook_delivering{webhook="cmdb",site="lab",instance="q:7421"}': '0x300',
+    },
+    fires: [],
+  },
+  {
+    title: 'a webhook received a gap',
+    overrides: { [provisionerSeries('webhook_events_total', 'webhook="cmdb",result="GAP"')]: '0x295 1x5' },
+    fires: ['WebhookGap'],
+  },
   {
     title: 'the database is unavailable',
     overrides: { [provisionerSeries('database_unavailable')]: '0x290 1x10' },

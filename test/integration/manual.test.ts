@@ -14,6 +14,7 @@ import { settingsOf } from '../../shared/config/schema.js';
 import { WaitCause } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { Metrics } from '../../shared/telemetry/metrics.js';
 import { generatedPages } from '../docs/generated.js';
+import { Receiver } from '../support/webhooks/receiver.js';
 import { allPages, Page, quoted } from './manual-support.js';
 import { Site } from './provisioner-support.js';
 
@@ -109,7 +110,8 @@ test.each(allPages())('$path has no broken links', (page) => {
 type Metric = MetricObjectWithValues<MetricValue<string>>;
 
 async function provisionerMetrics(): Promise<Metric[]> {
-  const app = await new Site().start(['127.0.0.1:1']);
+  const webhooks = [(await Receiver.start()).settings('manual')];
+  const app = await new Site().start(['127.0.0.1:1'], { webhooks });
   return slipwayMetrics(app.metrics);
 }
 

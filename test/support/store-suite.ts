@@ -1,4 +1,5 @@
-// The conformance suite for the event log and the pause. Every implementation of the provisioner's stores must pass it.
+// The conformance suite for the event log, the pause and the webhook cursors.
+// Every implementation of the provisioner's stores must pass it.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
@@ -6,6 +7,7 @@ import type { MemberConfig } from '../../services/provisioner/cluster-config.js'
 import type { EventStore } from '../../services/provisioner/events/log/event-store.js';
 import { headerOf } from '../../services/provisioner/events/log/header.js';
 import type { Order } from '../../services/provisioner/model/log-reader.js';
+import { newCursor } from '../../services/provisioner/model/webhook.js';
 import { openStores, type Stores } from '../../services/provisioner/open-stores.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
@@ -170,6 +172,39 @@ export function describeStores(name: string, createMember: () => Promise<MemberC
       // The count limit shows that retention has run since the jump.
       await expect.poll(() => events.first).toBeGreaterThan(1);
       expect(events.first).toBe(2);
+    });
+  });
+
+  describe(`the ${name} webhook store`, () => {
+    const start = newCursor('log', 7);
+
+    it('keeps cursors across a restart, and creates only the missing ones', async () => {
+      const open = await storage();
+      const first = await open();
+      expect(await first.webhooks.list()).toEqual(new Map());
+      const cursor = { ...start, sequence: 2 ** 40, failures: 3, lastError: `o'brien "\\ \u{1F600}` };
+      const names = ['constructor', 'a', 'A'];
+      const saved = names.map(async (each) =>
+        first.webhooks.save(each, { ...(await first.webhooks.claim(each, start)), cursor }),
+      );
+      expect(await Promise.all(saved)).toEqual([true, true, true]);
+      await first.close();
+      const { webhooks } = await open();
+      await webhooks.create(['a', 'new'], start);
+      expect(await webhooks.list()).toEqual(
+        new Map([['new', start], ...names.map((each) => [each, cursor] as const)]),
+      );
+      expect((await webhooks.claim('a', start)).cursor).toEqual(cursor);
+    });
+
+    it('lets only the latest claim move a cursor', async () => {
+      const { webhooks } = await (await storage())();
+      const [stale, latest] = [await webhooks.claim('a', start), await webhooks.claim('a', start)];
+      await webhooks.claim('b', start);
+      expect(await webhooks.save('a', { ...latest, cursor: newCursor('log', 20) })).toBe(true);
+      expect(await webhooks.save('a', { ...stale, cursor: newCursor('log', 8) })).toBe(false);
+      expect(await webhooks.save('unclaimed', latest)).toBe(false);
+      expect((await webhooks.list()).get('a')?.sequence).toBe(20);
     });
   });
 

@@ -29,5 +29,12 @@ export const fleetAccess: AccessTable = {
 /** slipway.provisioner.v1.ProvisioningEventService. */
 export const eventsAccess: AccessTable = { WatchEvents: readers, ListEvents: readers };
 
+/** slipway.provisioner.v1.WebhookService. */
+export const webhookAccess: AccessTable = {
+  ListWebhooks: readers,
+  TestWebhook: operators,
+  SkipWebhookEvent: operators,
+};
+
 /** slipway.provisioner.v1.PeerService. */
 export const peerAccess: AccessTable = { Forward: ['provisioner'] };

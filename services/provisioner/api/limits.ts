@@ -32,5 +32,8 @@ export const eventsLimits: LimitTable = {
   ListEvents: paged,
 };
 
+/** slipway.provisioner.v1.WebhookService. Each test opens a connection to a receiver. */
+export const webhookLimits: LimitTable = { ListWebhooks: paged, TestWebhook: { maxCalls: 16 } };
+
 /** slipway.provisioner.v1.PeerService. The member that forwards a call has applied that RPC's own limits. */
 export const peerLimits: LimitTable = { Forward: { maxCalls: 1024, maxRequestBytes: 128 << 10 } };

@@ -6,6 +6,7 @@ import { allPartitions } from '../model/partition.js';
 import { type OpenOptions, openExistingStore } from './local/open.js';
 import { PauseFile } from './local/pause-file.js';
 import { openRecordJournal } from './local/record-journal.js';
+import { WebhookFile } from './local/webhook-file.js';
 import { DatabaseError } from './postgres/database.js';
 import { importInto } from './postgres/import.js';
 import { openDatabase } from './postgres/open-database.js';
@@ -17,6 +18,7 @@ export interface ImportResult {
   readonly lastSequence: number;
   readonly events: number;
   readonly nodeRecords: number;
+  readonly webhooks: number;
   readonly paused: boolean;
 }
 
@@ -29,14 +31,18 @@ export async function importDataDir(url: Secret, options: OpenOptions): Promise<
     const journal = await openRecordJournal(dataDir, options.log);
     const records = await journal.load(allPartitions).finally(() => journal.close());
     const pause = await new PauseFile(dataDir).load();
+    const webhooks = await new WebhookFile(dataDir).list();
     const database = await openDatabase(url, site);
-    const events = await importInto(database, { log, records, pause }).finally(() => database.close());
+    const events = await importInto(database, { log, records, pause, webhooks }).finally(() =>
+      database.close(),
+    );
     return {
       database: database.address,
       logId: log.logId,
       lastSequence: log.last,
       events,
       nodeRecords: records.records.length,
+      webhooks: webhooks.size,
       paused: pause !== undefined,
     };
   } catch (error) {

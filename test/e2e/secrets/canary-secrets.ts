@@ -16,13 +16,16 @@ import type { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
 import { Canary } from './leak-detection.js';
 
 /** The text canaries, which are embedded in tokens, configurations and invalid files. */
-const texts = {
+export const texts = {
   newest: Canary.text('the newest provisioning secret'),
   older: Canary.text('the older provisioning secret'),
   foreign: Canary.text("another site's provisioning secret"),
   password: Canary.text('the password in provisioning tokens'),
   setting: Canary.text('a value of a configuration'),
   policy: Canary.text('a policy'),
+  webhookKey: Canary.text('a webhook secret'),
+  webhookPassword: Canary.text("the password in a webhook's URL"),
+  webhookToken: Canary.text("the token in a webhook's URL"),
   broken: Canary.text('the content of an invalid file or value'),
 };
 

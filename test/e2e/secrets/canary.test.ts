@@ -1,4 +1,5 @@
-// Tests that no secret appears in logs, events, metrics, spans, error messages, or a helper's arguments, environment or input.
+// Tests that no secret appears in logs, events, metrics, spans, webhook bodies, error messages, or a helper's
+// arguments, environment or input.
 // Every secret is a canary (leak-detection.ts), debug logging is on, and runs are made to fail in many ways.
 //
 // Places that may contain secrets are not searched: secret files, the environment and flags that the test passes to a
@@ -28,6 +29,7 @@ import { startCollector } from '../../support/otlp/collector.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { rejectedConfigure, rejectedReport } from './canary-callers.js';
 import { CanarySecrets, pemAround } from './canary-secrets.js';
+import { CanaryWebhooks } from './canary-webhooks.js';
 import { findLeaks, type Source } from './leak-detection.js';
 
 const waitMs = 180_000;
@@ -97,6 +99,7 @@ test('no secret is leaked during successful or failed provisioning', {
   onTestFinished(() => fakes.stop());
   const [liar, garbled] = [fakes.add('liar.example.net'), fakes.add('garbled.example.net')];
   const ports = await freePorts(['expired', 'foreign']);
+  const webhooks = await CanaryWebhooks.start();
   const stack = await prepareStack({
     nodes: 18,
     tls: 'required',
@@ -118,6 +121,7 @@ test('no secret is leaked during successful or failed provisioning', {
       identify_timeout: '30s',
       rpc_timeout: '30s',
       helper_timeout: '5s',
+      webhooks: webhooks.settings,
     },
     swarm: ['--loglevel', 'debug'],
   });
@@ -190,6 +194,7 @@ test('no secret is leaked during successful or failed provisioning', {
     if (node.has('server.jwt'))
       secrets.addNode(node.identity, node.read('server.seed'), node.read('server.jwt'));
   }
+  const webhookOutput = await webhooks.collect(stack);
   const metrics = await Promise.all(
     [stack.ports.discoveryMonitor, stack.ports.provisionerMonitor, stack.ports.swarmMonitor].map(
       async (port) => ({
@@ -211,6 +216,7 @@ test('no secret is leaked during successful or failed provisioning', {
     { name: 'spans', content: Buffer.concat(collector.bodies) },
     ...logs.map((file) => ({ name: file, content: readFileSync(file) })),
     ...metrics,
+    ...webhookOutput,
     { name: 'node events', content: toJson(watch.events) },
     { name: 'nodes', content: toJson(nodes) },
     ...refusals.map((content, index) => ({ name: `refusal ${index}`, content })),

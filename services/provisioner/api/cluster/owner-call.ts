@@ -1,9 +1,10 @@
-// Executes a call about one host on the member that owns the host.
+// Executes a call about one host or webhook on the member that owns it.
 
 import { status } from '@grpc/grpc-js';
 import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Membership } from '../../cluster/membership.js';
 import { partitionOf } from '../../model/partition.js';
+import { webhookNamePattern } from '../../model/webhook.js';
 import { identityArgument } from '../identity-argument.js';
 import { PeerError } from './peers.js';
 import type { RoutedCall } from './routed-call.js';
@@ -13,7 +14,9 @@ type OwnerRoute = Extract<Route<unknown>, { to: 'OWNER' }>;
 
 /** Returns the normalised identity. It is undefined if there is none or it is invalid, which the handler reports. */
 export function keyOf(route: OwnerRoute, request: unknown): string | undefined {
-  return identityArgument.safeParse(route.identity(request)).data;
+  const key = route.identity(request);
+  if (route.about === 'webhook') return webhookNamePattern.test(key ?? '') ? key : undefined;
+  return identityArgument.safeParse(key).data;
 }
 
 /** Reads need no lease, so that operators can inspect hosts during a database outage. */
@@ -35,6 +38,8 @@ export async function callOwner(call: RoutedCall, route: OwnerRoute): Promise<un
   const { membership } = call;
   const key = keyOf(route, call.request);
   const labelled = (response: unknown, owner: string) => route.label?.(response, owner) ?? response;
+  const subject = `${route.about ?? 'host'} ${key}`;
+  const command = route.about === 'webhook' ? 'webhooks' : subject;
   let cause: string;
   do {
     if (key === undefined) return call.here();
@@ -49,12 +54,12 @@ export async function callOwner(call: RoutedCall, route: OwnerRoute): Promise<un
     } catch (error) {
       if (!(error instanceof PeerError)) throw error;
       if (route.changes && !error.notExecuted) {
-        const message = `the result for host ${key} is unknown, because its owner did not answer: ${error.message}; run "slipway host ${key}" before you retry`;
+        const message = `the result for ${subject} is unknown, because its owner did not answer: ${error.message}; run "slipway ${command}" before you retry`;
         throw new RpcError(status.UNAVAILABLE, message, { reason: 'OWNER_LOST' });
       }
       cause = error.message;
     }
   } while (await call.mayRetry());
-  const message = `host ${key} has no available owner: ${cause}; run "slipway cluster" to check the members`;
+  const message = `${subject} has no available owner: ${cause}; run "slipway cluster" to check the members`;
   throw new RpcError(status.UNAVAILABLE, message, { reason: 'NO_OWNER' });
 }

@@ -7,6 +7,7 @@ import type {
   ProvisionerServiceService,
   TestHelperRequest,
 } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { WebhookServiceService } from '../../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 
 export type Route<Request, Response = unknown> =
   /** The member that received the call answers it, from the shared stores. */
@@ -20,6 +21,8 @@ export type Route<Request, Response = unknown> =
   | {
       readonly to: 'OWNER';
       readonly changes: boolean;
+      /** Set if `identity` returns the name of a webhook, whose owner then executes the call. */
+      readonly about?: 'webhook';
       identity(request: Request): string | undefined;
       /** Adds the owner's name to the response. */
       label?(response: Response, owner: string): Response;
@@ -62,9 +65,18 @@ const fleet: Routes<typeof FleetServiceService> = {
 
 const refusals: Routes<typeof RefusalServiceService> = { listRefusals: read };
 
+const webhook = { about: 'webhook', identity: ({ name }: { readonly name: string }) => name } as const;
+
+const webhooks: Routes<typeof WebhookServiceService> = {
+  listWebhooks: any,
+  testWebhook: { ...read, ...webhook },
+  skipWebhookEvent: { ...change, ...webhook },
+};
+
 /** Routes by service name. Any member answers the calls of other services. */
 export const routes: Readonly<Record<string, Readonly<Record<string, Route<never>>>>> = {
   'slipway.provisioner.v1.ProvisionerService': provisioner,
   'slipway.provisioner.v1.FleetService': fleet,
+  'slipway.provisioner.v1.WebhookService': webhooks,
   'slipway.discovery.v1.RefusalService': refusals,
 };

@@ -1,10 +1,11 @@
 // Stores the operator's pause as a file in data_dir; the provisioner is paused while the file exists. The file is
 // replaced atomically and synced, so a crash leaves either the old state or the new one.
 
-import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { PauseRecord, PauseStore } from '../pause-store.js';
+import { replaceFile, syncFolder } from './replace-file.js';
 
 const fileName = 'paused.json';
 
@@ -35,34 +36,12 @@ export class PauseFile implements PauseStore {
   }
 
   async save(record: PauseRecord): Promise<void> {
-    const staged = `${this.#path}.new`;
-    await mkdir(dirname(this.#path), { recursive: true });
-    const file = await open(staged, 'w', 0o644);
-    try {
-      await file.writeFile(`${JSON.stringify(record)}\n`);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(staged, this.#path);
-    await this.#syncFolder();
+    await replaceFile(this.#path, `${JSON.stringify(record)}\n`);
   }
 
   async clear(): Promise<void> {
     await rm(this.#path, { force: true });
-    await this.#syncFolder();
-  }
-
-  async #syncFolder(): Promise<void> {
-    const folder = await open(dirname(this.#path), 'r').catch((error: unknown) => {
-      if (isMissing(error)) return undefined;
-      throw error;
-    });
-    try {
-      await folder?.sync();
-    } finally {
-      await folder?.close();
-    }
+    await syncFolder(dirname(this.#path));
   }
 }
 

@@ -1,6 +1,7 @@
-// Copies an event log, node records and a pause into an empty PostgreSQL schema, in one transaction.
+// Copies an event log, node records, webhook cursors and a pause into an empty PostgreSQL schema, in one transaction.
 
 import { StartError } from '../../../../shared/process/start-error.js';
+import type { WebhookCursor } from '../../model/webhook.js';
 import type { LogStore } from '../log-store.js';
 import type { LoadedRecords } from '../node-record-store.js';
 import type { PauseRecord } from '../pause-store.js';
@@ -9,11 +10,13 @@ import type { Database, Queryable } from './database.js';
 import { toColumns, withoutNumber } from './event-rows.js';
 import { savePause } from './postgres-pause.js';
 import { writeRecords } from './postgres-records.js';
+import { PostgresWebhookStore } from './postgres-webhooks.js';
 
 export interface ImportSource {
   readonly log: Pick<LogStore, 'logId' | 'removed' | 'last' | 'read'>;
   readonly records: LoadedRecords;
   readonly pause: PauseRecord | undefined;
+  readonly webhooks: ReadonlyMap<string, WebhookCursor>;
 }
 
 const eventsPerStatement = 2_000;
@@ -31,6 +34,7 @@ export async function importInto(database: Database, source: ImportSource): Prom
       await lockEmpty(transaction, database.address);
       const events = await copyLog(transaction, source.log);
       await copyRecords(transaction, source.records);
+      await copyWebhooks(transaction, source.webhooks);
       if (source.pause !== undefined) await savePause(transaction, source.pause);
       return events;
     });
@@ -82,6 +86,13 @@ async function copyLog(transaction: Queryable, log: ImportSource['log']): Promis
   );
   await transaction.query(`analyze ${schema}.events`);
   return copied;
+}
+
+async function copyWebhooks(transaction: Queryable, cursors: ImportSource['webhooks']): Promise<void> {
+  // A member that started on the empty schema has left cursors into the log that the import replaces.
+  await transaction.query(`delete from ${transaction.schema}.webhook_cursors`);
+  const store = new PostgresWebhookStore(transaction);
+  for (const [name, cursor] of cursors) await store.create([name], cursor);
 }
 
 async function copyRecords(transaction: Queryable, { records, positions }: LoadedRecords): Promise<void> {

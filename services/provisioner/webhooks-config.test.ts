@@ -1,0 +1,88 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { inspect } from 'node:util';
+import { expect, it } from 'vitest';
+import { systemClock } from '../../shared/async/clock.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
+import { temporaryDirectory } from '../../test/support/temporary-directory.js';
+import { encodings } from '../../test/support/text-encodings.js';
+import { loadProvisionerConfig } from './config.js';
+import { openTrust } from './trust.js';
+import { readKeys } from './webhooks/signing.js';
+
+const url = 'https://robot:hunter2@cmdb.example.net/hook?token=hunter2';
+const key = Buffer.alloc(32, 'hunter2');
+const encoded = key.toString('base64');
+const valid = { name: 'cmdb', url, secret_file: 'secret' };
+
+function load(webhooks: unknown, secret: string | Buffer = encoded, env = {}) {
+  const folder = temporaryDirectory();
+  const file = join(folder, 'provisioner.yaml');
+  writeFileSync(
+    file,
+    JSON.stringify({ discovery: 'd:1', helper: 'true', tls: { mode: 'insecure' }, webhooks }),
+  );
+  writeFileSync(join(folder, 'secret'), secret);
+  return loadProvisionerConfig({ file, env });
+}
+
+it('accepts names in every form that Slipway prints, and hides the URL', () => {
+  const types = ['run-finished, Paused', 'EVENT_TYPE_RESUMED', 'slipway.node_confirmed'];
+  const { config, warnings } = load([{ ...valid, types, outcomes: 'OUTCOME_FAILED' }]);
+  expect(config.webhooks).toMatchObject([
+    { types: ['RUN_FINISHED', 'PAUSED', 'RESUMED', 'NODE_CONFIRMED'], outcomes: ['FAILED'], batch: 1 },
+  ]);
+  expect(warnings).toContainEqual(expect.stringContaining('webhook cmdb: outcomes excludes every type'));
+  expect(inspect(config, { depth: null }) + JSON.stringify(config)).not.toContain('hunter2');
+});
+
+it('treats an empty filter as none', () => {
+  expect(load([{ ...valid, types: [], outcomes: [] }]).config.webhooks).toMatchObject([{ types: [] }]);
+});
+
+it.each([
+  [url, 'expected a list'],
+  [[url], 'expected a map with name, url and secret_file'],
+  [[{ ...valid, url: 'ftp://robot:hunter2@host/' }], 'webhooks[0].url: expected a URL'],
+  [[{ ...valid, url: 'host/hunter2' }], 'expected a URL'],
+  [[{ ...valid, url: 'https://robot:hunter2%@host/' }], 'percent-encoding'],
+  [[{ ...valid, url: 'https://robot:1#hunter2@host/' }], 'fragment'],
+  [[{ ...valid, url: `${url}${'a'.repeat(4096)}` }], 'the limit is 4096'],
+  [[{ ...valid, secret: 'hunter2' }], 'webhooks[0].secret: unknown setting'],
+  [[{ name: 'cmdb', url }], 'secret_file: is required'],
+  [[{ ...valid, name: '../a' }], 'webhooks[0].name'],
+  [[valid, valid], 'webhooks[1].name: expected a unique name'],
+  [[{ ...valid, types: ['run-finishd'] }], 'did you mean RUN_FINISHED'],
+  [[{ ...valid, types: ['paused'], outcomes: ['failed'] }], 'matches no event'],
+  [[{ ...valid, batch: 1001 }], 'from 1 to 1000'],
+  [Array.from({ length: 33 }, (_, index) => ({ ...valid, name: `w${index}` })), 'at most 32'],
+])('rejects case %# without printing the URL', (webhooks, why) => {
+  expect(() => load(webhooks)).toThrow(why);
+  expect(() => load(webhooks)).not.toThrow('hunter2');
+});
+
+it('rejects webhooks in the environment without printing them', () => {
+  const env = { SLIPWAY_WEBHOOKS: JSON.stringify([valid]) };
+  expect(() => load([], encoded, env)).toThrow('in the file');
+  expect(() => load([], encoded, env)).not.toThrow('hunter2');
+});
+
+it.each(Object.entries(encodings))('reads secrets with and without the prefix from %s', async (_, encode) => {
+  const { config } = load([valid], encode(`# new\n whsec_${encoded} \n\n${encoded}\n`));
+  expect(await readKeys(config.webhooks[0]?.secret_file ?? '')).toEqual([key, key]);
+});
+
+it.each([
+  ['secret', '\n', 'has no secret'],
+  ['secret', `"whsec_${encoded}"`, 'is not base64'],
+  ['secret', 'whsec_hunter22', 'a secret of 6 bytes'],
+  ['secret', `${encoded}\n`.repeat(5), 'the limit is 4'],
+  ['absent', '', 'ENOENT'],
+  ['.', '', 'not a regular file'],
+  [`whsec_${encoded}`, '', 'got a secret'],
+])('reports the secret file of case %# at startup without printing it', async (file, content, why) => {
+  const { config } = load([{ ...valid, secret_file: file }], content);
+  const message = await openTrust(config, { clock: systemClock, log: silentLogger() }).then(String, String);
+  expect(message).toMatch(new RegExp(`webhooks\\[0\\]\\.secret_file: .*${why}`));
+  expect(message).not.toMatch(new RegExp(`hunter2|${encoded.slice(0, 12)}`));
+});

@@ -1,0 +1,93 @@
+// The `webhooks` setting: schema, validation and warnings. No message quotes a URL, which may contain credentials.
+
+import { z } from 'zod';
+import { describeKind, expectedButGot } from '../../shared/config/describe.js';
+import { duration, listOf, path, secret, text, wholeNumber } from '../../shared/config/fields.js';
+import { suggestion } from '../../shared/config/nearest.js';
+import { eventTypeNames, outcomeNames } from './api/event-names.js';
+import { type WebhookSettings, webhookNamePattern } from './model/webhook.js';
+
+const maxWebhooks = 32;
+const maxUrlLength = 4096;
+
+const webhook = z
+  .object(
+    {
+      name: text('a name of 1 to 63 letters, digits, dots, hyphens and underscores', webhookNamePattern),
+      url: secret().superRefine((url, context) => {
+        const message = urlProblem(url.reveal());
+        if (message !== undefined) context.addIssue({ code: 'custom', message });
+      }),
+      secret_file: path(),
+      types: enumNames(eventTypeNames, /^(?:EVENT_TYPE_|SLIPWAY\.)/),
+      outcomes: enumNames(outcomeNames, /^OUTCOME_/),
+      batch: wholeNumber(1, 1_000).default(1),
+      timeout: duration({ min: '100ms', max: '1m' }).prefault('10s'),
+    },
+    {
+      error: ({ input }) =>
+        expectedButGot('a map with name, url and secret_file in the file', input, describeKind(input)),
+    },
+  )
+  .refine(
+    ({ types, outcomes }) => outcomes.length === 0 || types.length === 0 || types.includes('RUN_FINISHED'),
+    { path: ['outcomes'], error: 'matches no event: only run-finished has an outcome, and types omits it' },
+  );
+
+export const webhooksField = listOf(webhook)
+  .max(maxWebhooks, `expected at most ${maxWebhooks} webhooks`)
+  .superRefine((webhooks, context) => {
+    for (const [index, { name }] of webhooks.entries()) {
+      if (webhooks.findIndex((other) => other.name === name) === index) continue;
+      const message = `expected a unique name, but an earlier webhook is also named ${name}`;
+      context.addIssue({ code: 'custom', path: [index, 'name'], message });
+    }
+  })
+  .default([]);
+
+/** Accepts names as the CLI, its JSON and CloudEvents write them, in a list or separated by commas. */
+function enumNames(names: readonly string[], prefix: RegExp) {
+  const parse = (word: string, context: z.RefinementCtx) => {
+    const name = word.trim().toUpperCase().replaceAll(/[- ]/g, '_').replace(prefix, '');
+    if (names.includes(name)) return name;
+    const message = expectedButGot(`one of ${names.join(', ')}`, word) + suggestion(name, names);
+    context.addIssue({ code: 'custom', message });
+    return z.NEVER;
+  };
+  const item = text('a name').transform((words, context) =>
+    words.split(',').map((word) => parse(word, context)),
+  );
+  const toList = (value: unknown) => (typeof value === 'string' ? [value] : value);
+  return z
+    .preprocess(toList, listOf(item))
+    .transform((items) => items.flat())
+    .default([]);
+}
+
+function urlProblem(url: string): string | undefined {
+  if (url.length > maxUrlLength) return `has ${url.length} characters; the limit is ${maxUrlLength}`;
+  if (!/^https?:\/\/\S+$/i.test(url) || !URL.canParse(url))
+    return 'expected a URL such as https://host/path, without spaces; percent-encode special characters in a password';
+  const { username, password, hash } = new URL(url);
+  if (hash !== '') return 'has a fragment, which is never sent; write "#" as %23';
+  try {
+    decodeURIComponent(`${username}:${password}`);
+    return undefined;
+  } catch {
+    return 'has invalid percent-encoding in its user name or password; write "%" as %25';
+  }
+}
+
+export function webhookWarnings(webhooks: readonly WebhookSettings[]): string[] {
+  return webhooks.flatMap(({ name, url, types, outcomes }) => {
+    const { protocol, hostname } = new URL(url.reveal());
+    const warnings: string[] = [];
+    if (protocol === 'http:' && !/^(?:localhost|127(?:\.\d+){3}|\[::1\])$/.test(hostname))
+      warnings.push('url uses http, so events and credentials are sent unencrypted');
+    if (/\$\{\w+\}|\{\{/.test(url.reveal()))
+      warnings.push('variables are not expanded, so url is used as written');
+    if (outcomes.length > 0 && types.some((type) => type !== 'RUN_FINISHED'))
+      warnings.push('outcomes excludes every type except run-finished; add a second webhook for the others');
+    return warnings.map((warning) => `webhook ${name}: ${warning}`);
+  });
+}

@@ -1,0 +1,95 @@
+// Reads the contents of a webhook's next request from the event log.
+
+import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
+import { type EventFilter, matches } from '../events/watch/filter.js';
+import { maxScanned } from '../events/watch/listing.js';
+import { maxBatchBytes, maxBatchEvents, readItems } from '../events/watch/log-slice.js';
+import { logReplaced, type Position } from '../events/watch/start.js';
+import type { EventLogReader } from '../model/log-reader.js';
+import type { WebhookCursor } from '../model/webhook.js';
+import { type CloudEvent, fromGap, fromLogEvent } from './cloud-events.js';
+
+/** One gap, or consecutive matching events. */
+export interface Message {
+  readonly events: readonly [CloudEvent, ...CloudEvent[]];
+  /** The position after the delivery. */
+  readonly end: Position;
+}
+
+export interface MessageSource {
+  readonly log: EventLogReader;
+  readonly site: string;
+  readonly filter: EventFilter;
+  readonly timeSlicer: TimeSlicer;
+}
+
+export interface NextMessage {
+  /** The cursor's position, moved past the excluded events that precede the message. */
+  readonly start: Position;
+  /** Undefined if no matching event was found. A long scan ends before the end of the log. */
+  readonly message: Message | undefined;
+}
+
+/** Limits the items that are read in vain for a small batch. */
+const minReadItems = 32;
+
+/**
+ * Returns the same message again for a cursor with `pendingThrough`, as long as the log has its events.
+ *
+ * @throws StoreError
+ */
+export async function nextMessage(
+  source: MessageSource,
+  cursor: WebhookCursor,
+  maxEvents: number,
+): Promise<NextMessage> {
+  const { log, site } = source;
+  const { logId } = log;
+  const start = { logId: cursor.logId, sequence: cursor.sequence };
+  // A cursor is beyond the end if the log was restored without its high-water mark.
+  if (cursor.logId !== logId || cursor.sequence > log.last) {
+    const gap = fromGap(site, cursor.logId, logReplaced(start));
+    return { start, message: { events: [gap], end: { logId, sequence: 0 } } };
+  }
+  const next = await scan(source, cursor, maxEvents);
+  return log.logId === logId ? next : nextMessage(source, cursor, maxEvents);
+}
+
+async function scan(source: MessageSource, cursor: WebhookCursor, maxEvents: number): Promise<NextMessage> {
+  const { log, site, filter, timeSlicer } = source;
+  const { logId, sequence, pendingThrough } = cursor;
+  const through = Math.min(pendingThrough || sequence + maxScanned, log.last);
+  const readSize = Math.min(Math.max(maxEvents, minReadItems), maxBatchEvents);
+  const events: CloudEvent[] = [];
+  let [start, end, at, bytes] = [sequence, sequence, sequence, 0];
+  const result = (): NextMessage => {
+    const [first, ...rest] = events;
+    const message = first && { events: [first, ...rest] as const, end: { logId, sequence: end } };
+    return { start: { logId, sequence: start }, message };
+  };
+  while (at < through) {
+    const items = await timeSlicer.run(() => readItems(log, at, Math.min(readSize, through - at)));
+    if (items.length === 0) break;
+    for (const item of items) {
+      if (at >= through) break;
+      if (item.kind === 'GAP') {
+        if (events.length > 0) return result();
+        // Retention may have extended a gap since its first attempt.
+        end = Math.min(item.last, pendingThrough || item.last);
+        events.push(fromGap(site, logId, { ...item, last: end }));
+        return result();
+      }
+      at = item.sequence;
+      if (!matches(filter, item.header)) {
+        if (events.length === 0) start = at;
+        continue;
+      }
+      const event = await timeSlicer.run(() => fromLogEvent(site, logId, item));
+      bytes += Buffer.byteLength(JSON.stringify(event)) + 1;
+      if (events.length > 0 && bytes >= maxBatchBytes) return result();
+      end = at;
+      if (events.push(event) >= maxEvents) return result();
+    }
+  }
+  return result();
+}

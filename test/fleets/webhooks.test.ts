@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { untilConfigured } from '../support/e2e/confirmed.js';
+import { operatorEnvironment } from '../support/e2e/fleet-command.js';
+import { exampleHelper, prepareStack } from '../support/e2e/workspace.js';
+import { Receiver } from '../support/webhooks/receiver.js';
+import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.js';
+
+const nodes = 60;
+
+test('unreliable receivers get exactly the log, in order, while the provisioner is killed three times', async () => {
+  const [single, batched, dead] = [await Receiver.start(), await Receiver.start(), await Receiver.start()];
+  const sawEveryFault = [makeUnreliable(single, 0.03, 1), makeUnreliable(batched, 0.25, 2)];
+  dead.answer = () => undefined;
+  const stack = await prepareStack({
+    nodes,
+    helper: exampleHelper('minimal.sh'),
+    discovery: { interval: '2s', report_interval: '2s' },
+    provisioner: {
+      interval: '2s',
+      workers: 4,
+      identify_timeout: '30s',
+      webhooks: [
+        dead.settings('dead', { timeout: '1m' }),
+        single.settings('single', { timeout: '2s' }),
+        batched.settings('batched', { timeout: '2s', batch: 10 }),
+      ],
+    },
+  });
+  await stack.startAll();
+  for (const [kill, receiver] of [batched, single, batched].entries()) {
+    await expect.poll(() => receiver.stored.size, { timeout: 120_000 }).toBeGreaterThan(kill * nodes);
+    await untilUnanswered(receiver);
+    await stack.end('provisioner', 'SIGKILL');
+    await stack.start('provisioner');
+  }
+  await untilConfigured(stack, nodes, 240_000);
+
+  for (const receiver of [single, batched]) {
+    const events = await expectWholeLog(receiver, operatorEnvironment(stack));
+    expect(events).toBeGreaterThan(nodes * 7);
+    process.stdout.write(`${events} events in ${receiver.requests.length} requests\n`);
+  }
+  expect(sawEveryFault.map((saw) => saw())).toEqual([true, true]);
+  expect(new Set(dead.requests.map(({ id }) => id)).size).toBe(1);
+});

@@ -1,0 +1,106 @@
+// Tests `slipway webhooks` and the HTTP sender against a running provisioner.
+
+import { once } from 'node:events';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { makeCertificate } from '../support/certificates.js';
+import { slipway } from '../support/fakes/fake-terminal.js';
+import { Receiver } from '../support/webhooks/receiver.js';
+import { Site } from './provisioner-support.js';
+
+async function start(...webhooks: readonly object[]) {
+  const site = new Site();
+  const app = await site.start(['127.0.0.1:1'], { webhooks });
+  const run = (...args: readonly string[]) =>
+    slipway([...args, '--insecure', '--provisioner', app.addresses.api ?? '']);
+  const test = async () => JSON.parse((await run('webhooks', 'test', 'cmdb', '--json')).out);
+  return { site, run, test };
+}
+
+it('shows the lag and the last error, and skips the failing event', async () => {
+  const receiver = await Receiver.start();
+  const { site, run } = await start(receiver.settings('cmdb'));
+  expect((await run('webhooks')).out).toMatch(/^cmdb +ok +0 +- +never$/m);
+  expect((await run('webhooks', 'skip', 'cmdb')).err).toContain('has no failing event');
+  receiver.answer = ({ events }, response) => {
+    if (events[0]?.type !== 'slipway.paused') return 204;
+    response.writeHead(400).end('bad\r\n\u001b[2Jevent');
+    return undefined;
+  };
+  await run('pause');
+  await run('resume');
+  await expect.poll(async () => (await run('webhooks')).out).toMatch(/^cmdb +retrying +2 /m);
+  expect((await run('webhooks')).out).toContain('  HTTP 400: bad \\u{1b}[2Jevent\n  Attempt ');
+
+  expect((await run('webhooks', 'skip', 'cmdb')).out).toContain('skipped event 1: slipway.paused, ID ');
+  await expect.poll(async () => (await run('webhooks')).out).toMatch(/^cmdb +ok +0 +- .* ago$/m);
+  expect(receiver.sequences).toEqual(['2']);
+  expect(await site.line(({ event }) => event === 'webhook_event_skipped')).toMatchObject({
+    webhook: 'cmdb',
+    event_id: receiver.requests[0]?.id,
+    by: '127.0.0.1',
+  });
+});
+
+it('says that there are no webhooks, and rejects unknown and invalid names', async () => {
+  const { run } = await start();
+  expect(await run('webhooks')).toEqual({ code: 0, out: '', err: 'no webhooks are configured\n' });
+  expect((await run('webhooks', 'test', 'cmdb')).err).toContain('has no webhook cmdb');
+  expect((await run('webhooks', 'skip', 'a b')).err).toContain('is not a valid webhook name');
+});
+
+it('sends a sample with Basic authentication, and hides the URL if the receiver echoes it', async () => {
+  const receiver = await Receiver.start();
+  const url = `http://robot:p%40ss@${receiver.address}/T0KEN123?sig=a%2Bbcdefgh`;
+  const { run, test } = await start(receiver.settings('cmdb', { url }));
+  expect(await run('webhooks', 'test', 'cmdb')).toMatchObject({ code: 0 });
+  expect(receiver.requests[0]).toMatchObject({
+    url: '/T0KEN123?sig=a%2Bbcdefgh',
+    headers: { authorization: `Basic ${btoa('robot:p@ss')}` },
+    events: [{ type: 'slipway.test' }],
+  });
+  receiver.answer = (request, response) =>
+    void response
+      .writeHead(404)
+      .end(`${request.url} a&#43;bcdefgh p@ss ${request.headers.authorization} ${receiver.secret}`);
+  expect((await test()).error).toBe(
+    'HTTP 404: /[redacted]?sig=[redacted] a&#43;[redacted] [redacted] Basic [redacted]== whsec_[redacted]=',
+  );
+  expect((await run('webhooks', 'test', 'cmdb')).code).toBe(1);
+});
+
+it('follows no redirect, and limits the size of a response', async () => {
+  const receiver = await Receiver.start();
+  const { test } = await start(receiver.settings('cmdb', { timeout: '1m' }));
+  receiver.answer = (_, response) => void response.writeHead(307, { location: '/other' }).end('to /other');
+  expect((await test()).error).toBe('HTTP 307: redirects are not followed; change the url');
+  expect(receiver.requests).toHaveLength(1);
+  // These responses never end.
+  receiver.answer = (_, response) => void response.writeHead(500).write('x'.repeat(1 << 20));
+  expect((await test()).error).toBe(`HTTP 500: ${'x'.repeat(200)}`);
+  receiver.answer = (_, response) => void response.writeHead(200).write('x'.repeat(1 << 20));
+  expect(await test()).toMatchObject({ delivered: true });
+  receiver.answer = (_, response) =>
+    void response.writeHead(101, { connection: 'upgrade', upgrade: 'websocket' }).flushHeaders();
+  expect((await test()).error).toContain('closed the connection');
+});
+
+it('reports a receiver that hangs or is down', async () => {
+  const receiver = await Receiver.start();
+  const { test } = await start(receiver.settings('cmdb', { timeout: '100ms' }));
+  receiver.answer = () => undefined;
+  expect(await test()).toMatchObject({ delivered: false, status: 0, error: 'no response within 100ms' });
+  await receiver.stop();
+  await expect.poll(test).toMatchObject({ error: 'the receiver refused the connection (ECONNREFUSED)' });
+});
+
+it('refuses a certificate that it does not trust', async () => {
+  const { certificatePem: cert, keyPem: key } = await makeCertificate();
+  const server = createServer({ cert, key }, (_, response) => response.end());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const { test } = await start((await Receiver.start()).settings('cmdb', { url }));
+  expect((await test()).error).toContain('set NODE_EXTRA_CA_CERTS');
+});

@@ -1,0 +1,265 @@
+// Tests webhook delivery with the embedded stores and a real receiver. Retry delays are recorded and shortened.
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { newCursor } from '../../services/provisioner/model/webhook.js';
+import type { Stores } from '../../services/provisioner/open-stores.js';
+import { WebhookFile } from '../../services/provisioner/store/local/webhook-file.js';
+import { StoreError } from '../../services/provisioner/store/log-store.js';
+import { Webhooks } from '../../services/provisioner/webhooks/webhooks.js';
+import { webhooksField } from '../../services/provisioner/webhooks-config.js';
+import { type Clock, systemClock } from '../../shared/async/clock.js';
+import { silentLogger } from '../../shared/telemetry/logger.js';
+import { Metrics } from '../../shared/telemetry/metrics.js';
+import { event, sampleEvents } from '../support/provisioning-events.js';
+import { commit, openTestStores, times } from '../support/store-suite.js';
+import { temporaryDirectory } from '../support/temporary-directory.js';
+import { newSecret, Receiver } from '../support/webhooks/receiver.js';
+
+const timeoutMs = 59_000;
+const never = new AbortController().signal;
+
+async function deliver(stores: Stores, receiver: Receiver, settings: object = {}) {
+  const delays: number[] = [];
+  const clock: Clock = {
+    ...systemClock,
+    setTimer: (ms, callback) => {
+      if (ms >= 500 && ms !== timeoutMs) delays.push(ms);
+      return systemClock.setTimer(ms === timeoutMs ? ms : Math.min(ms, 10), callback);
+    },
+  };
+  let join = () => {};
+  const onChange = (listener: () => void) => {
+    join = listener;
+    return () => {};
+  };
+  const metrics = new Metrics({ site: 'lab', service: 'provisioner', processMetrics: false });
+  const webhooks = new Webhooks({
+    settings: webhooksField.parse([receiver.settings('cmdb', { timeout: `${timeoutMs}ms`, ...settings })]),
+    site: 'lab',
+    events: stores.events,
+    store: stores.webhooks,
+    membership: { isShared: false, owns: () => true, ownerOf: () => undefined, onChange },
+    metrics,
+    clock,
+    random: () => 0.5,
+    log: silentLogger(),
+  });
+  onTestFinished(() => webhooks.close());
+  await webhooks.register();
+  join();
+  const [webhook] = webhooks.all;
+  if (webhook === undefined) throw new Error('there is no webhook');
+  const untilFailing = () => expect.poll(() => webhook.status().cursor.failures).toBeGreaterThan(0);
+  return { webhook, delays, untilFailing, scrape: () => metrics.registry.metrics() };
+}
+
+async function setUp(maxCount?: number) {
+  const dataDir = temporaryDirectory();
+  const open = () => openTestStores({ dataDir, ...(maxCount && { maxCount }) });
+  return { open, stores: await open(), receiver: await Receiver.start() };
+}
+
+it('starts after the existing events, and sends every type as a CloudEvent', async () => {
+  const { stores, receiver } = await setUp();
+  await commit(stores.events, times(2));
+  await deliver(stores, receiver);
+  const samples = Object.values(sampleEvents());
+  for (const sample of samples) stores.events.publish(sample);
+  await expect.poll(() => receiver.sequences).toEqual(samples.map((_, index) => String(index + 3)));
+  const first = JSON.parse(receiver.requests[0]?.body ?? '');
+  expect(first).toEqual({
+    specversion: '1.0',
+    id: first.data.id,
+    source: '/slipway/lab',
+    type: 'slipway.host_queued',
+    subject: 'a.example.net',
+    time: first.data.time,
+    datacontenttype: 'application/json',
+    data: expect.objectContaining({ logId: stores.events.logId, type: 'EVENT_TYPE_HOST_QUEUED' }),
+  });
+  expect(receiver.requests[0]?.id).toBe(first.id);
+});
+
+it('moves the cursor over excluded events, however many there are', async () => {
+  const { stores, receiver } = await setUp();
+  await deliver(stores, receiver, { outcomes: 'shut-down', batch: 5 });
+  await commit(stores.events, times(10_500));
+  stores.events.publish(event('RUN_FINISHED'));
+  stores.events.publish(event('RUN_FINISHED', { outcome: 'SHUT_DOWN' }));
+  await commit(stores.events, ['a']);
+  await expect.poll(async () => (await stores.webhooks.list()).get('cmdb')?.sequence).toBe(10_503);
+  expect(receiver.sequences).toEqual(['10502']);
+});
+
+it('backs off, honours Retry-After up to an hour, and reports the lag', async () => {
+  const { stores, receiver } = await setUp();
+  const { delays, scrape } = await deliver(stores, receiver);
+  const inTenMinutes = new Date(Date.now() + 600_000).toUTCString();
+  const headers = ['', 'soon', '120', inTenMinutes, '999999999999', '1', '', ''];
+  receiver.answer = (_, response) => {
+    const header = headers.shift();
+    if (header === undefined) return undefined;
+    response.setHeader('retry-after', header);
+    return 503;
+  };
+  await commit(stores.events, times(3));
+  await expect.poll(() => receiver.requests.length).toBe(9);
+  const aboutTenMinutes = expect.toSatisfy((ms: number) => ms > 400_000 && ms <= 600_000);
+  expect(delays).toEqual([500, 1_000, 120_000, aboutTenMinutes, 3_600_000, 16_000, 32_000, 45_000]);
+  const text = await scrape();
+  expect(text).toMatch(/webhook_lag_events\{webhook="cmdb".*\} 3\n/);
+  expect(text).toMatch(/webhook_lag_seconds\{webhook="cmdb".*\} (?!0\n)/);
+  expect(text).toMatch(/webhook_requests_total\{webhook="cmdb",result="REJECTED".*\} 8\n/);
+});
+
+it('repeats the same batch after a restart, although the log has grown', async () => {
+  const { open, stores, receiver } = await setUp();
+  const { webhook } = await deliver(stores, receiver, { batch: 10 });
+  receiver.answer = () => undefined;
+  await commit(stores.events, times(3));
+  await expect.poll(() => receiver.requests.length).toBe(1);
+  await commit(stores.events, times(12));
+  await webhook.close();
+  await stores.close();
+  receiver.answer = () => 204;
+  await deliver(await open(), receiver, { batch: 10 });
+  await expect.poll(() => receiver.requests.map(({ events }) => events.length)).toEqual([3, 3, 10, 2]);
+  const [first, second] = receiver.requests;
+  expect([second?.id, second?.body]).toEqual([first?.id, first?.body]);
+});
+
+it('keeps a batch within 1 MiB', async () => {
+  const { stores, receiver } = await setUp();
+  await deliver(stores, receiver, { batch: 1_000 });
+  for (const _ of times(600))
+    stores.events.publish(event('HOST_RELEASED', { message: '\u20ac'.repeat(1_000) }));
+  await expect.poll(() => receiver.stored.size).toBe(600);
+  const largest = Math.max(...receiver.requests.map(({ body }) => Buffer.byteLength(body)));
+  expect(largest).toBeLessThanOrEqual(1 << 20);
+});
+
+it('sends a gap whose ID stays the same while retention goes on, whatever the filter', async () => {
+  const { stores, receiver } = await setUp(10);
+  await stores.webhooks.create(['cmdb'], newCursor(stores.events.logId, 0));
+  await commit(stores.events, times(15));
+  await expect.poll(() => stores.events.first).toBe(6);
+  receiver.answer = () => 500;
+  const first = await deliver(stores, receiver, { types: 'paused' });
+  await first.untilFailing();
+  await first.webhook.close();
+  await commit(stores.events, times(5));
+  await expect.poll(() => stores.events.first).toBe(11);
+  receiver.answer = () => 204;
+  await deliver(stores, receiver, { types: 'paused' });
+  await expect
+    .poll(() => receiver.sequences)
+    .toEqual(['GAP_REASON_RETENTION 1-5', 'GAP_REASON_RETENTION 6-10']);
+  expect([...receiver.stored.keys()][0]).toBe(receiver.requests[0]?.id);
+});
+
+it('sends events that could not be written as a gap between two batches', async () => {
+  const { stores, receiver } = await setUp();
+  await deliver(stores, receiver, { batch: 10 });
+  for (const each of [event('PAUSED'), event('HOST_DROPPED', { count: 0.5 }), event('RESUMED')])
+    stores.events.publish(each);
+  await expect.poll(() => receiver.sequences).toEqual(['1', 'GAP_REASON_WRITE_FAILED 2-2', '3']);
+});
+
+it.each(['has another ID', 'ends before the cursor'])(
+  'starts again with a gap if the log %s',
+  async (how) => {
+    const { stores, receiver } = await setUp();
+    const logId = how === 'has another ID' ? 'old' : stores.events.logId;
+    await stores.webhooks.create(['cmdb'], newCursor(logId, 40));
+    await commit(stores.events, times(2));
+    await deliver(stores, receiver);
+    await expect.poll(() => receiver.sequences).toEqual(['GAP_REASON_LOG_REPLACED 41-0', '1', '2']);
+    expect(receiver.requests[0]?.events[0]?.data.gap?.logId).toBe(logId);
+  },
+);
+
+it.each([
+  [1, 500],
+  [10, 500],
+  [10, 422],
+])('skips only the rejected event with batch %d and status %d', async (batch, status) => {
+  const { stores, receiver } = await setUp();
+  const { webhook } = await deliver(stores, receiver, { batch });
+  await expect.poll(() => webhook.isDelivering).toBe(true);
+  expect(await webhook.skip('ann', never)).toEqual({ kind: 'NOT_FAILING' });
+  receiver.answer = ({ events }) => (events.some(({ subject }) => subject === 'bad') ? status : 204);
+  await commit(stores.events, ['a', 'b', 'bad', 'c', 'd']);
+  // Only a batch that fails with a server error stays whole until the skip.
+  await expect.poll(() => receiver.sequences).toEqual(batch > 1 && status === 500 ? [] : ['1', '2']);
+  await expect.poll(() => webhook.status().cursor.failures).toBeGreaterThan(1);
+  expect(await webhook.skip('ann', never)).toMatchObject({
+    event: { subject: 'bad' },
+    position: { sequence: 3 },
+  });
+  await expect.poll(() => receiver.sequences).toEqual(['1', '2', '4', '5']);
+});
+
+it('skips nothing if the receiver accepts each event of a failing batch', async () => {
+  const { stores, receiver } = await setUp();
+  const { webhook, untilFailing } = await deliver(stores, receiver, { batch: 10 });
+  receiver.answer = ({ events }) => (events.length > 1 ? 500 : 204);
+  await commit(stores.events, times(3));
+  await untilFailing();
+  expect(await webhook.skip('ann', never)).toEqual({ kind: 'DELIVERED' });
+  expect(receiver.sequences).toEqual(['1', '2', '3']);
+});
+
+it('sends nothing after another member has claimed the cursor, and continues from its position', async () => {
+  const { stores, receiver } = await setUp();
+  const { webhook } = await deliver(stores, receiver);
+  await expect.poll(() => webhook.isDelivering).toBe(true);
+  const moved = newCursor(stores.events.logId, 2);
+  const save = stores.webhooks.save.bind(stores.webhooks);
+  vi.spyOn(stores.webhooks, 'save').mockImplementationOnce(async (name, stale) => {
+    await save(name, { ...(await stores.webhooks.claim(name, moved)), cursor: moved });
+    return save(name, stale);
+  });
+  await commit(stores.events, times(3));
+  await expect.poll(() => receiver.sequences).toEqual(['3']);
+});
+
+it('stalls while the cursor cannot be stored, and then loses nothing', async () => {
+  const { stores, receiver } = await setUp();
+  const full = vi.spyOn(stores.webhooks, 'create').mockRejectedValue(new StoreError('disk full'));
+  const { webhook } = await deliver(stores, receiver);
+  await commit(stores.events, times(2));
+  await expect
+    .poll(() => webhook.status())
+    .toMatchObject({ isStalled: true, cursor: { lastError: 'disk full' } });
+  full.mockRestore();
+  await expect.poll(() => receiver.sequences).toEqual(['1', '2']);
+  expect(webhook.status().isStalled).toBe(false);
+});
+
+it('signs with every secret in the file, and waits while the file is unusable', async () => {
+  const { stores, receiver } = await setUp();
+  const { webhook, untilFailing } = await deliver(stores, receiver);
+  const [old, next] = [receiver.secret, newSecret()];
+  writeFileSync(receiver.secretFile, `${old}\n${next}\n`);
+  for (const [index, secret] of [old, next].entries()) {
+    receiver.secret = secret;
+    await commit(stores.events, ['a']);
+    await expect.poll(() => receiver.stored.size).toBe(index + 1);
+  }
+  writeFileSync(receiver.secretFile, '');
+  await commit(stores.events, ['a']);
+  await untilFailing();
+  expect(webhook.status().cursor.lastError).toContain('has no secret');
+  writeFileSync(receiver.secretFile, next);
+  await expect.poll(() => receiver.sequences).toEqual(['1', '2', '3']);
+});
+
+it('refuses a damaged cursor file, and leaves it as it is', async () => {
+  const dataDir = temporaryDirectory();
+  const path = join(dataDir, 'webhooks.json');
+  writeFileSync(path, '{"format":1,"cursors":{"cmdb":{}}}');
+  await expect(new WebhookFile(dataDir).create(['cmdb'], newCursor('log', 0))).rejects.toThrow('is damaged');
+  expect(readFileSync(path, 'utf8')).toContain('"cmdb":{}');
+});
