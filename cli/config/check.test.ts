@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
 
 function file(text: string): string {
@@ -40,6 +42,16 @@ describe('slipway config check', () => {
     const { code, err } = await slipway(['config', 'check', 'provisioner', path]);
     expect(code).toBe(2);
     expect(err).toContain(name);
+  });
+
+  test('fails if logfile is a socket, as /dev/log is', async () => {
+    const path = file(`${insecure}logfile: log\n`);
+    const server = createServer().listen(join(path, '../log'));
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const { code, err } = await slipway(['config', 'check', 'discovery', path]);
+    expect(code).toBe(2);
+    expect(err).toContain('logfile: cannot be opened');
   });
 
   test('prints every problem with its path', async () => {

@@ -44,8 +44,14 @@ describe('settings', () => {
     expect(warnings).toContainEqual(expect.stringMatching(/^data_dir: .*move it to/));
   });
 
-  test('logfile: stderr is not a path', () => {
-    expect(provisioner({ logfile: 'stderr' }).config.logfile).toBe('stderr');
+  test.each(['stderr', '/dev/stderr'])('logfile: %s is standard error', (logfile) => {
+    expect(provisioner({ logfile }).config.logfile).toBe('stderr');
+  });
+
+  test.each(['"-"', 'syslog'])('logfile: %s gives a warning that it is a file', (logfile) => {
+    expect(provisioner({ logfile }).warnings).toContainEqual(
+      expect.stringMatching(/^logfile: .*taken as the file/),
+    );
   });
 
   test.each([`\${PROV_TOKEN}`, '$PROV_TOKEN', '"{{ PROV_TOKEN }}"', `[a, "\${PROV_TOKEN:-b}"]`])(

@@ -37,10 +37,18 @@ export function logFields() {
     /** The minimum level that is logged. */
     loglevel: enumOf(['debug', 'info', 'warn', 'error']).default('info'),
     /** `stdout`, `stderr`, or the file that log lines are appended to. */
-    logfile: resolving('a path, stdout or stderr', (folder, value) =>
-      /^std(?:out|err)$/i.test(value) ? value.toLowerCase() : resolve(folder, value),
-    ).default('stdout'),
+    logfile: resolving('a path, stdout or stderr', resolveLogfile).default('stdout'),
   };
+}
+
+function resolveLogfile(folder: string, value: string, warn: (warning: string) => void): string {
+  // /dev/stdout cannot be opened if it is a socket, as it is under systemd.
+  const stream = /^(?:\/dev\/)?(std(?:out|err))$/i.exec(value)?.[1];
+  if (stream !== undefined) return stream.toLowerCase();
+  const file = resolve(folder, value);
+  if (/^(?:-|console|syslog|journald?|none|off|discard)$/i.test(value))
+    warn(`"${value}" is taken as the file ${file}; write stdout to log to standard output`);
+  return file;
 }
 
 /** Returns the startup warnings for a service that runs without TLS. */

@@ -10,6 +10,7 @@ import {
   openSync,
   rmdirSync,
   rmSync,
+  statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorCode } from '../errors.js';
@@ -37,7 +38,7 @@ export function assertAppendable(path: string): void {
     closeSync(openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | (isNew ? O_EXCL : 0)));
     if (isNew) rmSync(path);
   } catch (error) {
-    // ENXIO is a pipe whose reader has not started yet.
-    if (errorCode(error) !== 'ENXIO' && errorCode(error) !== 'EEXIST') throw error;
+    const isPipeWithoutReader = errorCode(error) === 'ENXIO' && statSync(path).isFIFO();
+    if (!isPipeWithoutReader && errorCode(error) !== 'EEXIST') throw error;
   }
 }

@@ -53,7 +53,17 @@ function findMistake(text: string): string | undefined {
   if (/\w[,;] ?[\w[]|:\d+\s+[\w[]/.test(text)) return 'lists several addresses: write one host:port';
   if (/^\[[^\]]*\]$/.test(text)) return 'has no port: write host:port';
   if (/^[\da-f.:]+\/\d+$/i.test(text)) return 'is a network: write the address of one host';
+  if (isAddressRange(text)) return 'is a range: write the address of one host';
+  if (/^[\w.-]+@/.test(text)) return 'has a user name: write only host:port';
+  if (/^\[?[\da-f]*:[\da-f:]*%/i.test(text))
+    return 'is not a valid IPv6 address: zones such as %eth0 are not supported';
+  if (/[^\0-\x7f]/.test(text)) return 'has a non-ASCII character, which may be invisible';
   return /^[\w-]+\.[\w.-]+(?::\d+){2}$/.test(text) ? 'has two ports: write host:port' : undefined;
+}
+
+/** Recognises ranges such as `10.0.0.1-20` and `web[01:20]`. */
+export function isAddressRange(text: string): boolean {
+  return /^\d+(?:\.\d+){3}-[\d.]+$|\w\[\d+[:-]\d+\]/.test(text);
 }
 
 function parsePort(portText: string, text: string): number {

@@ -7,6 +7,7 @@ import { parseTargetList, TargetListError } from './target-list.js';
 const lists = {
   'a list without ports': '# rack 1\nn1.example.net\n\n[fd00::1]:7431 # spare\n',
   'a list of URLs': 'https://n1.example.net/\r\nhttps://[fd00::1]:7431\r\n',
+  'the output of ansible --list-hosts': '  hosts (2):\n    n1.example.net\n    [fd00::1]:7431\n',
   'one line': 'n1.example.net:7430, [fd00::1]:7431',
   'hosts and ports without a header': 'n1.example.net,7430\nfd00::1 7431\n',
   'a single column': '"Host"\n"n1.example.net"\n"[fd00::1]:7431"\n',
@@ -40,6 +41,11 @@ test("keeps a list with section headings if every line has the agent's port", ()
 test.each([
   ['10.0.0.0/24', 'is a network'],
   ['10.0.0.1 node1', 'has several values'],
+  ['10.0.0.1-20', 'is a range'],
+  ['web[01:20].example.net', 'is a range'],
+  ['root@n1.example.net', 'has a user name'],
+  ['fe80::1%eth0', 'zones such as'],
+  ['\u200bn1.example.net', 'non-ASCII'],
   ['n1:0', 'port 0'],
   ['n1:22', 'port 22 is SSH'],
 ])('names the problem with the line %j', (line, cause) => {

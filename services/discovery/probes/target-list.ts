@@ -74,6 +74,8 @@ function rejectInventory(lines: readonly string[]): void {
 
 function* listRows(lines: readonly string[]): Generator<Row> {
   for (const [index, line] of lines.entries()) {
+    // The heading that `ansible all --list-hosts` prints.
+    if (/^hosts \(\d+\):$/.test(line.trim())) continue;
     // Spreadsheets add quotes and empty cells.
     const values = withoutComment(line)
       .split(/[\s,;"']+/)
