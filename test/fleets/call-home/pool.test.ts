@@ -16,7 +16,10 @@ test('confirms every node behind one address although deferred nodes outnumber t
     provisioner: { identify_timeout: '10s', interval: '10s', confirm_timeout: '5m' },
     swarm: ['--call-home'],
   });
-  await stack.startAll();
+  await stack.start('discovery');
+  await stack.start('provisioner');
+  // Nodes that retry share the swarm's process with those that still boot, so a busy machine is ready late.
+  await stack.start('mock-node', { untilReady: false });
   const started = performance.now();
   let mostStreams = 0;
   await until(
