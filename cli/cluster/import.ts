@@ -19,7 +19,9 @@ interface ImportOptions {
 export function defineImport(cluster: Command, terminal: Terminal): void {
   cluster
     .command('import')
-    .description("Copy a stopped provisioner's event log, node records and pause into an empty database")
+    .description(
+      "Copy a stopped provisioner's events, node records, webhook cursors and pause into an empty database",
+    )
     .option('--data-dir <DIR>', "the provisioner's data directory (default: its data_dir setting)")
     .option(
       '--config <FILE>',

@@ -52,7 +52,7 @@ it('says that there are no webhooks, and rejects unknown and invalid names', asy
 
 it('sends a sample with Basic authentication, and hides the URL if the receiver echoes it', async () => {
   const receiver = await Receiver.start();
-  const url = `http://robot:p%40ss@${receiver.address}/T0KEN123?sig=a%2Bbcdefgh`;
+  const url = `http://robot:p%40ss@${receiver.address.replace('127.0.0.1', 'localhost')}/T0KEN123?sig=a%2Bbcdefgh`;
   const { run, test } = await start(receiver.settings('cmdb', { url }));
   expect(await run('webhooks', 'test', 'cmdb')).toMatchObject({ code: 0 });
   expect(receiver.requests[0]).toMatchObject({

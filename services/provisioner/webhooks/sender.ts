@@ -2,6 +2,7 @@
 
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
+import type { LookupFunction } from 'node:net';
 import type { Clock } from '../../../shared/async/clock.js';
 import { formatDuration } from '../../../shared/config/durations.js';
 import { errorCode } from '../../../shared/errors.js';
@@ -51,12 +52,12 @@ export class HttpSender implements Sender {
   readonly #transport: typeof http | typeof https;
   readonly #agent: http.Agent;
 
-  constructor(settings: WebhookSettings, clock: Clock) {
+  constructor(settings: WebhookSettings, clock: Clock, lookup: LookupFunction) {
     this.#settings = settings;
     this.#clock = clock;
     this.#url = new URL(settings.url.reveal());
     this.#transport = this.#url.protocol === 'https:' ? https : http;
-    this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: idleMs });
+    this.#agent = new this.#transport.Agent({ keepAlive: true, timeout: idleMs, lookup });
   }
 
   async send(events: readonly [CloudEvent, ...CloudEvent[]], signal: AbortSignal): Promise<SendResult> {

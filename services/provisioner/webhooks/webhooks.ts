@@ -3,6 +3,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import { TimeSlicer } from '../../../shared/async/time-slicer.js';
+import { systemLookup } from '../../../shared/net/lookup.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { Metrics } from '../../../shared/telemetry/metrics.js';
 import type { Membership } from '../cluster/membership.js';
@@ -12,6 +13,7 @@ import { newCursor, type WebhookSettings } from '../model/webhook.js';
 import { StoreError } from '../store/log-store.js';
 import type { WebhookStore } from '../store/webhook-store.js';
 import { registerWebhookMetrics } from './metrics.js';
+import { ReceiverResolver } from './resolver.js';
 import { HttpSender } from './sender.js';
 import { Webhook, type WebhookStatus } from './webhook.js';
 
@@ -44,6 +46,7 @@ export class Webhooks {
     const names = options.settings.map(({ name }) => name);
     const observerOf = registerWebhookMetrics(metrics, names, () => this.all);
     const timeSlicer = new TimeSlicer(clock);
+    const resolver = new ReceiverResolver(systemLookup);
     this.#options = options;
     this.#initial = newCursor(events.logId, events.last);
     this.all = options.settings.map((settings) => {
@@ -52,7 +55,7 @@ export class Webhooks {
         settings,
         source: { log: events, site, filter, timeSlicer },
         store,
-        sender: new HttpSender(settings, clock),
+        sender: new HttpSender(settings, clock, resolver.lookup),
         observer: observerOf(settings.name),
         clock,
         random,
