@@ -44,7 +44,9 @@ fi
     if set -q candidates[1]
         printf '%s\\n' $candidates
     else
-        __fish_complete_path "$word"
+        set -l flag (string match -r -- '^--[^=]*=' "$word")
+        set -l paths (__fish_complete_path (string replace -r -- '^--[^=]*=' '' "$word"))
+        printf '%s\\n' "$flag"$paths
     end
 end
 complete -c slipway -f -a '(__slipway_complete)'
