@@ -29,6 +29,7 @@ plugins:
       - slipway.provisioner.v1.ProvisionerService
       - slipway.provisioner.v1.FleetService
       - slipway.provisioner.v1.ProvisioningEventService
+      - slipway.provisioner.v1.WebhookService
       - slipway.discovery.v1.RefusalService
     opt:
       - onlyTypes=true

@@ -4,6 +4,7 @@ import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discov
 import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.js';
 import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 import type { Position, PositionStore } from './position.js';
 import type { SlipwayError } from './slipway-error.js';
 
@@ -21,7 +22,7 @@ export interface ConnectOptions {
   readonly tlsCa?: string | undefined;
   /** Connects without TLS. `SLIPWAY_TLS_MODE=insecure`. */
   readonly insecure?: boolean | undefined;
-  /** The deadline of each call. Default: 10 s, or 60 s for calls that wait for a node, a run or the helper. */
+  /** The deadline of each call. Default: 10 s, or 90 s for calls that wait for a node, a run, the helper or a webhook. */
   readonly timeoutMs?: number | undefined;
   /** Default: `process.env`. Pass `{}` to ignore variables and contexts. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
@@ -105,6 +106,8 @@ export interface Client {
   host(identity: string): Promise<provisioner.GetHostResponse>;
   /** Returns up to 1,000 refusals of the last hour, of one node or of all. */
   refusals(identity?: string): Promise<ListRefusalsResponse>;
+  /** Returns the state and the lag of each webhook. */
+  webhooks(): Promise<webhooks.ListWebhooksResponse>;
 
   /** Stops admitting hosts and starting runs. This method and the following ones need the operator role. */
   pause(message?: string): Promise<provisioner.PauseResponse>;
@@ -126,6 +129,10 @@ export interface Client {
   testHelper(
     input: { readonly identity: string } | { readonly inputJson: string },
   ): Promise<provisioner.TestHelperResponse>;
+  /** Sends a sample event to a webhook. A failed delivery is reported in the result. */
+  testWebhook(name: string): Promise<webhooks.TestWebhookResponse>;
+  /** Passes over the event that a webhook's receiver keeps rejecting. */
+  skipWebhookEvent(name: string): Promise<webhooks.SkipWebhookEventResponse>;
 
   /** Ends all subscriptions, cancels the calls in progress and closes the connections. */
   close(): void;

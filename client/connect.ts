@@ -13,6 +13,7 @@ import {
 } from '../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState } from '../shared/gen/slipway/provisioner/v1/host.js';
 import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { WebhookServiceService as webhooks } from '../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
 import { RpcError, statusName } from '../shared/grpc/errors.js';
 import type { Client, ConnectOptions } from './api.js';
@@ -25,7 +26,7 @@ import { SlipwayError, type StatusCode } from './slipway-error.js';
 import { type Method, Transport } from './transport.js';
 import { inOrder, type Start, watchEvents } from './watch.js';
 
-const defaultTimeoutMs = { quick: 10_000, slow: 60_000 };
+const defaultTimeoutMs = { quick: 10_000, slow: 90_000 };
 
 const optionNames = {
   connect: [
@@ -156,6 +157,9 @@ export function connect(options: ConnectOptions = {}): Client {
           : ({ $case: 'inputJson', value: given.inputJson } as const);
       return call(provisioner.testHelper, { input }, slow);
     },
+    webhooks: () => call(webhooks.listWebhooks, {}),
+    testWebhook: (name) => call(webhooks.testWebhook, { name }, slow),
+    skipWebhookEvent: (name) => call(webhooks.skipWebhookEvent, { name }, slow),
     close() {
       closed.abort();
       opening?.then(

@@ -5,6 +5,7 @@ export type { EventType, GapReason } from '../shared/gen/readable/slipway/provis
 export type * from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/host.js';
 export type * from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
+export type * from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
 export type {
   Client,
   ConnectOptions,

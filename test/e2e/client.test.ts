@@ -33,6 +33,9 @@ test('the client controls a fleet, and its subscription outlasts a frozen provis
   });
   expect((await client.refusals()).refusals).toEqual([]);
   await expect(client.provision(first)).rejects.toMatchObject({ reason: 'NOT_PROVISIONING' });
+  expect(await client.webhooks()).toEqual({ webhooks: [] });
+  await expect(client.testWebhook('none')).rejects.toMatchObject({ code: 'NOT_FOUND' });
+  await expect(client.skipWebhookEvent('none')).rejects.toMatchObject({ code: 'NOT_FOUND' });
   await expect(client.release('unknown')).rejects.toMatchObject({ code: 'NOT_FOUND' });
   expect((await client.restart(second)).runId).not.toBe('');
   await client.shutdown(third);
