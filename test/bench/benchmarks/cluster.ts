@@ -16,17 +16,17 @@ import { runProvision } from '../sides/provision/provision.js';
 import { roundTimeoutMs } from '../sides/side.js';
 import { median, rounded } from '../statistics.js';
 
-/** Limits each member to 16 nodes per second, which leaves the CPU mostly idle. */
+/** Limits each member to 4 nodes per second, so that the helper is the limit even on a busy machine. */
 const slowHelper = {
-  helper: `sh -c ${quoteWord(`sleep 0.5; exec ${helperSettings('exec-sh').helper}`)}`,
+  helper: `sh -c ${quoteWord(`sleep 1; exec ${helperSettings('exec-sh').helper}`)}`,
   helper_mode: 'exec',
-  helper_concurrency: 8,
+  helper_concurrency: 4,
   // More workers would only wait, after a burst of handshakes that can overload the one swarm process.
-  workers: 16,
+  workers: 8,
 };
 
-/** About 20 s of work for each member with the slow helper. */
-const slowNodesPerMember = 320;
+/** About 40 s of work for each member with the slow helper. */
+const slowNodesPerMember = 160;
 
 interface RunningCluster {
   readonly members: readonly ClusterMember[];
