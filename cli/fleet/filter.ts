@@ -50,6 +50,8 @@ export function collectDistinctLabel(
   before: Readonly<Record<string, string>> = {},
 ): Record<string, string> {
   const labels = collectLabel(text, before);
+  // The protobuf decoder drops this key, and the empty filter would select every node.
+  if (Object.hasOwn(labels, '__proto__')) throw new InvalidArgumentError('__proto__ is not a label name.');
   if (Object.entries(before).every(([name, value]) => labels[name] === value)) return labels;
   throw new InvalidArgumentError('A node has one value for each label, so no node could match.');
 }

@@ -60,7 +60,15 @@ export function totalsLines(totals: GetFleetTotalsResponse, view: View): string[
     const line = `  ${String(nodes).padStart(countWidth)} ${printable(reason).padEnd(reasonWidth)}  ${describeReason(reason)}`;
     return truncate(line.trimEnd(), view.columns ?? line.length);
   });
-  return [totalsLine(totals, view), ...reasons];
+  const note = retryNote(totals);
+  return [totalsLine(totals, view), ...reasons, ...(note === '' ? [] : [`  (${note})`])];
+}
+
+/** Reconciles the counts by reason with the failed nodes: a node keeps its reason while it is retried. May be empty. */
+export function retryNote({ states, reasons }: GetFleetTotalsResponse): string {
+  const failed = states.find(({ state }) => state === NodeState.FAILED)?.count ?? 0;
+  const retried = reasons.reduce((sum, each) => sum + each.count, 0) - failed;
+  return retried > 0 ? `${failed} failed and ${retried} being retried` : '';
 }
 
 /** Formats a table page by page, so that the first rows appear at once. A column widens if a later page needs it. */

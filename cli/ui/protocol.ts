@@ -68,6 +68,8 @@ export interface Overview {
   readonly totals: readonly (StateName & { readonly count: number })[];
   readonly progress: Progress;
   readonly failures: readonly FailureGroup[];
+  /** Explains why the groups add up to more than the failed nodes. Empty if they do not. */
+  readonly failuresNote: string;
   readonly refused: { readonly nodes: readonly RefusedNode[]; readonly note: string };
   /** Empty unless the provisioner is part of a cluster. */
   readonly members: readonly Member[];

@@ -169,6 +169,7 @@ it.each([
   [['fleet', '--reason', ''], 'is not a reason'],
   [['fleet', '--label', 'a=\u0000'], 'without control characters'],
   [['shutdown', '--match', '', '--yes'], 'Expected a pattern'],
+  [['shutdown', '--label', '__proto__=x', '--yes'], 'is not a label name'],
   [['shutdown', '--yes'], 'needs a node'],
   [['restart', '--all', '--address', '127.0.0.1:1'], 'applies only to one ID'],
 ])('rejects %j', async (argv, message) => {

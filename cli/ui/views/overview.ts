@@ -7,6 +7,7 @@ import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/
 import { printable } from '../../../shared/telemetry/printable.js';
 import { problemOf } from '../../cluster/lines.js';
 import { describeReason } from '../../describe/reasons.js';
+import { retryNote } from '../../fleet/lines.js';
 import { sentence } from '../../hosts/why.js';
 import { statusFields } from '../../status/lines.js';
 import { count } from '../../text/count.js';
@@ -65,6 +66,7 @@ export function overviewOf(snapshot: Snapshot, view: View): Overview {
       meaning: capitalise(describeReason(reason)) || printable(reason),
       advice: advice && sentence(printable(advice)),
     })),
+    failuresNote: retryNote(totals),
     refused: refusedOf(snapshot, view),
     members: membersOf(status),
     status: factsOf([

@@ -38,7 +38,7 @@ export function OverviewPage({ live, theme }: { readonly live: Live; readonly th
       </div>
       <div class="columns top-aligned">
         <div class="stack">
-          <Failures failures={overview.failures} />
+          <Failures failures={overview.failures} failuresNote={overview.failuresNote} />
           <Refused refused={overview.refused} />
         </div>
         <div class="stack">
@@ -99,12 +99,9 @@ function FleetProgress({ overview: { progress, totals } }: { readonly overview: 
   );
 }
 
-function Failures({ failures }: Pick<Overview, 'failures'>): JSX.Element {
+function Failures({ failures, failuresNote }: Pick<Overview, 'failures' | 'failuresNote'>): JSX.Element {
   return (
-    <Card
-      title="Failures by reason"
-      aside={failures.length > 0 && <span class="muted">Including nodes being retried</span>}
-    >
+    <Card title="Failures by reason" aside={failuresNote !== '' && <span class="muted">{failuresNote}</span>}>
       {failures.length === 0 && <Empty icon="check" title="No failed nodes" />}
       <ul class="items">
         {failures.map(({ reason, count, meaning, advice }) => (
