@@ -249,7 +249,7 @@ export function createProvisioner(
     onProvisioned: (event) => confirm(event, true),
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
     onRelease: (host) => recordFeed.handleRelease(host),
-    sink: markUnexpectedReturns(events, records, log),
+    sink: markUnexpectedReturns(events, records, log, clock),
     clock,
     random,
   });

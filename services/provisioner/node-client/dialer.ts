@@ -74,8 +74,8 @@ export function createDialer(options: DialerOptions): Dial {
     const { tlsMode } = options;
     if (certificateSha256 === '') {
       if (tlsMode === 'insecure') return insecure;
-      // Discovery has verified the key of the boot that holds the stream.
-      if (anyBoot && isCallHome(address)) return trustOnFirstUse(options);
+      // The certificate of an earlier boot would not be checked anyway.
+      if (anyBoot) return trustOnFirstUse(options);
       throw notSent(`cannot connect to ${address}: its certificate is not known, and tls.mode is required`);
     }
     if (!anyBoot) {

@@ -154,9 +154,21 @@ it('creates no record for a conflict or a release', () => {
 
 it('treats only an unrequested new boot of a confirmed node as an unexpected return', () => {
   const record = recordAfter(done);
-  expect(isUnexpectedReturn(record, returned)).toBe(true);
-  expect(isUnexpectedReturn(record, queued)).toBe(false);
-  expect(isUnexpectedReturn(record, { ...returned, cause: 'OPERATOR' })).toBe(false);
-  expect(isUnexpectedReturn({ ...record, returnRequested: true }, returned)).toBe(false);
-  expect(isUnexpectedReturn(recordAfter([queued, started, provisioned]), returned)).toBe(false);
+  expect(isUnexpectedReturn(record, returned, 2_000)).toBe(true);
+  expect(isUnexpectedReturn(record, queued, 2_000)).toBe(false);
+  expect(isUnexpectedReturn(record, { ...returned, cause: 'OPERATOR' }, 2_000)).toBe(false);
+  expect(isUnexpectedReturn({ ...record, returnRequested: true }, returned, 2_000)).toBe(false);
+  expect(isUnexpectedReturn(recordAfter([queued, started, provisioned]), returned, 2_000)).toBe(false);
+});
+
+it('treats the boot that was configured as a return if it is sighted long after the confirmation', () => {
+  const record = recordAfter(done);
+  expect(isUnexpectedReturn(record, queued, 3_600_000)).toBe(true);
+  expect(applyEvent(record, queued, 3_600_000)).toMatchObject({ expectConfigured: false });
+});
+
+it('accepts a self-reported confirmation of an unknown run unless the node is known to be configured', () => {
+  const report = { ...second.NODE_CONFIRMED, onItsOwnWord: true };
+  expect(recordAfter([...done, report])).toEqual(recordAfter(done));
+  expect(recordAfter([...done, returned, report]).confirmed?.runId).toBe(report.runId);
 });

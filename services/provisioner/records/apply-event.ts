@@ -29,6 +29,8 @@ export type Change = Partial<NodeRecord> | undefined;
 const maxMessageLength = 1_000;
 const maxActivationMessageLength = 4_096;
 const noLabels = {};
+/** How long after a confirmation a sighting of the boot that was configured can still be in transit. */
+const lateSightingMs = 10 * 60_000;
 
 /** Returns a record without history. It lists every property, so that all records share a V8 hidden class. */
 export function newRecord(identity: Identity, at: number): NodeRecord {
@@ -85,8 +87,8 @@ export function applyEvent(
 }
 
 /** Returns true if the event queues a confirmed node that nobody asked to return to provisioning mode. */
-export function isUnexpectedReturn(record: NodeRecord, event: OfType<'HOST_QUEUED'>): boolean {
-  return isReturn(record, event) && record.returnRequested !== true && event.cause !== 'OPERATOR';
+export function isUnexpectedReturn(record: NodeRecord, event: OfType<'HOST_QUEUED'>, at: number): boolean {
+  return isReturn(record, event, at) && record.returnRequested !== true && event.cause !== 'OPERATOR';
 }
 
 /** Returns the state of a node that has no run and no result of one. */
@@ -95,9 +97,17 @@ export function idleState({ expectConfigured, reason }: NodeRecord): NodeState {
   return reason === '' ? 'WAITING' : 'FAILED';
 }
 
-/** A late sighting of the boot that was configured is not a return. */
-function isReturn({ expectConfigured, confirmed }: NodeRecord, { bootId }: OfType<'HOST_QUEUED'>): boolean {
-  return expectConfigured && confirmed?.bootId !== bootId;
+/**
+ * A late sighting of the boot that was configured is not a return. The exception expires, because a restored
+ * snapshot or another machine can have the same boot ID.
+ */
+function isReturn(
+  { expectConfigured, confirmed }: NodeRecord,
+  { bootId }: OfType<'HOST_QUEUED'>,
+  at: number,
+): boolean {
+  const isLateSighting = confirmed?.bootId === bootId && at - confirmed.at < lateSightingMs;
+  return expectConfigured && !isLateSighting;
 }
 
 function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change {
@@ -111,7 +121,7 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
     case 'RUN_FINISHED':
       return finished(record, event, at);
     case 'NODE_CONFIRMED':
-      return confirmed(record, event.runId, at);
+      return confirmed(record, event, at);
     case 'CONFIRMATION_MISSED':
       return missed(record, event.runId, at);
     case 'ACTIVATION_FAILED':
@@ -137,7 +147,7 @@ function queued(record: NodeRecord, event: OfType<'HOST_QUEUED'>, at: number): C
     address,
     bootId,
     certificateSha256: bootId === record.bootId ? record.certificateSha256 : '',
-    expectConfigured: record.expectConfigured && !isReturn(record, event),
+    expectConfigured: record.expectConfigured && !isReturn(record, event, at),
     unexpectedReturnAt: event.unexpectedReturn === true ? at : record.unexpectedReturnAt,
     nextRetryAt: undefined,
     released: undefined,
@@ -160,16 +170,20 @@ function released(record: NodeRecord, { cause }: OfType<'HOST_RELEASED'>, at: nu
     case 'NOT_SIGHTED':
       return { ...change, ...gone };
     case 'CONFIGURED':
-      return {
-        ...change,
-        ...failed('NOT_PROVISIONING', 'the node started with a configuration from elsewhere'),
-      };
+      return { ...change, ...configuredElsewhere };
     default:
       return change;
   }
 }
 
-const gone = failed('NODE_GONE', 'the node stopped reporting before it was provisioned');
+export const gone: Partial<NodeRecord> = failed(
+  'NODE_GONE',
+  'the node stopped reporting before it was provisioned',
+);
+export const configuredElsewhere: Partial<NodeRecord> = failed(
+  'NOT_PROVISIONING',
+  'the node started with a configuration from elsewhere',
+);
 
 function started(record: NodeRecord, event: OfType<'RUN_STARTED'>, at: number): Change {
   const { runId, bootId, address } = event;
@@ -242,8 +256,15 @@ function resultOf(record: NodeRecord, event: OfType<'RUN_FINISHED'>, message: st
   }
 }
 
-function confirmed(record: NodeRecord, runId: RunId, at: number): Change {
+function confirmed(
+  record: NodeRecord,
+  { runId, onItsOwnWord }: OfType<'NODE_CONFIRMED'>,
+  at: number,
+): Change {
   const isLatest = record.run?.runId === runId;
+  // A configured node's identity is free, so any machine with a token can report an invented run under it.
+  if (onItsOwnWord && !isLatest && record.expectConfigured && record.returnRequested !== true)
+    return undefined;
   // Discovery repeats a report for some time, even after the node has returned to provisioning mode.
   if (record.confirmed !== undefined && !isLatest && record.confirmed.runId >= runId) return undefined;
   const runs = withRunResult(record, runId, { confirmation: 'CONFIRMED', confirmationAt: at });

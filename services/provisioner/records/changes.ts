@@ -2,9 +2,9 @@
 // of the provisioner. All functions are pure.
 
 import type { BootId } from '../../../shared/model/identity.js';
-import type { ProvisionedEvent, SightedNode } from '../model/node-event.js';
+import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../model/node-event.js';
 import type { NodeRecord } from '../model/node-record.js';
-import { type Change, idleState, withChange } from './apply-event.js';
+import { type Change, configuredElsewhere, gone, idleState, withChange } from './apply-event.js';
 import { storableText } from './storable-text.js';
 
 /** Discovery enforces the same limits. They are applied again because it is a separate service. */
@@ -32,6 +32,26 @@ export function sighted(record: NodeRecord, node: SightedNode): Change {
     version: storableText(version, limits.version) || record.version,
     labels: Object.fromEntries(entries),
   };
+}
+
+/** Lists a new node as waiting if a pause or a full queue keeps the fleet from admitting it. */
+export function notAdmitted(record: NodeRecord, node: SightedNode): Change {
+  if (hasHistory(record)) return undefined;
+  if (record.state === 'WAITING') return sighted(record, node);
+  if (record.state === 'SHUT_DOWN' && record.bootId === node.bootId) return undefined;
+  return { ...sighted(record, node), state: 'WAITING', reason: '', message: '' };
+}
+
+/** Ends the wait of a new node that leaves before it is admitted. No host exists whose release would do so. */
+export function leftUnadmitted(record: NodeRecord, { type, node }: NodeGoneEvent | ProvisionedEvent): Change {
+  if (hasHistory(record) || record.state !== 'WAITING' || record.bootId === '') return undefined;
+  if (type === 'PROVISIONED') return configuredElsewhere;
+  return record.bootId === node.bootId ? gone : undefined;
+}
+
+/** A record with a history changes only when its node is queued, which is when a return is detected. */
+function hasHistory({ run, confirmed, returnRequested }: NodeRecord): boolean {
+  return run !== undefined || confirmed !== undefined || returnRequested === true;
 }
 
 function haveSameEntries(a: NodeRecord['labels'], b: NodeRecord['labels']): boolean {

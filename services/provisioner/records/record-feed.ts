@@ -6,7 +6,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import type { HostReader, HostView } from '../fleet/host-reader.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
 import type { NodeEvent, ProvisionedEvent } from '../model/node-event.js';
-import { reportedConfigured, sighted } from './changes.js';
+import { leftUnadmitted, notAdmitted, reportedConfigured, sighted } from './changes.js';
 import type { NodeRecords } from './node-records.js';
 import { storableText } from './storable-text.js';
 
@@ -25,17 +25,23 @@ export class RecordFeed implements EventSink {
 
   /** Call this after the fleet has handled the event. */
   handleNodeEvent(event: NodeEvent): void {
-    if (event.type === 'SHUTDOWN' || event.type === 'EXPIRED' || event.type === 'CONFLICT') return;
+    if (event.type === 'CONFLICT') return;
     const { identity, bootId } = event.node;
     const host = this.#hostReader.get(identity);
     // The fleet has rejected the event: it is about a replaced boot, or another machine may own the identity.
     if (host !== undefined && host.node.bootId !== bootId) return;
-    if (event.type !== 'PROVISIONED') {
-      if (host !== undefined) this.#records.update(identity, (record) => sighted(record, host.node));
-    } else if (this.#records.get(identity)?.confirmed?.runId === event.runId) {
-      this.#records.update(identity, (record) => reportedConfigured(record, event));
-    } else {
-      this.#unconfirmed.set(identity, event);
+    switch (event.type) {
+      case 'STARTUP':
+      case 'SIGHTED':
+      case 'UPGRADED':
+        if (host === undefined) this.#records.upsert(identity, (record) => notAdmitted(record, event.node));
+        else this.#records.update(identity, (record) => sighted(record, host.node));
+        return;
+      case 'SHUTDOWN':
+      case 'EXPIRED':
+      case 'PROVISIONED':
+        if (host === undefined) this.#records.update(identity, (record) => leftUnadmitted(record, event));
+        if (event.type === 'PROVISIONED') this.#handleReport(event);
     }
   }
 
@@ -63,5 +69,14 @@ export class RecordFeed implements EventSink {
 
   close(): void {
     this.#unconfirmed.stopPurging();
+  }
+
+  #handleReport(event: ProvisionedEvent): void {
+    const { identity } = event.node;
+    if (this.#records.get(identity)?.confirmed?.runId === event.runId) {
+      this.#records.update(identity, (record) => reportedConfigured(record, event));
+    } else {
+      this.#unconfirmed.set(identity, event);
+    }
   }
 }

@@ -1,6 +1,7 @@
 // Restores the fleet's state from node records, at startup and when this instance takes over partitions.
 
 import type { Clock } from '../../../shared/async/clock.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import type { Fleet } from '../fleet/fleet.js';
 import type { NodeRecord } from '../model/node-record.js';
 import type { Confirmations } from '../run/confirmations.js';
@@ -9,7 +10,7 @@ import type { NodeRecords } from './node-records.js';
 export interface RestoreOptions {
   readonly records: Pick<NodeRecords, 'restore'>;
   readonly fleet: Pick<Fleet, 'restore'>;
-  readonly confirmations: Pick<Confirmations, 'resume'>;
+  readonly confirmations: Pick<Confirmations, 'resume' | 'pollInterrupted'>;
   readonly holdMs: number;
   readonly clock: Clock;
 }
@@ -41,14 +42,20 @@ export async function restorePartitions(
       backoffLeftMs: Math.max(0, nextRetryAt - from),
       hold: isHeld ? { boot: heldRun.bootId, leftMs: holdLeftMs } : undefined,
     });
-    if (record.state === 'AWAITING_CONFIRMATION') resumeConfirmation(options, record, from);
+    resumeConfirmation(options, record, from);
   }
 }
 
 function resumeConfirmation({ confirmations }: RestoreOptions, record: NodeRecord, now: number): void {
-  const { identity, address, certificateSha256, source = 'REPORTED', discovery = '', run } = record;
+  const { identity, state, address, certificateSha256, discovery = '', run } = record;
   if (run === undefined) return;
+  const isInterrupted = run.outcome === undefined && run.confirmation === undefined;
+  if (state !== 'AWAITING_CONFIRMATION' && !isInterrupted) return;
   const { runId, bootId, configurationDigest = '', endedAt = now } = run;
+  // Events do not name the source, so a record that was built from them may belong to a static target.
+  const source = record.source ?? (isCallHome(address) ? 'REPORTED' : 'PROBED');
   const node = { identity, bootId, address, certificateSha256, source, discovery, epoch: '' };
-  confirmations.resume({ node, runId, configurationDigest }, BigInt(run.fence), now - endedAt);
+  const fence = BigInt(run.fence);
+  if (isInterrupted) confirmations.pollInterrupted(node, runId, fence);
+  else confirmations.resume({ node, runId, configurationDigest }, fence, now - endedAt);
 }

@@ -1,5 +1,6 @@
 // Detects confirmed nodes that return to provisioning mode without an operator's request.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink } from '../model/event.js';
 import { isUnexpectedReturn } from './apply-event.js';
@@ -10,6 +11,7 @@ export function markUnexpectedReturns(
   next: EventSink,
   records: Pick<NodeRecords, 'get'>,
   log: Pick<Logger, 'warn'>,
+  clock: Pick<Clock, 'now'>,
 ): EventSink {
   return {
     publish: (event) => {
@@ -17,7 +19,7 @@ export function markUnexpectedReturns(
       if (
         event.type !== 'HOST_QUEUED' ||
         record?.confirmed === undefined ||
-        !isUnexpectedReturn(record, event)
+        !isUnexpectedReturn(record, event, clock.now())
       ) {
         next.publish(event);
         return;

@@ -12,7 +12,7 @@ import type { PastRun } from '../model/past-run.js';
 export interface PendingConfirmation {
   readonly node: SightedNode;
   readonly runId: RunId;
-  /** Hex SHA-256 of the configuration sent to the node. */
+  /** Hex SHA-256 of the configuration sent to the node. Empty if a crash interrupted the run. */
   readonly configurationDigest: string;
 }
 
@@ -89,6 +89,8 @@ export class Confirmations {
   readonly #missed: TtlCache<RunId, Pending>;
   /** The rolled-back run that was last looked up for each node, so that repeated reports skip the event log. */
   readonly #lookedUp: TtlCache<Identity, { readonly runId: RunId; readonly unsettled: boolean }>;
+  /** Stops the poll for a node's interrupted run. */
+  readonly #interrupted = new Map<Identity, () => void>();
   #closed = false;
 
   constructor(options: ConfirmationsOptions) {
@@ -157,6 +159,34 @@ export class Confirmations {
   }
 
   /**
+   * Polls a node that does not report to discovery for the result of a run that another process left unfinished. The
+   * run's digest is unknown, so the confirmation is self-reported. A timeout emits nothing, because the run may never
+   * have configured the node.
+   */
+  pollInterrupted(node: SightedNode, runId: RunId, fence: bigint): void {
+    if (node.source !== 'PROBED') return;
+    const { clock, timeoutMs, pollConfirmation } = this.#options;
+    const { identity } = node;
+    this.#interrupted.get(identity)?.();
+    const polling = new AbortController();
+    const stop = () => {
+      timer.cancel();
+      polling.abort();
+      this.#interrupted.delete(identity);
+    };
+    const timer = clock.setTimer(timeoutMs(), stop);
+    this.#interrupted.set(identity, stop);
+    void pollConfirmation({ node, runId, configurationDigest: '' }, fence, polling.signal).then(
+      (confirmed) => {
+        if (polling.signal.aborted) return;
+        stop();
+        if (confirmed && this.#settled.get(runId) === undefined)
+          this.#publishConfirmed({ identity, runId, configurationDigest: '' }, true);
+      },
+    );
+  }
+
+  /**
    * Handles a node's PROVISIONED report. Emits NODE_CONFIRMED at most once per run.
    *
    * @param acceptUnknownRun whether to accept a report about a run that this process did not start
@@ -207,6 +237,7 @@ export class Confirmations {
   /** Stops waiting for the runs of nodes that move to another member. */
   forget(matches: (identity: Identity) => boolean): void {
     for (const { runId, node } of this.#pending.values()) if (matches(node.identity)) this.#drop(runId);
+    for (const [identity, stop] of this.#interrupted) if (matches(identity)) stop();
     this.#missed.deleteIf((_runId, { node }) => matches(node.identity));
     this.#lookedUp.deleteIf(matches);
   }
@@ -216,6 +247,7 @@ export class Confirmations {
     this.#closed = true;
     for (const pending of this.#pending.values()) cancelWait(pending);
     this.#pending.clear();
+    for (const stop of this.#interrupted.values()) stop();
     for (const cache of [this.#settled, this.#missed, this.#lookedUp]) cache.stopPurging();
   }
 

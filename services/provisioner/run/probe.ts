@@ -90,7 +90,10 @@ async function isConfirmed(
   if (found.identity !== node.identity || found.provisioning) return false;
   const session = new Session(runId, fence, tokens());
   const status = await getRunStatus(agent, session, found, { timeoutMs: rpcTimeoutMs, signal });
-  return status.stage === 'CONFIRMED' && status.configurationDigest === configurationDigest;
+  return (
+    status.stage === 'CONFIRMED' &&
+    (configurationDigest === '' || status.configurationDigest === configurationDigest)
+  );
 }
 
 /**

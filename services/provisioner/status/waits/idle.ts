@@ -109,6 +109,15 @@ function isFromPreviousProcess(released: ReleasedHost | undefined): boolean {
   return released !== undefined && released.cause === undefined;
 }
 
+function wasNeverQueued({ past: { released, runs } }: HostFacts): boolean {
+  return (
+    isFromPreviousProcess(released) &&
+    runs.length === 0 &&
+    released?.admittedAt === undefined &&
+    released?.bootId !== undefined
+  );
+}
+
 function wasSightedAfter(run: RunRecord | undefined, { past, lastSightedAt = 0 }: HostFacts): boolean {
   return run !== past.runs[0] || lastSightedAt > (run?.confirmationAt ?? 0);
 }
@@ -122,6 +131,10 @@ function describeRelease(subject: HostFacts, run: RunRecord | undefined, context
   // A node that was shut down is not expected to report.
   const sightingAdvice = run?.outcome === 'SHUT_DOWN' ? undefined : sightingInfo.advice;
   const allAdvice = formatAdvice([sightingAdvice, advice].filter((text) => text !== undefined).join('. '));
+  if (wasNeverQueued(subject)) {
+    const why = 'The node was sighted during a pause or while the queue was full, and has not been queued';
+    return joinSentences(why, next, formatAdvice(context.queueIsFull ? queueFullAdvice : ''));
+  }
   if (isFromPreviousProcess(subject.past.released))
     return joinSentences(describeRestart(subject), summary, next, sightingInfo.summary, allAdvice);
   switch (subject.past.released?.cause) {
