@@ -45,6 +45,14 @@ const expectedMetrics = {
     slipway_provisioner_events_subscribers: 'gauge',
     slipway_provisioner_events_log_sequence: 'gauge',
     slipway_provisioner_events_lost_total: 'counter',
+    slipway_provisioner_database_unavailable: 'gauge',
+    slipway_provisioner_database_outages_total: 'counter',
+    'slipway_provisioner_cluster_members{state}': 'gauge',
+    slipway_provisioner_cluster_partitions_owned: 'gauge',
+    slipway_provisioner_cluster_partitions_unowned: 'gauge',
+    slipway_provisioner_cluster_lease_valid: 'gauge',
+    slipway_provisioner_cluster_lease_lapses_total: 'counter',
+    'slipway_provisioner_cluster_forwarded_total{result}': 'counter',
     'slipway_provisioner_credential_expiry_seconds{name}': 'gauge',
     'slipway_build_info{node,version}': 'gauge',
     slipway_log_lines_dropped_total: 'counter',
@@ -73,6 +81,9 @@ const expectedMetrics = {
 /** The metrics that are non-zero once the services have started and connected. */
 const notZero = [
   'slipway_build_info',
+  'slipway_provisioner_cluster_members',
+  'slipway_provisioner_cluster_partitions_owned',
+  'slipway_provisioner_cluster_lease_valid',
   'slipway_provisioner_credential_expiry_seconds',
   'slipway_provisioner_discovery_connected',
   'slipway_discovery_credential_expiry_seconds',
@@ -91,6 +102,11 @@ const mayBeZero = [
   'slipway_provisioner_activation_failures_total',
   'slipway_provisioner_events_subscribers',
   'slipway_provisioner_events_lost_total',
+  'slipway_provisioner_cluster_members',
+  'slipway_provisioner_database_unavailable',
+  'slipway_provisioner_database_outages_total',
+  'slipway_provisioner_cluster_lease_lapses_total',
+  'slipway_provisioner_cluster_forwarded_total',
   'slipway_discovery_reports_refused_total',
 ];
 
