@@ -77,8 +77,9 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
 
 async function openShared(config: StoreConfig, member: MemberConfig, context: StoreContext): Promise<Stores> {
   const { data_dir: dataDir, site } = config;
-  const { clock, log } = context;
-  const postgres = await openPostgres({ ...member, site, log, seen: await readHighWaterMark(dataDir) });
+  const { clock, log, instance } = context;
+  const seen = await readHighWaterMark(dataDir);
+  const postgres = await openPostgres({ ...member, site, instance, log, seen });
   const ownership = await PostgresOwnershipStore.open(postgres.database, member.leaseMs);
   if (postgres.log.head.last === 0 && hasEmbeddedLog(dataDir)) {
     log.warn(

@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
+import { PostgresOwnershipStore } from '../../services/provisioner/store/postgres/ownership.js';
 import { PostgresRecordStore } from '../../services/provisioner/store/postgres/postgres-records.js';
 import { describeNodeRecordStore } from '../support/node-record-store-suite.js';
 import { nodeRecord } from '../support/node-records.js';
@@ -18,14 +19,17 @@ describeNodeRecordStore('PostgreSQL', async () => {
   return async () => new PostgresRecordStore(database, 'a');
 });
 
-it('ignores writes and prunes for a partition that another member owns', async () => {
+it('ignores writes and prunes for a partition that another process owns, even under the same name', async () => {
   const database = await emptyDatabase();
   const [owner, former] = [
     new PostgresRecordStore(database, 'owner'),
     new PostgresRecordStore(database, 'former'),
   ];
   const partitions = [partitionOf('a')];
-  await database.query(`insert into ${database.schema}.partitions values ($1, 'owner')`, partitions);
+  const member = { name: 'former', instance: 'owner', address: '', version: '', peerToken: '' };
+  const beat = { member, state: 'ACTIVE', sequence: 1, leaseMs: 60_000, release: [] } as const;
+  const ownership = await PostgresOwnershipStore.open(database, beat.leaseMs);
+  await ownership.heartbeat({ ...beat, claim: partitions }).finally(() => ownership.close());
   const [records, position] = [[nodeRecord('a', { state: 'CONFIRMED' })], { logId: 'log', sequence: 9 }];
   await owner.write({ records, position, partitions });
   await former.write({ records: [nodeRecord('a')], position: { ...position, sequence: 1 }, partitions });

@@ -20,8 +20,7 @@ export function recordedEvents(
 ): RecordedEventSource {
   return {
     position: () => ({ logId: log.logId, sequence: log.last }),
-    // The log reports its own write failures.
-    committed: () => log.flush().catch(() => {}),
+    committed: () => log.flush(),
     async *after(sequence, isWanted) {
       await log.refresh();
       const end = log.last;

@@ -135,3 +135,42 @@ it('keeps to the limit while writes fail', async () => {
   await records.flush();
   expect(records.get(identity('a'))).toBeUndefined();
 });
+
+it('does not store a confirmation in a cluster while its event is unwritten', async () => {
+  const { store, events, start } = setUp();
+  const { records, publish } = await start({ isShared: true });
+  vi.spyOn(events, 'committed').mockRejectedValueOnce(new StoreError('connection lost'));
+  publish(a.HOST_QUEUED, a.RUN_STARTED, a.RUN_FINISHED, a.NODE_CONFIRMED);
+  await records.flush();
+  expect(await store.list({}, '', 10)).toEqual([]);
+  await records.flush();
+  expect(await store.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED' }]);
+});
+
+it("keeps a single provisioner's records while its event log is unwritable", async () => {
+  const { store, events, start } = setUp();
+  const { records, publish } = await start();
+  vi.spyOn(events, 'committed').mockRejectedValue(new StoreError('disk full'));
+  publish(a.HOST_QUEUED);
+  await records.flush();
+  expect(await store.list({}, '', 10)).toMatchObject([{ state: 'WAITING' }]);
+});
+
+it("does not overwrite another owner's record with a write from before it lost the partition", async () => {
+  const { clock, store, events, start } = setUp();
+  let reconnect = () => {};
+  const reconnected = new Promise<void>((resolve) => {
+    reconnect = resolve;
+  });
+  const cutOff = await start({ isShared: true, events: { ...events, committed: () => reconnected } });
+  cutOff.publish(a.HOST_QUEUED, a.RUN_STARTED);
+  const delayed = cutOff.records.flush();
+  const other = await start({ isShared: true });
+  other.publish(a.RUN_FINISHED, a.NODE_CONFIRMED);
+  await other.records.flush();
+  const regained = cutOff.records.restore(allPartitions);
+  await clock.advance(0);
+  reconnect();
+  await Promise.all([delayed, regained]);
+  expect(await store.list({}, '', 10)).toMatchObject([{ state: 'CONFIRMED' }]);
+});

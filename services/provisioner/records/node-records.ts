@@ -23,7 +23,7 @@ import { takenOver } from './changes.js';
 export interface RecordedEventSource {
   /** The position of the last committed event. */
   position(): LogPosition;
-  /** Resolves when the events published so far are committed, or the log has failed to write them. */
+  /** Resolves when the events published so far are committed. Rejects if the log fails to write them. */
   committed(): Promise<void>;
   /** Yields batches of the events after a sequence number, oldest first. */
   after(
@@ -37,7 +37,7 @@ export interface NodeRecordsOptions {
   readonly events: RecordedEventSource;
   /** The limit for all partitions together. */
   readonly maxCount: number;
-  /** If true, a restore fails while the event log is unavailable, so that the caller can retry it. */
+  /** If true, restores and writes fail while the event log is unavailable, so that they are retried. */
   readonly isShared?: boolean;
   readonly clock: Clock;
   readonly log: Pick<Logger, 'error' | 'warn' | 'info'>;
@@ -103,6 +103,8 @@ export class NodeRecords implements EventSink {
    */
   async restore(partitions: readonly number[]): Promise<NodeRecord[]> {
     this.forget(partitions);
+    // A write that began before these partitions were lost would overwrite the records of the owner in between.
+    await this.#writing;
     const loaded = await this.#options.store.load(partitions);
     const stored = new Map(loaded.records.map((record) => [record.identity, record]));
     const replayed = await this.#replay(partitions, loaded.positions, stored);
@@ -231,7 +233,10 @@ export class NodeRecords implements EventSink {
         const position = events.position();
         const partitions = [...this.#partitions];
         // Otherwise a crash could lose a NODE_CONFIRMED event that the stored record then keeps from being repeated.
-        await events.committed();
+        await events.committed().catch((error: unknown) => {
+          // A single provisioner's log reports its own failure, and may stay unwritable for long.
+          if (this.#options.isShared) throw error;
+        });
         const owned = records.filter(({ identity }) => this.#records.has(identity));
         await store.write({
           records: owned,

@@ -15,8 +15,8 @@ import type { SeenHead, VerifyOptions } from './verify-head.js';
 export interface PostgresOptions extends VerifyOptions {
   readonly url: Secret;
   readonly site: string;
-  /** This member's name. */
-  readonly name: string;
+  /** This process's instance ID. */
+  readonly instance: string;
   /** The high-water mark of this member's previous process. */
   readonly seen: SeenHead | undefined;
 }
@@ -41,7 +41,7 @@ export async function openPostgres(options: PostgresOptions): Promise<PostgresSt
   };
   try {
     const log = await PostgresLogStore.open({ ...options, reader: database, writer }, options.seen);
-    const records = new PostgresRecordStore(database, options.name);
+    const records = new PostgresRecordStore(database, options.instance);
     return { database, log, pause: new PostgresPauseStore(writer), records, close };
   } catch (error) {
     await close();

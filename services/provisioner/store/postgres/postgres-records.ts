@@ -17,12 +17,12 @@ const perStatement = { records: 2_000, partitions: 16 } as const;
 
 export class PostgresRecordStore implements NodeRecordStore {
   readonly #database: Database;
-  readonly #member: string;
+  readonly #instance: string;
 
-  /** @param member the name of the writing member */
-  constructor(database: Database, member: string) {
+  /** @param instance the instance ID of the writing process */
+  constructor(database: Database, instance: string) {
     this.#database = database;
-    this.#member = member;
+    this.#instance = instance;
   }
 
   /** Each partition's records and position come from one snapshot. */
@@ -48,8 +48,8 @@ export class PostgresRecordStore implements NodeRecordStore {
 
   write(batch: RecordBatch): Promise<void> {
     if (batch.records.length <= perStatement.records)
-      return writeRecords(this.#database, this.#member, batch);
-    return this.#database.transaction((transaction) => writeRecords(transaction, this.#member, batch));
+      return writeRecords(this.#database, this.#instance, batch);
+    return this.#database.transaction((transaction) => writeRecords(transaction, this.#instance, batch));
   }
 
   async list(filter: NodeFilter, after: string, limit: number): Promise<NodeRecord[]> {
@@ -78,7 +78,7 @@ export class PostgresRecordStore implements NodeRecordStore {
          select identity from ${schema}.node_records where partition = any($2)
          order by confirmed desc, updated_at desc offset $3
        ) and ${notOwnedByOthers(schema)} returning identity`,
-      [this.#member, partitions, maxCount],
+      [this.#instance, partitions, maxCount],
     );
     return rows.map(({ identity }) => identity);
   }
@@ -88,7 +88,7 @@ export class PostgresRecordStore implements NodeRecordStore {
 }
 
 /** Writes a batch for a member. A large batch takes several statements, so it is atomic only in a transaction. */
-export async function writeRecords(database: Queryable, member: string, batch: RecordBatch): Promise<void> {
+export async function writeRecords(database: Queryable, instance: string, batch: RecordBatch): Promise<void> {
   const { schema } = database;
   const { records, position, partitions } = batch;
   const groups = records.length === 0 ? [[]] : chunks(records, perStatement.records);
@@ -105,7 +105,7 @@ export async function writeRecords(database: Queryable, member: string, batch: R
        select partition, $3, $4 from unnest($2::smallint[]) as partition where ${notOwnedByOthers(schema)}
        on conflict (partition) do update set log_id = $3, sequence = $4`,
       [
-        member,
+        instance,
         group === groups.at(-1) ? partitions : [],
         position.logId,
         position.sequence,
@@ -122,9 +122,13 @@ export async function writeRecords(database: Queryable, member: string, batch: R
   }
 }
 
-/** A member that was frozen or cut off must not overwrite the new owner's records. `$1` is the member's name. */
+/**
+ * A process that was frozen or cut off must not overwrite the records of the new owner, which may have the same name.
+ * `$1` is the writer's instance ID.
+ */
 function notOwnedByOthers(schema: string): string {
-  return `partition not in (select p.partition from ${schema}.partitions p where p.owner <> $1)`;
+  return `partition not in (
+    select p.partition from ${schema}.partitions p join ${schema}.members m on m.name = p.owner where m.instance <> $1)`;
 }
 
 /** Returns the filter's condition, and `leading` followed by the condition's parameters. */
