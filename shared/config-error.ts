@@ -1,5 +1,7 @@
 // The error for an invalid configuration. It carries every problem that was found.
 
+import { maskPasswords } from './mask-passwords.js';
+
 export interface Problem {
   /** Dotted path of the setting (`tls.mode`, `targets[1]`). Empty if the problem concerns the whole file. */
   readonly path: string;
@@ -11,7 +13,7 @@ export interface ConfigErrorOptions extends ErrorOptions {
   readonly notes?: readonly string[];
 }
 
-/** The message lists one problem per line, followed by the notes. */
+/** The message lists one problem per line, followed by the notes. Passwords are masked. */
 export class ConfigError extends Error {
   readonly reason = 'CONFIG_INVALID';
   readonly problems: readonly Problem[];
@@ -24,9 +26,12 @@ export class ConfigError extends Error {
     );
     const count = problems.length === 1 ? '1 problem' : `${problems.length} problems`;
     const notes = (options.notes ?? []).map((note) => `  note: ${note}`);
-    super([`${count} in ${source}:`, ...lines, ...notes].join('\n'), options);
+    super(maskPasswords([`${count} in ${source}:`, ...lines, ...notes].join('\n')), options);
     this.name = 'ConfigError';
-    this.problems = problems;
+    this.problems = problems.map(({ path, message }) => ({
+      path: maskPasswords(path),
+      message: maskPasswords(message),
+    }));
     this.source = source;
   }
 }

@@ -16,6 +16,7 @@ import { createHistoryLoader } from './api/load-history.js';
 import { provisionerService } from './api/provisioner-service.js';
 import { recordedEvents } from './api/recorded-events.js';
 import { webhookService } from './api/webhook-service.js';
+import { withoutDatabasePassword } from './cluster-config.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
 import { openCluster } from './open-cluster.js';
@@ -75,7 +76,7 @@ export async function createApp(
     config,
     {
       instance,
-      env,
+      env: withoutDatabasePassword(env, config.member),
       log,
       metrics,
       trust,

@@ -70,9 +70,18 @@ it.each([
   [{ url, advertise: '[::]:7420' }, 'wildcard'],
   [{ url, advertise: 'a b' }, 'cluster.advertise'],
   [{ url, name: 'a b' }, 'cluster.name'],
+  [{ url: 'postgres://u@db/x&password=hunter2' }, 'start the parameters with ?'],
+  [url, 'expected a map'],
+  [`url:postgres://u:hunter2${'x'.repeat(60)}@db/x`, 'expected a map'],
+  [{ [`url:${url}`]: null }, 'unknown setting'],
+  [{ advertise: url }, 'cluster.advertise'],
+  [{ url_file: 'host=db password=hunter2' }, 'cannot be read'],
 ])('rejects %j without printing the password', (cluster, why) => {
   expect(() => load({ cluster })).toThrow(why);
   expect(() => load({ cluster })).not.toThrow('hunter2');
+  expect(() => load({ cluster })).toThrow(
+    expect.toSatisfy((error) => !JSON.stringify(error).includes('hunter2')),
+  );
 });
 
 it('warns about cluster settings without a URL', () => {

@@ -10,7 +10,7 @@ import { parseHostPort, parseIp } from '../../shared/net/addresses.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import { Secret } from '../../shared/trust/secret.js';
 import { readTlsFiles } from './store/postgres/tls-files.js';
-import { describeUrl, urlProblem } from './store/postgres/url.js';
+import { describeUrl, passwordOf, urlProblem } from './store/postgres/url.js';
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/;
 const nameFormat = 'a name of 1 to 253 letters, digits, dots, hyphens and underscores';
@@ -80,6 +80,15 @@ export function clusterWarnings(settings: ClusterSettings): string[] {
   return (['name', 'advertise', 'synchronous_failover'] as const)
     .filter((key) => settings[key])
     .map((key) => `cluster.${key} has no effect: cluster.url is not set`);
+}
+
+/** Removes PGPASSWORD if it is the member's password. The driver uses that variable if the URL has none. */
+export function withoutDatabasePassword(
+  env: NodeJS.ProcessEnv,
+  member: MemberConfig | undefined,
+): NodeJS.ProcessEnv {
+  const { PGPASSWORD: password, ...others } = env;
+  return member !== undefined && ['', password].includes(passwordOf(member.url.reveal())) ? others : env;
 }
 
 /**

@@ -1,12 +1,14 @@
 // Describes values in configuration error messages.
 
+import { maskPasswords } from '../mask-passwords.js';
+
 const maxShownLength = 60;
 
 /** Describes a value and shows it if it is a scalar: `the string "abc"`, `the number 300`, `a list`. */
 function describe(value: unknown): string {
   switch (typeof value) {
     case 'string':
-      return value === '' ? 'an empty string' : `the string ${quoteTruncated(value)}`;
+      return value === '' ? 'an empty string' : `the string ${quoteTruncated(maskPasswords(value))}`;
     case 'number':
       return `the number ${value}`;
     case 'boolean':

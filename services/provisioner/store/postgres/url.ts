@@ -16,7 +16,16 @@ export function urlProblem(text: string): string | undefined {
   if (url === undefined || text.includes('#') || url.pathname.includes('@') || /^[^=]*@/.test(url.search)) {
     return `${expected}, got a malformed URL; name one host, and ${encodingHint}`;
   }
+  // The database name is logged, so it must not contain parameters such as a password.
+  if (url.pathname.includes('='))
+    return `${expected}, got = in the database name; start the parameters with ?`;
   return undefined;
+}
+
+/** Returns the URL's password, or an empty string. `text` must have passed {@link urlProblem}. */
+export function passwordOf(text: string): string {
+  const url = parse(text);
+  return url?.searchParams.get('password') || decodeURIComponent(url?.password ?? '');
 }
 
 /** Returns `host:port/database` for messages. `text` must have passed {@link urlProblem}. */
