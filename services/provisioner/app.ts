@@ -24,6 +24,7 @@ import { openStores } from './open-stores.js';
 import { prepareDataDir } from './store/local/data-dir.js';
 import { openTracer } from './tracing/open-tracer.js';
 import { openTrust } from './trust.js';
+import { waitForDatabase } from './wait-for-database.js';
 import { Webhooks } from './webhooks/webhooks.js';
 import { createProvisioner, type Dependencies, type Overrides, type Provisioner } from './wiring.js';
 
@@ -51,7 +52,8 @@ export async function createApp(
   const trust = await openTrust(config, { clock, log });
   const instance = randomUUID();
   const tracer = await openTracer(env, { site: config.site, instance, clock, log });
-  const stores = await openStores(config, { clock, log, instance });
+  const context = { clock, log, instance };
+  const stores = await waitForDatabase(() => openStores(config, context), config, context);
   const eventLog = stores.events;
   const events = provisioningEventService({ events: eventLog, clock, log });
   const metrics = new Metrics({ site: config.site, service: 'provisioner' });

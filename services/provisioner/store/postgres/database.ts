@@ -7,6 +7,9 @@ import { StoreError } from '../log-store.js';
 import { readTlsFiles } from './tls-files.js';
 import { describeUrl } from './url.js';
 
+/** Network errors, too many connections, and the SQLSTATE class 57: timeouts, shutdown and startup. */
+const transientCodes = /^(ECONN\w+|E(HOST|NET)\w+|ETIMEDOUT|EPIPE|ENOTFOUND|EAI_AGAIN|53300|57...)$/;
+
 /** A statement failed, or its result is unknown. The message never contains the password. */
 export class DatabaseError extends StoreError {
   /** The SQLSTATE if the server rejected the statement, or a system error code such as ECONNREFUSED. */
@@ -15,6 +18,14 @@ export class DatabaseError extends StoreError {
   constructor(message: string, code: string | undefined) {
     super(message);
     this.code = code;
+  }
+
+  /** True if the server is unreachable, starting, stopping or overloaded. */
+  get isTransient(): boolean {
+    // The driver's own timeouts and disconnections have no code.
+    if (this.code === undefined) return /timeout|terminated/i.test(this.message);
+    // A Unix socket is missing while its server is down.
+    return transientCodes.test(this.code) || this.message.includes('connect ENOENT');
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { StartError } from '../../../../shared/process/start-error.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
+import { DatabaseUnavailableError } from '../database-health.js';
 import { Database, DatabaseError, type Queryable } from './database.js';
 import { migrations } from './migrations.js';
 
@@ -23,18 +24,24 @@ export async function openDatabase(url: Secret, site: string, steps = migrations
     return database;
   } catch (error) {
     await database.close();
-    if (!(error instanceof DatabaseError)) throw error;
-    throw new StartError(`cannot open the cluster's database: ${error.message}; ${adviceFor(error)}`);
+    throw error instanceof DatabaseError ? toStartError(error) : error;
   } finally {
     await migrator.close();
   }
 }
 
-function adviceFor({ code }: DatabaseError): string {
+/** Adds advice to an error at start. A transient error becomes a DatabaseUnavailableError. */
+export function toStartError(error: DatabaseError): StartError {
+  const message = `cannot open the cluster's database: ${error.message}; ${adviceFor(error)}`;
+  return error.isTransient ? new DatabaseUnavailableError(message) : new StartError(message);
+}
+
+function adviceFor({ code, isTransient }: DatabaseError): string {
   if (code === '42501') return 'grant the role CREATE on the database, or ownership of the schema';
   if (code === '3D000') return 'create the database, or correct cluster.url';
   if (code?.startsWith('28')) return 'check the user and password in cluster.url, and pg_hba.conf';
-  if (/CERT|^ENOENT$|^EACCES$/.test(code ?? '')) return 'check the host and the TLS files in cluster.url';
+  if (!isTransient && /CERT|^ENOENT$|^EACCES$/.test(code ?? ''))
+    return 'check the host and the TLS files in cluster.url';
   return 'check cluster.url, and that the server is running';
 }
 

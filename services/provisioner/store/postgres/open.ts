@@ -1,12 +1,11 @@
 // Opens a cluster member's connection pools and the stores that use them.
 
-import { StartError } from '../../../../shared/process/start-error.js';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import type { NodeRecordStore } from '../node-record-store.js';
 import type { PauseStore } from '../pause-store.js';
 import type { SharedLogStore } from '../shared-log-store.js';
 import { type Database, DatabaseError } from './database.js';
-import { openDatabase } from './open-database.js';
+import { openDatabase, toStartError } from './open-database.js';
 import { PostgresLogStore } from './postgres-log-store.js';
 import { PostgresPauseStore } from './postgres-pause.js';
 import { PostgresRecordStore } from './postgres-records.js';
@@ -45,8 +44,6 @@ export async function openPostgres(options: PostgresOptions): Promise<PostgresSt
     return { database, log, pause: new PostgresPauseStore(writer), records, close };
   } catch (error) {
     await close();
-    throw error instanceof DatabaseError
-      ? new StartError(`cannot open the event log: ${error.message}`)
-      : error;
+    throw error instanceof DatabaseError ? toStartError(error) : error;
   }
 }

@@ -1,0 +1,53 @@
+// Waits at start for a cluster's database that is down, and serves the monitor endpoints in the meantime.
+
+import { type Clock, sleep } from '../../shared/async/clock.js';
+import type { Logger } from '../../shared/telemetry/logger.js';
+import { Metrics } from '../../shared/telemetry/metrics.js';
+import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
+import type { ProvisionerConfig } from './config.js';
+import { registerDatabaseMetrics } from './database-metrics.js';
+import { OutageTracker } from './events/log/outage.js';
+import { DatabaseUnavailableError } from './store/database-health.js';
+
+const retryMs = 1_000;
+
+/**
+ * Calls `open` until the database is available. There is no time limit, as for an outage after the start.
+ *
+ * @throws any error of `open` except DatabaseUnavailableError; ListenError
+ */
+export async function waitForDatabase<T>(
+  open: () => Promise<T>,
+  config: Pick<ProvisionerConfig, 'site' | 'monitor_host' | 'monitor_port'>,
+  { clock, log }: { readonly clock: Clock; readonly log: Logger },
+): Promise<T> {
+  const health = new OutageTracker(log);
+  let monitor: Monitor | undefined;
+  try {
+    for (;;) {
+      try {
+        const opened = await open();
+        health.succeeded('poll');
+        return opened;
+      } catch (error) {
+        if (!(error instanceof DatabaseUnavailableError)) throw error;
+        health.failed('poll', error.message);
+      }
+      if (monitor === undefined && config.monitor_port > 0) {
+        const metrics = new Metrics({ site: config.site, service: 'provisioner', processMetrics: false });
+        registerDatabaseMetrics(metrics, health);
+        const ready = () => ({ ready: false, why: health.outage ?? 'starting' }) as const;
+        monitor = await startMonitor({
+          host: config.monitor_host,
+          port: config.monitor_port,
+          metrics,
+          ready,
+          log,
+        });
+      }
+      await sleep(clock, retryMs);
+    }
+  } finally {
+    await monitor?.close();
+  }
+}
