@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { untilConfigured } from '../support/e2e/confirmed.js';
-import { operatorEnvironment } from '../support/e2e/fleet-command.js';
+import { operate, operatorEnvironment } from '../support/e2e/fleet-command.js';
 import { exampleHelper, prepareStack } from '../support/e2e/workspace.js';
 import { Receiver } from '../support/webhooks/receiver.js';
 import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.js';
@@ -29,7 +29,10 @@ test('unreliable receivers get exactly the log, in order, while the provisioner 
   await stack.startAll();
   for (const [kill, receiver] of [batched, single, batched].entries()) {
     await expect.poll(() => receiver.stored.size, { timeout: 120_000 }).toBeGreaterThan(kill * nodes);
-    await untilUnanswered(receiver);
+    const interrupted = untilUnanswered(receiver);
+    // These events cause a request even if the receiver already has all others.
+    for (const command of ['pause', 'resume']) await operate(stack, [command, '--timeout', '1m']);
+    await interrupted;
     await stack.end('provisioner', 'SIGKILL');
     await stack.start('provisioner');
   }
