@@ -182,13 +182,16 @@ describe('a node whose certificate is known', () => {
 });
 
 describe('a node that may have rebooted', () => {
-  it('is accepted with any certificate, and proofs are bound to that one', async () => {
-    const { address, received } = await serve(another);
-    const agent = open({ address, certificateSha256: own.sha256, anyBoot: true });
-    await agent.identify(limits());
-    await agent.getRunStatus(caller, limits());
-    expect(isBoundTo(received[1], another.sha256)).toBe(true);
-  });
+  it.each(['known', 'unknown'])(
+    'is accepted with any certificate if its last one is %s, and proofs are bound to the new one',
+    async (last) => {
+      const { address, received } = await serve(another);
+      const agent = open({ address, certificateSha256: last === 'known' ? own.sha256 : '', anyBoot: true });
+      await agent.identify(limits());
+      await agent.getRunStatus(caller, limits());
+      expect(isBoundTo(received[1], another.sha256)).toBe(true);
+    },
+  );
 });
 
 describe('a node without a certificate', () => {

@@ -53,6 +53,16 @@ it('skips a damaged line, keeps the others and drops the position', async () => 
   expect(await load()).toEqual({ names: ['a', 'b', 'c'], sequence: 2 });
 });
 
+it.each([0, 4_096])('warns if the file was replaced by %i zero bytes', async (length) => {
+  const { path, warn, load } = setUp();
+  writeFileSync(path, Buffer.alloc(length));
+  expect(await load()).toEqual({ names: [], sequence: undefined });
+  expect(warn).toHaveBeenCalledWith(
+    expect.objectContaining({ event: 'node_records_damaged' }),
+    expect.any(String),
+  );
+});
+
 it('rewrites the file when most of it is obsolete', async () => {
   const { path, open, load } = setUp();
   const store = await open();

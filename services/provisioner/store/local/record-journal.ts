@@ -1,7 +1,7 @@
 // Stores node records in data_dir/nodes.journal, an append-only file that is read into memory at startup and
 // rewritten when most of it is obsolete. Each line is a CRC-32 in hex, a space and a JSON entry.
 
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -69,6 +69,8 @@ class RecordJournal extends MemoryRecordStore {
       }
       this.#bytes += chunk.length;
     }
+    // The file is created by a rename, so a crash cannot leave it without a complete line.
+    if (this.#lines === 0 && existsSync(path)) damaged += 1;
     this.#needsRewrite = damaged > 0 || this.#lines === 0;
     if (damaged === 0) return;
     this.positions.clear();
