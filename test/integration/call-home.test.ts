@@ -2,6 +2,7 @@
 
 import { createPrivateKey, hash, sign } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
+import { connect } from 'node:http2';
 import { join } from 'node:path';
 import {
   type ChannelCredentials,
@@ -16,17 +17,20 @@ import {
   type CallHomeRequest,
   type CallHomeResponse,
   CallHomeServiceClient,
+  CallHomeServiceService,
   FrameType,
   Hello,
   NodeTunnelServiceClient,
+  NodeTunnelServiceService,
   type OpenTunnelResponse,
 } from '../../shared/gen/slipway/discovery/v1/call_home.js';
 import { ListNodesRequest } from '../../shared/gen/slipway/discovery/v1/discovery.js';
 import { callUnary } from '../../shared/grpc/client/call.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
-import { loggerTo } from '../../shared/telemetry/logger.js';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
 import { frameOf, maxFrameBytes, maxTunnelsPerStream } from '../../shared/tunnel/protocol.js';
 import type { TestCertificate } from '../support/certificates.js';
+import { FakeClock } from '../support/fakes/fake-clock.js';
 import { plainView } from '../support/views.js';
 import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
 import {
@@ -237,6 +241,22 @@ test('closes a tunnel instead of buffering for a node that ignores the window', 
   tunnel.call.pause();
   for (let count = 0; count < 256; count++) stream.send(data(Buffer.alloc(maxFrameBytes)));
   await expect.poll(() => stream.frames().at(-1)?.type).toBe(FrameType.CLOSE);
+});
+
+test.each([
+  ['nodes', CallHomeServiceService.callHome.path],
+  ['consumers', NodeTunnelServiceService.openTunnel.path],
+] as const)('closes a stream to the %s listener that never sends or ends', async (listener, path) => {
+  const clock = new FakeClock();
+  const app = await startDiscovery({}, silentLogger(), { clock });
+  const session = connect(`http://${app.addresses[listener]}`);
+  onTestFinished(() => session.destroy());
+  const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
+  let code: number | undefined;
+  const takeStatus = (headers: Record<string, unknown>) => (code = Number(headers['grpc-status']));
+  stream.on('response', takeStatus).on('trailers', takeStatus).resume();
+  await expect.poll(() => clock.advance(1000).then(() => code)).toBe(status.DEADLINE_EXCEEDED);
+  await expect.poll(() => clock.advance(1000).then(() => stream.closed)).toBe(true);
 });
 
 test('a node loses its stream and its tunnel when its token is revoked, although it sends no report', async () => {

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type {
   CallHomeRequest,
   CallHomeResponse,
@@ -33,7 +33,6 @@ export interface CallHomeServiceOptions extends RegistryServiceOptions {
   readonly markAuthenticated: (connection: Endpoints) => void;
 }
 
-const helloTimeoutMs = 10_000;
 const nonceBytes = 32;
 const keepOpenRetryMs = 200_000;
 
@@ -42,7 +41,7 @@ const maxBacklogBytes = (maxTunnelsPerStream + 1) * windowBytes;
 
 /** Creates the CallHome handler. */
 export function callHomeService(options: CallHomeServiceOptions): CallHomeServiceServer {
-  return { callHome: duplexStream(options.log, maxBacklogBytes, (call) => new CallHomeCall(options, call)) };
+  return { callHome: duplexStream(options, maxBacklogBytes, (call) => new CallHomeCall(options, call)) };
 }
 
 class CallHomeCall implements DuplexHandler<CallHomeRequest> {
@@ -50,7 +49,6 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
   readonly #call: DuplexCall<CallHomeResponse>;
   readonly #nonce = randomBytes(nonceBytes);
   readonly #stream: NodeStream;
-  readonly #helloTimer: Timer;
   /** The boot that signed the nonce. Undefined until the stream is held. */
   #boot: Pick<Report, 'identity' | 'bootId' | 'certificateSha256'> | undefined;
   #keepOpen = false;
@@ -70,9 +68,6 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
       },
       clock,
       heartbeatMs,
-    );
-    this.#helloTimer = clock.setTimer(helloTimeoutMs, () =>
-      call.end(new RpcError(status.DEADLINE_EXCEEDED, `no Hello within ${helloTimeoutMs / 1000} s`)),
     );
     const challenge = { nonce: this.#nonce, heartbeatInterval: toDuration(heartbeatMs) };
     call.send({ message: { $case: 'challenge', value: challenge } });
@@ -105,7 +100,6 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
 
   ended(): void {
     this.#isOpen = false;
-    this.#helloTimer.cancel();
     if (this.#boot === undefined) return;
     this.#options.switchboard.streamEnded(this.#boot, this.#stream, this.#endCause);
   }
@@ -122,7 +116,6 @@ class CallHomeCall implements DuplexHandler<CallHomeRequest> {
           throw keepOpenLimit();
       },
     });
-    this.#helloTimer.cancel();
     if (admission.held && this.#isOpen) markAuthenticated(this.#call.connection());
     this.#answer(admission);
   }

@@ -137,7 +137,7 @@ export class Listeners {
         refusalService(discovery.recentRefusals, log),
         {
           definition: NodeTunnelServiceService,
-          implementation: tunnelService(switchboard, log),
+          implementation: tunnelService(switchboard, log, clock),
           access: tunnelAccess,
           limits: {
             OpenTunnel: { maxRequestBytes: maxMessageBytes },

@@ -1,6 +1,7 @@
 // Implements slipway.discovery.v1.NodeTunnelService, through which provisioners reach the nodes that call home.
 
 import { status } from '@grpc/grpc-js';
+import type { Clock } from '../../../shared/async/clock.js';
 import type {
   NodeTunnelServiceServer,
   OpenTunnelRequest,
@@ -43,9 +44,9 @@ const refusals: Readonly<Record<TunnelRefusal, readonly [code: status, explanati
 };
 
 /** Creates the OpenTunnel and ReleaseStream handlers. */
-export function tunnelService(switchboard: Switchboard, log: Logger): NodeTunnelServiceServer {
+export function tunnelService(switchboard: Switchboard, log: Logger, clock: Clock): NodeTunnelServiceServer {
   return {
-    openTunnel: duplexStream(log, maxBacklogBytes, (call) => relay(switchboard, call)),
+    openTunnel: duplexStream({ log, clock }, maxBacklogBytes, (call) => relay(switchboard, call)),
     releaseStream: unary(log, ({ target, idleFor }: ReleaseStreamRequest) => {
       const idleMs = fromDuration(idleFor);
       if (idleMs < 0) throw invalid('idle_for', 'must not be negative');

@@ -38,6 +38,7 @@ async function start(settings: Readonly<Record<string, unknown>>) {
   const boot = (name: string) => {
     const id = { identity: parseIdentity(name) ?? expect.fail(), bootId: newBootId(), certificateSha256: '' };
     let sequence = 0n;
+    let last: Report | undefined;
     let stream: NodeStream | undefined;
     const newStream = () => {
       const created: NodeStream = new NodeStream(
@@ -55,16 +56,27 @@ async function start(settings: Readonly<Record<string, unknown>>) {
     return {
       ...id,
       isHeld: () => stream !== undefined,
-      report: async (type: ReportType = 'ALIVE', { keepOpen = false, from = '192.0.2.1' } = {}) => {
+      report: async (
+        type: ReportType = 'ALIVE',
+        { keepOpen = false, from = '192.0.2.1', onNewStream = false } = {},
+      ) => {
         const texts = { component: '', version: '', host: '', digest: '', configurationDigest: '' };
         const fields = { eventId: newBootId(), sequence: ++sequence, port: 0, labels: {}, runId: undefined };
         const report: Report = { ...id, ...texts, ...fields, type };
         const outcome = await intake.submit(report, from);
         if (outcome.kind !== 'ACCEPTED') throw new Error(outcome.message);
+        last = report;
+        if (onNewStream) return switchboard.admit(newStream(), report, outcome.reply, keepOpen);
         const used = stream ?? newStream();
         const admission = switchboard.admit(used, report, outcome.reply, keepOpen);
         stream = admission.held ? used : undefined;
         return admission;
+      },
+      /** Starts another stream with the last report, which the registry treats as a repeat. */
+      reconnect: () => {
+        const lease = registry.leaseOf(id.identity) ?? expect.fail();
+        stream = newStream();
+        return switchboard.admit(stream, last ?? expect.fail(), lease.reply, true);
       },
       lose: () => {
         switchboard.streamEnded(id, stream ?? expect.fail(), 'LOST');
@@ -178,4 +190,23 @@ test('a waiting node keeps its identity while it reports, and loses it to a new 
   await clock.advance(15_000);
   expect(registry.leaseOf(newcomer.identity)?.bootId).toBe(newcomer.bootId);
   expect(incumbent.tunnel()).toBe('NODE_REBOOTED');
+});
+
+test("ends a boot's held stream if a second stream of that boot is refused", async () => {
+  const { boot } = await start({ max_keep_open_streams: 0 });
+  const node = boot('n1');
+  await node.report();
+  await node.report('PROVISIONED', { onNewStream: true });
+  expect(node.isHeld()).toBe(false);
+});
+
+test('keeps the stream of a configured node that reconnects just before its lease expires', async () => {
+  const { clock, boot } = await start({});
+  const node = boot('n1');
+  await node.report('PROVISIONED', { keepOpen: true });
+  node.lose();
+  await clock.advance(29_500);
+  expect(node.reconnect().held).toBe(true);
+  await clock.advance(5000);
+  expect(node.isHeld()).toBe(true);
 });

@@ -134,6 +134,8 @@ export class Switchboard {
     const hadPlace = this.#pool.has(caller);
     if (!this.#takePlace(caller, lease, keepOpen)) {
       if (caller.stream === stream) caller.stream = undefined;
+      // An earlier stream of the boot must not stay open outside the pools.
+      else this.#dismiss(caller);
       return this.#refuse(caller, lease, reply);
     }
     const previous = caller.stream;
@@ -146,6 +148,8 @@ export class Switchboard {
       caller.placedAt = this.#now();
       caller.usedAt = caller.placedAt;
     }
+    // A repeated report does not renew the lease, which could expire before the next tick.
+    if (lease.phase === 'CONFIGURED') this.#options.registry.keepAlive(lease);
     if (lease.phase === 'PROVISIONING') this.#offer(caller, lease, !hadPlace && !this.#isReleased(caller));
     return { held: true, nextReportMs: reply.nextReportMs };
   }

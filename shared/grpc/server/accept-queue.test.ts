@@ -52,6 +52,13 @@ test('admits connections up to the limit, then in order as others close', () => 
   expect(admitted).toEqual([first, second, third, fourth]);
 });
 
+test('frees the slot of a released connection at once', () => {
+  const { queue, admitted, enter } = setUp(2);
+  const [first, second, third] = [enter(), enter(), enter(), enter()];
+  queue.release((connection) => connection === second);
+  expect(admitted).toEqual([first, second, third]);
+});
+
 test('frees the slot of a long-lived connection after one second', async () => {
   const { clock, admitted, enter } = setUp(1);
   const [longLived, next] = [enter(), enter()];

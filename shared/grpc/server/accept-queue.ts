@@ -13,9 +13,9 @@ export interface Connection {
 export interface AcceptQueueOptions<T> {
   readonly clock: Clock;
   /**
-   * Bounds for the adaptive concurrency limit. An admitted connection holds a slot until it closes or has
-   * been open for a second. The limit falls when the event loop lags, and otherwise rises while connections
-   * wait.
+   * Bounds for the adaptive concurrency limit. An admitted connection holds a slot until it closes, is
+   * released or has been open for a second. The limit falls when the event loop lags, and otherwise rises while
+   * connections wait.
    */
   readonly concurrency: { readonly min: number; readonly max: number };
   /** Returns the key by which connections are grouped for round-robin. */
@@ -81,6 +81,12 @@ export class AcceptQueue<T extends Connection> {
     else queue.push(waiter);
     this.#waiting++;
     if (this.#waiting > maxWaiting) this.#shedOldest(this.#busiestSource());
+    this.#admitWaiting();
+  }
+
+  /** Frees the slot of a connection that has been served and stays open. */
+  release(matches: (connection: T) => boolean): void {
+    for (const connection of this.#active.keys()) if (matches(connection)) this.#active.delete(connection);
     this.#admitWaiting();
   }
 

@@ -1,11 +1,13 @@
-// Adapts an event-driven handler to a bidirectional grpc-js stream, with a bound on unsent messages.
+// Adapts an event-driven handler to a bidirectional grpc-js stream, with bounds on unsent messages and on the time
+// that a silent peer can hold it.
 
 import { type handleBidiStreamingCall, type ServerDuplexStream, status } from '@grpc/grpc-js';
+import type { Clock } from '../../async/clock.js';
 import type { Endpoints } from '../../net/connection-limiter.js';
 import type { Logger } from '../../telemetry/logger.js';
 import { RpcError, toStatus } from '../errors.js';
 import { type CallContext, ServerCallContext } from './context.js';
-import { connectionOf } from './library-hooks.js';
+import { connectionOf, streamOf } from './library-hooks.js';
 
 /** The server's side of a stream. Its methods do nothing after the stream has ended. */
 export interface DuplexCall<Res> {
@@ -31,9 +33,14 @@ export interface DuplexHandler<Req> {
 /** The memory that a queued message takes besides its payload, so that tiny messages are bounded too. */
 const messageOverheadBytes = 256;
 
+const firstMessageTimeoutMs = 10_000;
+
+/** How long the peer has to read the last messages and end its side. grpc-js would wait forever. */
+const closeTimeoutMs = 30_000;
+
 /** Creates a bidirectional-streaming handler. */
 export function duplexStream<Req, Res>(
-  log: Logger,
+  { log, clock }: { readonly log: Logger; readonly clock: Clock },
   maxBacklogBytes: number,
   start: (call: DuplexCall<Res>) => DuplexHandler<Req>,
 ): handleBidiStreamingCall<Req, Res> {
@@ -42,9 +49,17 @@ export function duplexStream<Req, Res>(
     context.stopWithServer();
     let isOpen = true;
     let backlogBytes = 0;
+    const stream = streamOf(call);
+    let timer = clock.setTimer(firstMessageTimeoutMs, () => {
+      const message = `the first message did not arrive within ${firstMessageTimeoutMs / 1000} s`;
+      end(new RpcError(status.DEADLINE_EXCEEDED, message, { reason: 'REQUEST_TIMEOUT' }));
+    });
+    stream.once('close', () => timer.cancel());
     const end = (error?: RpcError) => {
       if (!isOpen) return;
       isOpen = false;
+      timer.cancel();
+      if (!stream.destroyed) timer = clock.setTimer(closeTimeoutMs, () => stream.destroy());
       context.finish();
       if (error === undefined) call.end();
       else call.emit('error', toStatus(error));
@@ -70,6 +85,7 @@ export function duplexStream<Req, Res>(
     call.once('end', () => end());
     call.on('data', (message: Req) => {
       if (!isOpen) return;
+      timer.cancel();
       try {
         const work = handler.message(message);
         if (work === undefined) return;

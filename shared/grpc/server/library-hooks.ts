@@ -32,6 +32,14 @@ export function beforeEachStream(
   };
 }
 
+/** Returns the HTTP/2 stream of a handler's call. */
+export function streamOf(call: object): ServerHttp2Stream {
+  let inner = call as Partial<{ call: object; nextCall: object; stream: ServerHttp2Stream }>;
+  // Each interceptor wraps the call once more.
+  while (inner.stream === undefined) inner = (inner.call ?? inner.nextCall) as typeof inner;
+  return inner.stream;
+}
+
 /** Returns the addresses of the connection that carries a handler's call. */
 export function connectionOf(call: object): Endpoints {
   const {

@@ -94,7 +94,7 @@ export interface RunningServer {
    * calls.
    */
   release(credentials: ServerCredentials, graceMs: number): void;
-  /** Moves a connection to the authenticated quota, for a peer that proved its identity in a call. */
+  /** Moves a peer that proved its identity in a call to the authenticated quota, and out of the accept queue. */
   markAuthenticated(connection: Endpoints): void;
   /** Sends a TCP reset on the matching connections. Their open calls get no response. */
   reset(matches: (socket: Socket) => boolean): void;
@@ -224,7 +224,13 @@ export async function startServer(options: StartServerOptions): Promise<RunningS
     accept: (socket) => (stopped === undefined ? admit(socket) : void socket.destroy()),
     setServing: (serving) => health.setServing(serving && stopped === undefined),
     release: (credentials, graceMs) => injectors.release(credentials, graceMs),
-    markAuthenticated: (connection) => limiter.markAuthenticated(connection),
+    markAuthenticated: (connection) => {
+      limiter.markAuthenticated(connection);
+      const { remoteAddress, remotePort } = connection;
+      acceptQueue?.release(
+        (socket) => socket.remotePort === remotePort && socket.remoteAddress === remoteAddress,
+      );
+    },
     reset: (matches) => injectors.reset(matches),
     disconnect: (matches, graceMs) => injectors.disconnect(matches, graceMs),
     stop: (graceMs) => {
