@@ -246,9 +246,16 @@ export function createProvisioner(
     // A lease outlasts the start of an outage, and does not show that events can be written.
     hasLease: () => (work?.mayStartRuns ?? true) && database?.outage === undefined,
     isAssigned: (identity) => membership?.isAssigned(partitionOf(identity)) ?? true,
-    onProvisioned: (event) => confirm(event, true),
+    onProvisioned: (event) => {
+      confirm(event, true);
+      // After a liveness check, the fleet accepts an event that the feed has already rejected.
+      recordFeed.handleNodeEvent(event);
+    },
     rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
-    onRelease: (host) => recordFeed.handleRelease(host),
+    onRelease: (host, cause) => {
+      recordFeed.handleRelease(host);
+      if (cause === 'OPERATOR') idleStreams.needed(host.node);
+    },
     sink: markUnexpectedReturns(events, records, log, clock),
     clock,
     random,

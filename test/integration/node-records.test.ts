@@ -130,6 +130,21 @@ it('times out a confirmation that was pending at a restart, and accepts a late o
   expect((await json(next, 'fleet')).records).toMatchObject([confirmed]);
 });
 
+it('follows a node whose configured boot reports to another discovery instance', async () => {
+  const [site, nodes] = [new Site(), await startNodes()];
+  const [first, second] = [await startDiscovery(), await startDiscovery()];
+  const node = nodes.add('n1.example.net');
+  const app = await site.start([first.address, second.address]);
+  await Promise.all([first.watched(1), second.watched(1)]);
+  first.send(sighting(nodes, node));
+  await site.line(({ event }) => event === 'run_finished');
+  node.bootNumber += 1;
+  second.send(provisionedEvent(nodes, node));
+  await expect
+    .poll(async () => (await json(app, 'fleet')).records)
+    .toMatchObject([{ state: 'NODE_STATE_CONFIRMED', bootId: node.bootId }]);
+});
+
 it('warns once and marks the event if a confirmed node returns without a request', async () => {
   const { discovery, nodes, node, logged, runOnce, restart } = await setUp();
   await runOnce();

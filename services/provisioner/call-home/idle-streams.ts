@@ -6,7 +6,7 @@ import type { Identity } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { HostView } from '../fleet/host-reader.js';
 import type { EventSink } from '../model/event.js';
-import type { NodeEvent } from '../model/node-event.js';
+import type { NodeEvent, SightedNode } from '../model/node-event.js';
 import type { Tunnels } from './tunnels.js';
 
 export interface IdleStreamsOptions {
@@ -37,6 +37,11 @@ export class IdleStreams implements EventSink {
       const state = hostOf(node.identity)?.state;
       if (state !== 'QUEUED' && state !== 'RUNNING') tunnels.release(node, event.nextStateMs ?? intervalMs());
     });
+  }
+
+  /** Cancels the release of a stream, because an operator has ended the host's wait. */
+  needed(node: SightedNode): void {
+    if (isCallHome(node.address)) this.#options.tunnels.release(node, 0);
   }
 
   /** Releases the stream of a sighted host that is backing off or held. Call it after the fleet has the event. */

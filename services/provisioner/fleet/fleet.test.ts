@@ -242,6 +242,17 @@ describe('a node reported by another discovery service', () => {
     expect(harness.runs.last.task.node).toMatchObject(elsewhere);
   });
 
+  it('needs two failed checks to replace a call-home node that has the same address', async () => {
+    const harness = new FleetHarness();
+    const address = '192.0.2.1:0';
+    harness.fleet.handle(sighted('a', 1, { address }));
+    harness.fleet.handle(sighted('a', 2, { ...elsewhere, address }));
+    await settle();
+    expect(harness.runs.last.interruptions).toEqual([]);
+    await harness.clock.advance(10_000);
+    expect(harness.runs.last.interruptions).toEqual(['SUPERSEDED']);
+  });
+
   it('only causes NODE_CONFLICT if the incumbent answers', async () => {
     const harness = new FleetHarness();
     const { fleet } = harness;

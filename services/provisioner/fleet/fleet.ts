@@ -3,6 +3,7 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
+import { isCallHome } from '../../../shared/model/route.js';
 import type { EventSink, ReleaseCause } from '../model/event.js';
 import type { Conflict, NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.js';
 import type { StartRun } from '../run/run.js';
@@ -257,8 +258,9 @@ export class Fleet {
       this.#apply(event, incumbent.bootId);
       this.#workers.fill();
     };
-    // A node that announced its stop has not stalled.
-    const mayBeStalled = event.node.address !== incumbent.address && host.left === undefined;
+    // Nodes that call home share addresses, and a node that announced its stop has not stalled.
+    const isReboot = event.node.address === incumbent.address && !isCallHome(incumbent.address);
+    const mayBeStalled = !isReboot && host.left === undefined;
     this.#incumbents.check(incumbent, onResult, mayBeStalled);
   }
 

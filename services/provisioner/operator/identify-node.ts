@@ -13,7 +13,7 @@ import {
   NodeCallError,
   type NodeDescription,
 } from '../model/node-agent.js';
-import { describe, failedBy, showsAnotherCertificate } from '../run/retry/retry-policy.js';
+import { awaitsStream, describe, failedBy, showsAnotherCertificate } from '../run/retry/retry-policy.js';
 import { ControlError } from './control-error.js';
 
 export interface IdentifyOptions {
@@ -84,10 +84,16 @@ function knownContact(dial: Dial, node: NodeAddress): Contact {
 function callHomeError(identity: Identity, address: string, error: NodeCallError): ControlError | undefined {
   const { failure } = error;
   if (!isCallHome(address) || failure.kind !== 'NOT_SENT') return undefined;
-  const message =
-    `${identity} calls home and is not reachable: ${failure.message}. A configured node is reachable only with ` +
-    'call_home_keep_open, and within max_keep_open_streams. To reprovision it, run "slipway agent reset" on the node';
+  const message = `${identity} calls home and is not reachable: ${failure.message}. ${callHomeAdvice(address, error)}`;
   return new ControlError('UNREACHABLE', 'UNREACHABLE', message, { cause: error });
+}
+
+function callHomeAdvice(address: string, { failure }: NodeCallError): string {
+  if (awaitsStream(failure)) return 'Try again when it has a place';
+  const advice = showsAnotherCertificate(failure)
+    ? `To restart, shut down or reprovision its new boot, pass --address ${address}`
+    : 'A configured node is reachable only with call_home_keep_open, and within max_keep_open_streams';
+  return `${advice}. To reprovision it without a stream, run "slipway agent reset" on the node`;
 }
 
 function identifyError(address: string, error: NodeCallError): ControlError {

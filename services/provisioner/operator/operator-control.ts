@@ -11,7 +11,7 @@ import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry
 import type { NodeLocation } from './identify-node.js';
 import { nextBoot } from './next-boot.js';
 import { type ProvisionOptions, type ProvisionRequest, provision } from './provision.js';
-import { recordedLocation } from './recorded-location.js';
+import { locationOf } from './recorded-location.js';
 import { type StopOptions, type StopResult, stopNode } from './stop-node.js';
 
 export interface ControlOptions extends ProvisionOptions, StopOptions {
@@ -135,8 +135,7 @@ export class OperatorControl {
     if (hostReader.get(identity)?.state === 'RUNNING') {
       throw new ControlError('NOT_NOW', 'PROVISIONING', `${identity} ${ifRunning}`);
     }
-    const location =
-      address === '' ? recordedLocation(records.get(identity)) : { kind: 'GIVEN' as const, address };
+    const location = locationOf(records.get(identity), address);
     if (location !== undefined) return location;
     const message = `the address of ${identity} is unknown; pass it with --address`;
     throw new ControlError('UNKNOWN_HOST', 'HOST_NOT_FOUND', message);

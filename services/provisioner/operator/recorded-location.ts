@@ -23,3 +23,18 @@ export function recordedLocation(record: NodeRecord | undefined): NodeLocation |
   };
   return { kind: 'KNOWN', node };
 }
+
+/**
+ * Like {@link recordedLocation}, but an operator's address takes precedence and accepts a new certificate. The recorded
+ * address of a call-home node cannot be dialled, so it selects the boot that holds the node's stream.
+ *
+ * @param address empty if the operator passed none
+ */
+export function locationOf(record: NodeRecord | undefined, address: string): NodeLocation | undefined {
+  if (address === '') return recordedLocation(record);
+  if (address !== record?.address || !isCallHome(address)) return { kind: 'GIVEN', address };
+  return {
+    kind: 'KNOWN',
+    node: { identity: record.identity, address, certificateSha256: '', anyBoot: true },
+  };
+}

@@ -1,0 +1,36 @@
+// Tests operator commands for call-home nodes, with discovery, a provisioner and mock nodes in this process.
+
+import { expect, test } from 'vitest';
+import { slipway } from '../support/fakes/fake-terminal.js';
+import { startDiscovery } from './discovery-support.js';
+import { startMockNode } from './mock-node-support.js';
+import { Site } from './provisioner-support.js';
+
+async function start(flags: readonly string[], helperReply?: string) {
+  const { addresses } = await startDiscovery({ max_streams: 1, interval: '1s', report_interval: '1s' });
+  const site = new Site();
+  if (helperReply !== undefined)
+    site.write('helper.sh', `#!/bin/sh\ncat >/dev/null\necho '${helperReply}'\n`);
+  const app = await site.start([addresses.consumers], { identify_timeout: '30s', hold: '1s' });
+  await startMockNode({ flags: [...flags, '--discovery', addresses.nodes] });
+  const run = (...argv: readonly string[]) =>
+    slipway([...argv, '--insecure', '--provisioner', app.addresses.api ?? '']);
+  return { site, run };
+}
+
+test('runs a released node again although its stream gave way to another deferred node', async () => {
+  const { site, run } = await start(['--call-home', '--nodes=2'], '{"defer": true, "retry_after": "1h"}');
+  const deferred = () =>
+    site.lines.filter(({ outcome }) => outcome === 'DEFERRED').map(({ identity }) => String(identity));
+  await expect.poll(deferred).toHaveLength(2);
+  const [evicted = ''] = deferred();
+  expect(await run('release', evicted)).toMatchObject({ code: 0 });
+  await expect.poll(() => deferred()[2]).toBe(evicted);
+});
+
+test('accepts the address of a call-home node, which reaches whichever boot holds its stream', async () => {
+  const { site, run } = await start(['--call-home-keep-open']);
+  const { identity } = await site.line(({ event }) => event === 'node_confirmed');
+  await site.line(({ event }) => event === 'run_finished');
+  expect(await run('reprovision', String(identity), '--address', '127.0.0.1:0')).toMatchObject({ code: 0 });
+});
