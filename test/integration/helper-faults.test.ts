@@ -302,7 +302,7 @@ describe('a helper process', () => {
     );
     const helper = harness.helper([script], { timeoutMs: 2_000 });
     for (let i = 0; i < 4; i += 1) expect(await ask(helper)).toMatchObject({ reason: 'HELPER_EXIT' });
-    const inputs = (await harness.file('inputs')).split('"jwt":null}');
+    const inputs = (await harness.file('inputs')).split('"previous":null}');
     expect(inputs).toHaveLength(5);
     expect(new Set(inputs.slice(0, 4)).size).toBe(1);
   });

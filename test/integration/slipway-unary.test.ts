@@ -272,7 +272,11 @@ describe('discovery', () => {
     const { code, out } = await runWithFakes({ discovery: { listNodes: listNodes.handler } }, argv);
     expect({ code, out }).toEqual({
       code: 0,
-      out: 'IDENTITY  ADDRESS     SEEN  LABELS\nn1        10.0.0.7:1   4 s  rack=7\nn2        10.0.0.7:1   4 s  rack=7\n',
+      out: [
+        'IDENTITY  ADDRESS     SEEN  ROUTE   LABELS\n',
+        'n1        10.0.0.7:1   4 s  direct  rack=7\n',
+        'n2        10.0.0.7:1   4 s  direct  rack=7\n',
+      ].join(''),
     });
     expect(listNodes.requests[0]?.filter).toEqual({ components: ['c'], labels: { rack: '7', room: '' } });
   });
