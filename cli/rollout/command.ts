@@ -5,6 +5,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationMs } from '../../shared/config/durations.js';
 import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { parseIdentity } from '../../shared/model/identity.js';
+import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError, exitCodes, SilentExitError, UsageError } from '../command-error.js';
 import { withFleet, withProvisioner } from '../connection/connect.js';
 import type { ConnectionOptions } from '../connection/options.js';
@@ -132,7 +133,12 @@ async function selectAndRoll(
       );
     return;
   }
-  if (flags.yes === undefined) await confirm(plan, terminal);
+  if (flags.yes === undefined) {
+    // Name the site, because the current context may not be the intended one.
+    const { client, call } = connections.provisioner;
+    const { site } = await call(client.getStatus, {});
+    await confirm(`${plan} at site ${printable(site)}`, terminal);
+  }
 
   const stop = new AbortController();
   terminal.onStop(() => stop.abort());

@@ -116,6 +116,19 @@ it('reports a request that the provisioner did not answer as unfinished', async 
   });
 });
 
+it.each(['STOPPING', 'NO_OWNER', 'CALLS_LIMIT'])(
+  'leaves a node untouched if its request gets %s',
+  async (reason) => {
+    const { results, remaining } = await run({ a: rpcError(status.UNAVAILABLE, reason) });
+    expect([results.a, remaining]).toEqual([undefined, 'acde']);
+  },
+);
+
+it('reports a node as unfinished if its owner was lost during the request', async () => {
+  const { results } = await run({ a: rpcError(status.UNAVAILABLE, 'OWNER_LOST') });
+  expect(results.a).toBe('UNFINISHED OWNER_LOST');
+});
+
 it('quotes the command that continues, and replaces its starting point', () => {
   expect(commandFrom(['restart', '--from', 'a', '--match', 'web *', '--from=b', '-y'], 'c')).toBe(
     "slipway restart --match 'web *' -y --from c",

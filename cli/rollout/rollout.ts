@@ -52,7 +52,14 @@ interface Stop {
 const maxConcurrentRequests = 50;
 
 /** Refusals that concern the provisioner and not the node. */
-const provisionerReasons: readonly string[] = ['PAUSED', 'QUEUE_FULL', 'ROLE_MISSING'];
+const provisionerReasons: readonly string[] = [
+  'PAUSED',
+  'QUEUE_FULL',
+  'ROLE_MISSING',
+  'STOPPING',
+  'NO_OWNER',
+  'CALLS_LIMIT',
+];
 
 const interrupted: Stop = { message: 'interrupted', exitCode: exitCodes.failed };
 
@@ -131,7 +138,7 @@ class Rollout {
       if (error.exitCode === exitCodes.notAllowed || provisionerReasons.includes(reason))
         return toStop(error);
       const { message } = error;
-      if (reason === '') {
+      if (reason === '' || reason === 'OWNER_LOST') {
         // The provisioner did not answer, so it may have executed the request.
         this.#finish(identity, { result: 'UNFINISHED', reason, message });
         return toStop(error);
