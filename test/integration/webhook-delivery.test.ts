@@ -263,3 +263,20 @@ it('refuses a damaged cursor file, and leaves it as it is', async () => {
   await expect(new WebhookFile(dataDir).create(['cmdb'], newCursor('log', 0))).rejects.toThrow('is damaged');
   expect(readFileSync(path, 'utf8')).toContain('"cmdb":{}');
 });
+
+it('reports the lag of a backlog between two requests, and none once it is delivered', async () => {
+  const { stores, receiver } = await setUp();
+  const { webhook, untilFailing } = await deliver(stores, receiver);
+  receiver.answer = () => 503;
+  await commit(stores.events, times(4));
+  await untilFailing();
+  const lags: number[] = [];
+  const read = stores.events.read.bind(stores.events);
+  vi.spyOn(stores.events, 'read').mockImplementation((after, max) => {
+    lags.push(webhook.status().lagMs);
+    return read(after, max);
+  });
+  receiver.answer = () => 204;
+  await expect.poll(() => webhook.status()).toMatchObject({ lagEvents: 0, lagMs: 0 });
+  expect(lags.map((ms) => ms > 0)).toEqual([true, true, true]);
+});

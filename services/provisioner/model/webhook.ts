@@ -25,7 +25,7 @@ export interface WebhookCursor {
   readonly sequence: number;
   /** The last sequence number of the request in progress, or 0. A retry must not extend beyond it. */
   readonly pendingThrough: number;
-  /** The time of that request's first event. */
+  /** The time of that request's first event. It is kept while the next request of a backlog is being read. */
   readonly pendingSince: number;
   /** The number of failed attempts of that request. */
   readonly failures: number;

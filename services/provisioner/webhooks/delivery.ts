@@ -203,7 +203,13 @@ export class Delivery {
 
   #advance({ end }: Message): void {
     this.#singles = Math.max(this.#singles - 1, 0);
-    this.#update({ ...end, ...nothingPending });
+    // The lag must not drop to 0 while a backlog is being read, because one such sample resets the alert.
+    const hasBacklog = end.sequence < this.#options.source.log.last;
+    this.#update({
+      ...end,
+      ...nothingPending,
+      ...(hasBacklog && { pendingSince: this.#cursor.pendingSince }),
+    });
   }
 
   #update(change: Partial<WebhookCursor>): void {
