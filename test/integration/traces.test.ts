@@ -106,6 +106,16 @@ it('provisions and logs a warning if the collector rejects the spans', async () 
   await site.line(({ event }) => event === 'trace_export_failed');
 });
 
+it('does not log the credential in a malformed header', async () => {
+  const { site } = await provision({
+    OTEL_EXPORTER_OTLP_ENDPOINT: (await startCollector()).endpoint,
+    OTEL_EXPORTER_OTLP_HEADERS: 'Authorization: Basic c2VjcmV0MQ==',
+  });
+  const { msg } = await site.line(({ event }) => event === 'trace_export_failed');
+  expect(msg).toContain('OTEL_EXPORTER_OTLP_HEADERS');
+  expect(JSON.stringify(site.lines)).not.toContain('c2VjcmV0MQ');
+});
+
 it.each([
   { OTEL_EXPORTER_OTLP_ENDPOINT: 'localhost:4318' },
   { OTEL_EXPORTER_OTLP_ENDPOINT: 'http://127.0.0.1:1', OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' },

@@ -123,11 +123,19 @@ function loggingFailures(exporter: SpanExporter, { clock, log }: TracerOptions):
       exporter.export(spans, (result) => {
         const { error } = result;
         if (error !== undefined) {
-          const cause = error.message || ('code' in error ? String(error.code) : error.name);
+          const cause = describe(error);
           warning.record((batches) => `cannot export traces (batches dropped: ${batches}): ${cause}`);
         }
         done(result);
       }),
     shutdown: () => exporter.shutdown(),
   };
+}
+
+function describe(error: Error): string {
+  const code = 'code' in error ? String(error.code) : error.name;
+  // Node.js quotes the invalid header name, which contains the credential if it was written as `NAME: VALUE`.
+  if (code === 'ERR_INVALID_HTTP_TOKEN')
+    return 'OTEL_EXPORTER_OTLP_HEADERS must have the form NAME=VALUE,NAME=VALUE';
+  return error.message || code;
 }
