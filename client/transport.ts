@@ -13,6 +13,7 @@ import { callUnary, type UnaryMethod } from '../shared/grpc/client/call.js';
 import { serviceChannelOptions } from '../shared/grpc/client/channel.js';
 import { GuardedCredentials } from '../shared/grpc/client/guarded-credentials.js';
 import { RpcError } from '../shared/grpc/errors.js';
+import { abortableTarget } from './abortable-target.js';
 import type { Identity } from './identity.js';
 import type { Settings, SettingsSources } from './settings.js';
 
@@ -140,7 +141,8 @@ export class Transport {
 
   #channel(address: string): Client {
     const channel =
-      this.#channels.get(address) ?? new Client(address, this.#identity.credentials, channelOptions);
+      this.#channels.get(address) ??
+      new Client(abortableTarget(address), this.#identity.credentials, channelOptions);
     this.#channels.set(address, channel);
     return channel;
   }

@@ -1,7 +1,11 @@
 // Tests the exported client against real gRPC servers: results, paging, failover and saved positions.
 
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { connect as dial, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type ConnectOptions, connect, type EventsOptions, positionFile } from '../../client/index.js';
@@ -49,6 +53,41 @@ async function proxyTo(target: string): Promise<FaultProxy> {
   onTestFinished(() => proxy[Symbol.asyncDispose]());
   return proxy;
 }
+
+/** Returns an address that ignores SYN packets, as a machine without power does: its accept queue is full. */
+async function deadAddress(): Promise<string> {
+  const listener = new Worker(
+    `const server = require('node:net').createServer().listen({ host: '127.0.0.1', port: 0, backlog: 1 }, () => {
+      require('node:worker_threads').parentPort.postMessage(server.address().port);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+    });`,
+    { eval: true },
+  );
+  const [port] = await once(listener, 'message');
+  const queued = [dial(port, '127.0.0.1'), dial(port, '127.0.0.1')];
+  onTestFinished(async () => {
+    for (const socket of queued) socket.destroy();
+    await listener.terminate();
+  });
+  await Promise.all(queued.map((socket) => once(socket, 'connect')));
+  return `127.0.0.1:${port}`;
+}
+
+test.each(['a timeout', 'close'])(
+  '%s ends a TCP connect, which would keep the process alive',
+  async (end) => {
+    const client = clientOf(await deadAddress(), { timeoutMs: end === 'close' ? 60_000 : 1_000 });
+    const sockets: Socket[] = [];
+    const record = (message: unknown) => void sockets.push((message as { socket: Socket }).socket);
+    subscribe('net.client.socket', record);
+    onTestFinished(() => void unsubscribe('net.client.socket', record));
+    const failure = client.status().catch(({ code }) => code);
+    await expect.poll(() => sockets.length).toBe(1);
+    if (end === 'close') client.close();
+    expect(await failure).toBe(end === 'close' ? 'CANCELLED' : 'DEADLINE_EXCEEDED');
+    await expect.poll(() => sockets.map(({ destroyed }) => destroyed)).toEqual([true]);
+  },
+);
 
 describe('calls', () => {
   test('return names, numbers, dates and milliseconds', async () => {
