@@ -22,6 +22,7 @@ import { formatClock, formatSince, formatTime, formatWireDuration } from '../tex
 import type { View } from '../text/view.js';
 import { describeActivationFailure } from './activation-failure.js';
 import { positionOrStep } from './rows.js';
+import { wasTakenOver } from './run-history.js';
 
 export function hostDetails(response: GetHostResponse, view: View): string[] {
   const { host, waits, runs, provisionerStartedAt } = response;
@@ -56,7 +57,12 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
           'activation',
           failure === undefined ? '' : [{ text: failure.summary, style: 'bad' }, ...failure.output],
         ],
-        ['restarted', runs.some(({ earlier }) => earlier) ? restartLine(provisionerStartedAt, view) : ''],
+        [
+          'restarted',
+          runs.some(({ earlier }) => earlier) && !wasTakenOver(runs, provisionerStartedAt)
+            ? restartLine(provisionerStartedAt, view)
+            : '',
+        ],
       ],
       view,
     ),

@@ -53,13 +53,27 @@ function newestRuns(
   };
   const shown = runs.slice(0, limit);
   const [current, earlier] = [shown.filter((run) => !run.earlier), shown.filter((run) => run.earlier)];
-  const started = provisionerStartedAt === undefined ? '' : ` ${formatTime(provisionerStartedAt, view)}`;
   const omitted = runs.length - shown.length;
   return [
     ...section('Runs, newest first:', current),
-    ...section(`Runs before the provisioner restarted${started}:`, earlier),
+    ...section(earlierTitle(earlier, provisionerStartedAt, view), earlier),
     ...(omitted > 0 ? [`  … and ${omitted} more: slipway host ${printable(host?.identity ?? '')}`] : []),
   ];
+}
+
+function earlierTitle(earlier: readonly Run[], restartedAt: Date | undefined, view: View): string {
+  if (restartedAt === undefined) return 'Runs before the provisioner restarted:';
+  return wasTakenOver(earlier, restartedAt)
+    ? 'Runs before this cluster member took over the node:'
+    : `Runs before the provisioner restarted ${formatTime(restartedAt, view)}:`;
+}
+
+/** Returns true if another process started a run during the life of this one, which only a cluster member can. */
+export function wasTakenOver(runs: readonly Run[], provisionerStartedAt: Date | undefined): boolean {
+  if (provisionerStartedAt === undefined) return false;
+  return runs.some(
+    ({ earlier, startedAt }) => earlier && startedAt !== undefined && startedAt > provisionerStartedAt,
+  );
 }
 
 /** @param newer the run listed above this one, whose text is not repeated */

@@ -176,6 +176,13 @@ Runs, newest first:
     expect(why({ waits })).toContain('Waiting for the hold to end, until 11:59:59 (due now).');
   });
 
+  test('does not attribute the runs of another cluster member to a restart', () => {
+    const runs = [{ ...unreachable, earlier: true, startedAt: fromNoon(-30) }];
+    const response = { provisionerStartedAt: fromNoon(-60), runs };
+    expect(why(response)).toContain('Runs before this cluster member took over the node:\n  11:59:30');
+    expect(hostDetails(GetHostResponse.create(response), plainView).join('\n')).not.toContain('restarted');
+  });
+
   test('lists the runs of a previous provisioner process separately', () => {
     const response = {
       provisionerStartedAt: fromNoon(-60),

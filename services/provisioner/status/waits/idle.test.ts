@@ -240,6 +240,19 @@ describe('a released host', () => {
     expect(causes(again)).toEqual(['SIGHTING']);
   });
 
+  it('waits for nothing if it confirmed a run that a crash interrupted', () => {
+    const confirmed = { confirmation: 'CONFIRMED', confirmationAt: now - 4_000 } as const;
+    const runs = [run({ outcome: undefined, reason: '', message: '', earlier: true, ...confirmed }), run()];
+    const past = { released: released(undefined) };
+    const sightedAt = (lastSightedAt: number) =>
+      waits({ situation: afterRelease, runs, past, subject: { lastSightedAt } });
+    expect(sightedAt(now - 5_000)).toEqual([]);
+    expect(causes(sightedAt(now - 3_000))).toEqual(['SIGHTING']);
+    const held = waits({ situation: { state: 'HELD', until }, runs, under: { pause } });
+    expect(causes(held)).toEqual(['HOLD']);
+    expect(messages(held)).toMatch(/^The last run was confirmed/);
+  });
+
   it('waits for a pause first, and reports that no discovery service is connected', () => {
     const all = releasedBy('RUN_FINISHED', {}, { under: { pause, discoveryMissing: noDiscovery } });
     expect(causes(all)).toEqual(['PAUSED', 'SIGHTING']);

@@ -21,8 +21,12 @@ export function heldWaits(subject: HostFacts, until: number, context: WaitContex
   const message = joinSentences(summary, describeHoldEffect(run), formatAdvice(advice));
   // A host that was provisioned or shut down needs no further run, so a pause or an open breaker does not affect
   // it.
-  const stopped = run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN' ? [] : globalWaits(context);
+  const stopped = needsNoFurtherRun(run) ? [] : globalWaits(context);
   return [{ cause: 'HOLD', until, message }, ...confirmationWait(subject), ...stopped];
+}
+
+function needsNoFurtherRun(run: RunRecord | undefined): boolean {
+  return run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN' || run?.confirmation === 'CONFIRMED';
 }
 
 function describeHoldCause(run: RunRecord | undefined): ReturnType<typeof describeLastRun> {
@@ -35,7 +39,7 @@ function describeHoldCause(run: RunRecord | undefined): ReturnType<typeof descri
 }
 
 function describeHoldEffect(run: RunRecord | undefined): string {
-  return run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN'
+  return needsNoFurtherRun(run)
     ? 'The hold keeps late sightings from starting another run. A new boot in provisioning ' +
         'mode is queued immediately'
     : 'After the hold, the host is released and its next sighting queues it again';
@@ -188,8 +192,9 @@ function describeSighting(
 const queueFullAdvice = 'Increase queue_limit or workers if the delay is too long';
 
 function lastEnded({ past }: HostFacts): RunRecord | undefined {
-  // A run that was interrupted by a crash has no outcome, but its node can still report a rollback.
+  // A run that was interrupted by a crash has no outcome, but its node can still confirm it or report a rollback.
   return past.runs.find(
-    ({ outcome, confirmation }) => outcome !== undefined || confirmation === 'ACTIVATION_FAILED',
+    ({ outcome, confirmation }) =>
+      outcome !== undefined || confirmation === 'CONFIRMED' || confirmation === 'ACTIVATION_FAILED',
   );
 }

@@ -13,8 +13,11 @@ export interface RunDescription {
 /** The summary is empty if there is no run or it has not ended. */
 export function describeLastRun(run: RunRecord | undefined): RunDescription {
   if (run?.confirmation === 'ACTIVATION_FAILED') return activationFailed;
-  return run?.outcome === undefined ? { summary: '' } : byOutcome[run.outcome](run);
+  if (run?.outcome !== undefined) return byOutcome[run.outcome](run);
+  return run?.confirmation === 'CONFIRMED' ? confirmed : { summary: '' };
 }
+
+const confirmed: RunDescription = { summary: 'The last run was confirmed' };
 
 const activationFailed: RunDescription = {
   summary: 'The node rolled back its last configuration because activation failed',
@@ -25,7 +28,7 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => RunDescription
   PROVISIONED: ({ confirmation }) => {
     switch (confirmation) {
       case 'CONFIRMED':
-        return { summary: 'The last run was confirmed' };
+        return confirmed;
       case 'MISSED':
         return {
           summary: 'The node was provisioned but did not confirm in time',
