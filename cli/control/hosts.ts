@@ -8,6 +8,7 @@ import {
   ReprovisionHostResponse,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { defaultPorts, tryNormaliseAddress } from '../../shared/net/typed-address.js';
+import { UsageError } from '../command-error.js';
 import { withFleet, withProvisioner } from '../connection/connect.js';
 import { addConnectionOptions, type ConnectionOptions } from '../connection/options.js';
 import { printJson } from '../json/print.js';
@@ -100,10 +101,14 @@ function defineOperation(
       '\nWith filters or --all, lists the nodes, asks for confirmation and works in batches.',
     );
   addConnectionOptions(addRolloutOptions(command), 'provisioner', timeout).action(
-    (identity: string | undefined, flags: RolloutFlags) =>
-      identity === undefined || hasRolloutFlags(flags)
+    (identity: string | undefined, flags: RolloutFlags) => {
+      if (/[*?]/.test(identity ?? '')) {
+        throw new UsageError('an ID cannot contain * or ?; to select nodes by a pattern, use --match');
+      }
+      return identity === undefined || hasRolloutFlags(flags)
         ? runRollout({ name, identity, flags, args }, terminal)
-        : single(identity, flags),
+        : single(identity, flags);
+    },
   );
 }
 

@@ -23,7 +23,6 @@ function enumNamed<E extends number>(word: string, all: Readonly<Record<string, 
   const names = enumNames(all);
   const value = all[name];
   if (value !== undefined && names.includes(name)) return value;
-  throw new InvalidArgumentError(
-    `${JSON.stringify(word)}: expected one of ${names.join(', ')}${suggestion(name, names)}.`,
-  );
+  const ending = suggestion(name, names) || '.';
+  throw new InvalidArgumentError(`${JSON.stringify(word)}: expected one of ${names.join(', ')}${ending}`);
 }

@@ -15,7 +15,7 @@ const units = [
 /** Uses the two largest units (`4 min 12 s`, `3 d 2 h`), `1.2 s` below ten seconds, and `850 ms` below one. */
 export function formatSpan(ms: number): string {
   if (ms < 0) return `-${formatSpan(-ms)}`;
-  if (ms < 1_000) return `${Math.round(ms)} ms`;
+  if (ms < 1_000) return `${Math.min(Math.round(ms), 999)} ms`;
   if (ms < 10_000) return `${Number((Math.floor(ms / 100) / 10).toFixed(1))} s`;
   const first = units.findIndex(([unit]) => ms >= unit);
   let remaining = ms;

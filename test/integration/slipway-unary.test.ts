@@ -110,10 +110,19 @@ describe('slipway hosts', () => {
     const { code, err } = await runWithFakes({}, ['hosts', '--state', 'runing']);
     expect(code).toBe(2);
     expect(err).toContain(
-      'expected one of QUEUED, RUNNING, HELD, BACKING_OFF, RELEASED; did you mean RUNNING?',
+      'expected one of QUEUED, RUNNING, HELD, BACKING_OFF, RELEASED; did you mean RUNNING?\n',
     );
   });
 });
+
+test.each(['provision', 'reprovision', 'restart', 'shutdown'])(
+  'slipway %s suggests --match for a pattern in place of an ID',
+  async (command) => {
+    const { code, err } = await runWithFakes({}, [command, 'web-*']);
+    expect(code).toBe(2);
+    expect(err).toContain('use --match');
+  },
+);
 
 test.each(['host', 'why'])('slipway %s calls GetHost', async (command) => {
   const getHost = answering(() =>

@@ -46,7 +46,7 @@ it('shows the lag and the last error, and skips the failing event', async () => 
 it('says that there are no webhooks, and rejects unknown and invalid names', async () => {
   const { run } = await start();
   expect(await run('webhooks')).toEqual({ code: 0, out: '', err: 'no webhooks are configured\n' });
-  expect((await run('webhooks', 'test', 'cmdb')).err).toContain('has no webhook cmdb');
+  expect((await run('webhooks', 'test', 'cmdb')).err).toMatch(/has no webhook cmdb; .* restart/);
   expect((await run('webhooks', 'skip', 'a b')).err).toContain('is not a valid webhook name');
 });
 

@@ -35,7 +35,8 @@ export function webhookService(webhooks: Pick<Webhooks, 'all' | 'list'>, log: Lo
     const webhook = webhooks.all.find((each) => each.name === name);
     if (webhook !== undefined) return webhook;
     const names = webhooks.all.map((each) => each.name);
-    const message = `the provisioner's configuration has no webhook ${name}${suggestion(name, names)}`;
+    const hint = suggestion(name, names) || '; if you have just added it, restart the provisioner';
+    const message = `the provisioner's configuration has no webhook ${name}${hint}`;
     throw new RpcError(status.NOT_FOUND, message, { reason: 'WEBHOOK_UNKNOWN' });
   };
   const implementation: WebhookServiceServer = {

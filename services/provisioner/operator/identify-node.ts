@@ -92,7 +92,8 @@ function callHomeAdvice(address: string, { failure }: NodeCallError): string {
   if (awaitsStream(failure)) return 'Try again when it has a place';
   const advice = showsAnotherCertificate(failure)
     ? `To restart, shut down or reprovision its new boot, pass --address ${address}`
-    : 'A configured node is reachable only with call_home_keep_open, and within max_keep_open_streams';
+    : 'Check that its agent is running and that "slipway nodes --refused" does not list it. ' +
+      'A configured node is reachable only with call_home_keep_open, and within max_keep_open_streams';
   return `${advice}. To reprovision it without a stream, run "slipway agent reset" on the node`;
 }
 
