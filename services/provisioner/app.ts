@@ -131,7 +131,7 @@ export async function createApp(
             overview: provisioner.overview,
             control: provisioner.control,
             refusals: provisioner.refusals,
-            loadHistory: createHistoryLoader({ events: eventLog, instance, log }),
+            loadHistory: createHistoryLoader({ events: eventLog, clock, instance, log }),
             authenticator: trust.tls?.authenticator,
             log,
           }),

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { boot, identity } from '../../../test/support/node-events.js';
 import { event } from '../../../test/support/provisioning-events.js';
 import { headerOf } from '../events/log/header.js';
@@ -24,7 +25,12 @@ function historyOf(
     return { kind: 'EVENT', sequence, bytes, header: headerOf(each) };
   });
   const readOf = async (_: string, { max }: ReadRange) => items.toReversed().slice(0, max);
-  return createHistoryLoader({ events: { readOf }, instance, log: { warn: () => {} } })(node);
+  return createHistoryLoader({
+    events: { readOf, flush: async () => {} },
+    clock: new FakeClock(),
+    instance,
+    log: { warn: () => {} },
+  })(node);
 }
 
 const started = (runId = first) => event('RUN_STARTED', { runId, bootId: boot(2), fence: 7n });
@@ -110,6 +116,29 @@ describe('a history loaded from the event log', () => {
     expect(await historyOf([event('NODE_CONFLICT')])).toBeUndefined();
   });
 
+  it.each([
+    { write: 'succeeds', readAt: 50 },
+    { write: 'fails', readAt: 50 },
+    { write: 'hangs', readAt: 1_000 },
+  ])('is read after $readAt ms if the write of buffered events $write', async ({ write, readAt }) => {
+    const clock = new FakeClock();
+    const flush = () =>
+      new Promise<void>((resolve, reject) => {
+        if (write !== 'hangs')
+          clock.setTimer(50, () => (write === 'fails' ? reject(new Error('full')) : resolve()));
+      });
+    const reads: number[] = [];
+    const readOf = async () => {
+      reads.push(clock.monotonic());
+      return [];
+    };
+    void createHistoryLoader({ events: { readOf, flush }, clock, instance: 'this', log: { warn: () => {} } })(
+      node,
+    );
+    await clock.advance(2_000);
+    expect(reads).toEqual([readAt]);
+  });
+
   it('is undefined, with a warning, if the log cannot be read', async () => {
     const warnings: unknown[] = [];
     const error = new Error('damaged');
@@ -117,7 +146,12 @@ describe('a history loaded from the event log', () => {
       throw error;
     };
     const warn = (fields: unknown) => warnings.push(fields);
-    const loadHistory = createHistoryLoader({ events: { readOf }, instance: 'this', log: { warn } });
+    const loadHistory = createHistoryLoader({
+      events: { readOf, flush: async () => {} },
+      clock: new FakeClock(),
+      instance: 'this',
+      log: { warn },
+    });
     expect(await loadHistory(node)).toBeUndefined();
     expect(warnings).toEqual([{ event: 'history_load_failed', err: error, identity: node }]);
   });

@@ -1,9 +1,10 @@
 // Loads a node's recent runs from the event log.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { EventLogReader } from '../model/log-reader.js';
+import type { EventStore } from '../events/log/event-store.js';
 import type { HostHistory } from '../status/host-history.js';
 import { historyFromEvents } from './history-from-events.js';
 
@@ -11,7 +12,8 @@ import { historyFromEvents } from './history-from-events.js';
 export type HistoryLoader = (identity: Identity) => Promise<HostHistory | undefined>;
 
 export interface HistoryLoaderOptions {
-  readonly events: Pick<EventLogReader, 'readOf'>;
+  readonly events: Pick<EventStore, 'readOf' | 'flush'>;
+  readonly clock: Clock;
   /** This provisioner's instance id. */
   readonly instance: string;
   readonly log: Pick<Logger, 'warn'>;
@@ -19,9 +21,20 @@ export interface HistoryLoaderOptions {
 
 /** Only this many of a node's newest events are read. A run has about fifteen, or more with retries. */
 const maxEvents = 300;
+/** How long a read waits for buffered events. It then returns the committed ones. */
+const flushTimeoutMs = 1_000;
 
-export function createHistoryLoader({ events, instance, log }: HistoryLoaderOptions): HistoryLoader {
+export function createHistoryLoader({ events, clock, instance, log }: HistoryLoaderOptions): HistoryLoader {
   return async (identity) => {
+    // A run that has just ended must appear in the history, although its events are still buffered.
+    await new Promise<void>((resolve) => {
+      const timer = clock.setTimer(flushTimeoutMs, resolve);
+      const finish = () => {
+        timer.cancel();
+        resolve();
+      };
+      events.flush().then(finish, finish);
+    });
     try {
       const items = await events.readOf(identity, {
         order: 'NEWEST_FIRST',
