@@ -10,9 +10,11 @@ export class ListenError extends Error {
  *
  * @param address `host:port`
  * @param cause the system error, or a gRPC error whose message contains the system error code
+ * @param settings the settings that gave the address, if the address alone does not show them
  */
-export function listenError(address: string, cause: Error): ListenError {
-  return new ListenError(`cannot listen on ${address}: ${describeCause(cause.message)}`, { cause });
+export function listenError(address: string, cause: Error, settings?: string): ListenError {
+  const source = settings === undefined ? '' : ` (${settings})`;
+  return new ListenError(`cannot listen on ${address}: ${describeCause(cause.message)}${source}`, { cause });
 }
 
 function describeCause(message: string): string {

@@ -101,7 +101,7 @@ describe('runService', { timeout: 30_000 }, () => {
     other.close();
     expect({ code, stderr }).toEqual({
       code: 1,
-      stderr: `cannot start: cannot listen on 127.0.0.1:${port}: the address is already in use; stop the other program or configure another address\n`,
+      stderr: `cannot start: cannot listen on 127.0.0.1:${port}: the address is already in use; stop the other program or configure another address (monitor_host and monitor_port)\n`,
     });
   });
 

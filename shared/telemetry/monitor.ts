@@ -105,7 +105,9 @@ function send(response: ServerResponse, { status, text, type = 'text/plain; char
 
 function listen(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    server.once('error', (error) => reject(listenError(formatHostPort(host, port), error)));
+    server.once('error', (error) =>
+      reject(listenError(formatHostPort(host, port), error, 'monitor_host and monitor_port')),
+    );
     server.listen({ host, port }, () => {
       server.removeAllListeners('error');
       const address = server.address();
