@@ -24,7 +24,7 @@ const asService = `
   await runService({
     name: 'test',
     load: () => ({ config: { tls: { groups: [] } }, warnings: [] }),
-    logging: () => ({ service: 'test', site: 'lab', level: 'error', logfile: '' }),
+    logging: () => ({ service: 'test', site: 'lab', level: 'error', logfile: 'stderr' }),
     start: work,
   }, process);
 `;

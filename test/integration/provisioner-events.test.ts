@@ -29,6 +29,8 @@ it('a subscriber receives every event of a run, and resumes after a provisioner 
 
   const second = await site.start([discovery.address]);
   await discovery.watched(2);
+  // The hold of the first boot survives the restart, so only a new boot is run.
+  node.bootNumber += 1;
   discovery.send(sighting(nodes, node));
   const { log_id, last } = watch.position();
   const after = { log_id, sequence: last };
