@@ -9,7 +9,6 @@ function script(app: string): string {
     import { runProcess } from '${new URL('./run-process.ts', import.meta.url).href}';
     import { StartError } from '${new URL('./start-error.ts', import.meta.url).href}';
     const log = createLogger({ service: 'test', site: 'lab', level: 'info', logfile: 'stdout' });
-    setInterval(() => {}, 60_000);
     await runProcess({ log, start: async () => (${app}) }, process);`;
 }
 
@@ -26,6 +25,14 @@ describe('runProcess', { timeout: 30_000 }, () => {
       code: 0,
       messages: ['started', 'stopping', 'cleaned up', 'stopped'],
     });
+  });
+
+  it('finishes a stop that waits only for a timer which does not keep the process alive', async () => {
+    const stop = `() => new Promise((resolve) => setTimeout(resolve, 50).unref())`;
+    const run = runScript(script(`{ addresses: {}, stop: ${stop} }`));
+    await run.line(started);
+    run.kill('SIGTERM');
+    expect(await run.end()).toMatchObject({ code: 0, messages: ['started', 'stopping', 'stopped'] });
   });
 
   it('exits at once, with 1, on a second signal', async () => {

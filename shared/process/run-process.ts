@@ -45,6 +45,8 @@ export async function runProcess(options: ProcessOptions, process: NodeJS.Proces
     process.exit(1);
   };
   process.on('uncaughtException', crash);
+  // Clock timers do not keep the process alive, but starting and stopping may wait for one while no listener is open.
+  const keepAlive = setInterval(() => {}, 3_600_000);
   let exitCode = 0;
   try {
     exitCode = await runUntilStopped(options, process);
@@ -54,6 +56,8 @@ export async function runProcess(options: ProcessOptions, process: NodeJS.Proces
     log.fatal({ event: 'start_failed' }, `cannot start: ${actionable}`);
     process.stderr.write(`cannot start: ${actionable}\n`);
     process.exit(error instanceof ConfigError ? 2 : 1);
+  } finally {
+    clearInterval(keepAlive);
   }
   process.exit(exitCode);
 }
