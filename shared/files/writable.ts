@@ -10,6 +10,7 @@ import {
   openSync,
   rmdirSync,
   rmSync,
+  statfsSync,
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -23,6 +24,8 @@ export function assertWritableFolder(folder: string): void {
   let existing = folder;
   while (lstatSync(existing, { throwIfNoEntry: false }) === undefined) existing = dirname(existing);
   accessSync(existing, constants.W_OK | constants.X_OK);
+  // A kill during the probe would leave its folder behind, so skip it for a folder on a real disk.
+  if (statSync(existing).isDirectory() && statfsSync(existing).blocks > 0) return;
   try {
     rmdirSync(mkdtempSync(join(existing, '.slipway-check-')));
   } catch (error) {
