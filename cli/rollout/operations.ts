@@ -4,8 +4,9 @@ import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner
 import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import type { Connection } from '../connection/connect.js';
+import { filterOf } from '../fleet/filter.js';
 import { shortMessage } from '../fleet/lines.js';
-import type { FleetConnection } from '../fleet/records.js';
+import { allRecords, type FleetConnection } from '../fleet/records.js';
 
 export type OperationName = 'provision' | 'reprovision' | 'restart' | 'shutdown';
 
@@ -51,8 +52,14 @@ export const operations: Readonly<Record<OperationName, Operation>> = {
     needsRuns: true,
     skippedState: NodeState.CONFIRMED,
     skippedReasons: ['NOT_PROVISIONING'],
-    async start({ provisioner: { client, call } }, before, force) {
-      await call(client.provisionHost, { identity: before.identity, address: '', force });
+    async start({ fleet, provisioner: { client, call } }, before, force) {
+      try {
+        await call(client.provisionHost, { identity: before.identity, address: '', force });
+      } catch (error) {
+        // The provisioner's own retry may have come first, and a node that is restarting does not answer.
+        const current = await allRecords(fleet, filterOf({}, [before.identity])).catch(() => []);
+        if (!current.some((record) => isConfiguredSince(before, record))) throw error;
+      }
       return (record) => provisioningResult(before, record);
     },
   },
@@ -93,6 +100,11 @@ export const operations: Readonly<Record<OperationName, Operation>> = {
     },
   },
 };
+
+function isConfiguredSince(before: NodeRecord, { state, confirmedRunId }: NodeRecord): boolean {
+  const isNewlyConfirmed = state === NodeState.CONFIRMED && confirmedRunId !== before.confirmedRunId;
+  return isNewlyConfirmed || state === NodeState.AWAITING_CONFIRMATION;
+}
 
 /** A node succeeds with a new confirmation. It fails with its first run that leaves it unconfigured. */
 function provisioningResult(before: NodeRecord, record: NodeRecord): NodeResult | undefined {

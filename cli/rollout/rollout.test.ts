@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { RpcError } from '../../shared/grpc/errors.js';
 import { toCommandError } from '../connection/failure.js';
-import { failed, type NodeResult, operations, succeeded } from './operations.js';
+import { type Connections, failed, type NodeResult, operations, succeeded } from './operations.js';
 import { commandFrom } from './report.js';
 import { type RolloutApi, type RolloutOptions, roll } from './rollout.js';
 
@@ -127,6 +127,21 @@ it.each(['STOPPING', 'NO_OWNER', 'CALLS_LIMIT'])(
 it('reports a node as unfinished if its owner was lost during the request', async () => {
   const { results } = await run({ a: rpcError(status.UNAVAILABLE, 'OWNER_LOST') });
   expect(results.a).toBe('UNFINISHED OWNER_LOST');
+});
+
+it('waits for a node that the provisioner has just configured, although it does not answer', async () => {
+  const record = (state: NodeState, confirmedRunId = '') =>
+    NodeRecord.fromPartial({ identity: 'a', state, confirmedRunId });
+  const start = (current: NodeRecord) => {
+    const connections = {
+      provisioner: { client: {}, call: () => Promise.reject(rpcError(status.UNAVAILABLE, 'UNREACHABLE')) },
+      fleet: { client: {}, call: async () => ({ records: [current], nextPageToken: '' }) },
+    };
+    return operations.provision.start(connections as unknown as Connections, record(NodeState.FAILED), false);
+  };
+  const check = await start(record(NodeState.AWAITING_CONFIRMATION));
+  expect(check?.(record(NodeState.CONFIRMED, 'run'))).toEqual(succeeded);
+  await expect(start(record(NodeState.FAILED))).rejects.toThrow('it failed');
 });
 
 it('quotes the command that continues, and replaces its starting point', () => {
