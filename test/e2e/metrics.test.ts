@@ -127,12 +127,15 @@ test('exposes exactly the public metrics and labels at startup, initialised to z
 });
 
 test('the alerts and the dashboard use only series and labels that exist', async () => {
+  const receiver = await Receiver.start();
+  // Only a webhook that cannot deliver always has a lag.
+  const unreachable = { ...receiver.settings('down'), url: 'http://127.0.0.1:1/' };
   const stack = await prepareStack({
     nodes: 10,
     tls: 'required',
     helper: `${testHelper('nothing-for.sh')} 7`,
     discovery: { interval: '2s', targets: ['127.0.0.1:1'] },
-    provisioner: { interval: '2s', webhooks: [(await Receiver.start()).settings('cmdb')] },
+    provisioner: { interval: '2s', webhooks: [receiver.settings('cmdb'), unreachable] },
     swarm: ['--fault', 'identify:error:UNAVAILABLE:x1'],
   });
   await stack.startAll();
