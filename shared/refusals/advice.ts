@@ -1,4 +1,4 @@
-// Defines what an operator can do about each reason for a refusal.
+// Defines the remedy for each refusal reason.
 
 const adviceByReason = new Map(
   Object.entries({

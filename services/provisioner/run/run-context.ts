@@ -74,7 +74,7 @@ export interface Enrolment {
   readonly denyList: DenyList;
   /** Patterns for the names that a CSR may request besides its identity. Undefined allows any name. */
   readonly allowedNames?: readonly string[] | undefined;
-  /** Undefined without TLS, where no certificate has a role. */
+  /** Undefined without TLS, because roles then do not apply. */
   readonly certificateGuard?: CertificateGuard | undefined;
   readonly signing?: SigningSource;
   /** Server token lifetime, unless the helper sets an expiry. */

@@ -30,7 +30,7 @@ export interface NextMessage {
   readonly message: Message | undefined;
 }
 
-/** Limits the items that are read in vain for a small batch. */
+/** The smallest read, so that a filter that skips many events does not need one read for each. */
 const minReadItems = 32;
 
 /**

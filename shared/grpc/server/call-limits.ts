@@ -43,7 +43,7 @@ const requestTimeout = { minMs: 30_000, bytesPerMs: 16 } as const;
 
 const retryAfterMs = 1000;
 
-/** Tracks what one stream has charged, so that all of it is released when the stream closes. */
+/** Tracks the memory charged to one stream, so that it is released when the stream closes. */
 interface StreamAccount extends MemoryAccount {
   readonly metadataBytes: number;
 }

@@ -26,7 +26,7 @@ export interface DuplexCall<Res> {
 export interface DuplexHandler<Req> {
   /** An exception ends the call. If it returns a promise, no message is read until that has settled. */
   message(message: Req): void | Promise<void>;
-  /** Called exactly once. A broken connection cannot always be told from a normal end. */
+  /** Called exactly once. A broken connection cannot always be distinguished from a normal end. */
   ended(): void;
 }
 

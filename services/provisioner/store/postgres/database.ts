@@ -78,7 +78,7 @@ export class Database implements Queryable {
     const { default: pg } = await import('pg');
     const types = new pg.TypeOverrides();
     types.setTypeParser(int8, Number);
-    // Each connection reads the URL and its TLS files anew. The pool would turn a read error into an uncaught exception.
+    // Each connection rereads the URL and its TLS files. The pool would turn a read error into an uncaught exception.
     function Client(settings: PoolConfig) {
       try {
         const connectionString = url.reveal();

@@ -51,7 +51,8 @@ export const logSchema: readonly string[] = [
                (select at = seen_at from events where sequence >= seen order by sequence limit 1), true))
              from log_head);
    end $$`,
-  // Returns the head only if it continues what the member has seen, on the server where it was last verified.
+  // Returns the head only if the log still contains the member's last position, and the server has not restarted
+  // since the head was verified.
   `create function current_head(seen_id text, seen bigint, seen_at double precision)
    returns table (removed bigint, last bigint, last_at double precision)
    language plpgsql stable rows 1 set search_path from current as $$

@@ -1,4 +1,4 @@
-// The event log's storage in PostgreSQL. Every statement checks that the log continues what this member has seen.
+// The event log's storage in PostgreSQL. Every statement checks that the log has not been replaced or rolled back.
 
 import { randomUUID } from 'node:crypto';
 import type { ReadRange } from '../../model/log-reader.js';
