@@ -45,7 +45,7 @@ export async function checkService(
       const { loadProvisionerConfig } = await import('../../services/provisioner/config.js');
       const { config, warnings } = loadProvisionerConfig(source);
       for (const warning of warnings) warn(warning);
-      const { openTrust } = await import('../../services/provisioner/trust.js');
+      const { openTrust } = await import('../../services/provisioner/startup/trust.js');
       const { findDataDirProblem } = await import('../../services/provisioner/store/local/data-dir.js');
       const message = findDataDirProblem(config.data_dir, { isEmbedded: config.member === undefined });
       const problems = message === undefined ? [] : [{ path: 'data_dir', message }];

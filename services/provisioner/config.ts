@@ -23,18 +23,18 @@ import { rule } from '../../shared/config/rule.js';
 import { ConfigError } from '../../shared/config-error.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
+import { allowedNameProblem } from './enrolment/csr.js';
+import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
+import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
+import { CommandError, parseHelperCommand } from './helper/command.js';
 import {
   type ClusterSettings,
   clusterFields,
   clusterWarnings,
   type MemberConfig,
   memberConfigOf,
-} from './cluster-config.js';
-import { allowedNameProblem } from './enrolment/csr.js';
-import { DenyListError, parseDenyList } from './enrolment/deny-list.js';
-import { readTokenFile, TokenFileError } from './enrolment/token-file.js';
-import { CommandError, parseHelperCommand } from './helper/command.js';
-import { webhooksField, webhookWarnings } from './webhooks-config.js';
+} from './settings/cluster.js';
+import { webhooksField, webhookWarnings } from './settings/webhooks.js';
 
 const fields = {
   ...commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 }),

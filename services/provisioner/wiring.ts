@@ -17,7 +17,6 @@ import { Tunnels } from './call-home/tunnels.js';
 import { FleetWork, soleWork } from './cluster/fleet-work.js';
 import type { Membership, MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
-import { registerDatabaseMetrics } from './database-metrics.js';
 import { FanOut } from './events/fan-out.js';
 import type { EventStore } from './events/log/event-store.js';
 import { PastRuns } from './events/log/past-runs.js';
@@ -28,7 +27,8 @@ import { OperatorPause } from './fleet/pause.js';
 import { StalenessPolicy } from './fleet/staleness.js';
 import { createHelper, SiteHelper, type SiteHelperOptions } from './helper/site-helper.js';
 import type { ProgramRunner } from './helper/spawner/client.js';
-import { createMeters, registerGauges } from './metrics.js';
+import { registerDatabaseMetrics } from './metrics/database.js';
+import { createMeters, registerGauges } from './metrics/metrics.js';
 import type { Dial } from './model/node-agent.js';
 import type { ProvisionedEvent } from './model/node-event.js';
 import { isSettled } from './model/node-record.js';
@@ -52,13 +52,13 @@ import { Sightings } from './sightings/sightings.js';
 import { SiteRefusals } from './sightings/site-refusals.js';
 import type { ConnectDiscovery } from './sightings/watch.js';
 import { watchLog } from './sightings/watch-log.js';
+import { secondsToExpiry, type Trust } from './startup/trust.js';
 import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
 import { readinessOf } from './status/readiness.js';
 import type { DatabaseHealth } from './store/database-health.js';
 import type { NodeRecordStore } from './store/node-record-store.js';
 import type { PauseStore } from './store/pause-store.js';
-import { secondsToExpiry, type Trust } from './trust.js';
 
 /** Resources that the caller opens and closes. */
 export interface Dependencies {

@@ -3,12 +3,12 @@
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
-import type { MemberConfig } from '../../services/provisioner/cluster-config.js';
 import type { EventStore } from '../../services/provisioner/events/log/event-store.js';
 import { headerOf } from '../../services/provisioner/events/log/header.js';
 import type { Order } from '../../services/provisioner/model/log-reader.js';
 import { newCursor } from '../../services/provisioner/model/webhook.js';
-import { openStores, type Stores } from '../../services/provisioner/open-stores.js';
+import type { MemberConfig } from '../../services/provisioner/settings/cluster.js';
+import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
 import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { newRunId } from '../../shared/model/identity.js';

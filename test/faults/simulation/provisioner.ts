@@ -6,10 +6,10 @@ import { defaultDenyPatterns, parseDenyList } from '../../../services/provisione
 import type { OperatorPause } from '../../../services/provisioner/fleet/pause.js';
 import type { EventSink } from '../../../services/provisioner/model/event.js';
 import { allPartitions } from '../../../services/provisioner/model/partition.js';
+import type { Trust } from '../../../services/provisioner/startup/trust.js';
 import type { Overview } from '../../../services/provisioner/status/overview.js';
 import { MemoryRecordStore } from '../../../services/provisioner/store/local/memory-record-store.js';
 import type { PauseStore } from '../../../services/provisioner/store/pause-store.js';
-import type { Trust } from '../../../services/provisioner/trust.js';
 import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';

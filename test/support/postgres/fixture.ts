@@ -1,7 +1,7 @@
 // Ties temporary PostgreSQL servers and connection pools to the lifetime of a test or a test file.
 
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import type { MemberConfig } from '../../../services/provisioner/cluster-config.js';
+import type { MemberConfig } from '../../../services/provisioner/settings/cluster.js';
 import type { Database } from '../../../services/provisioner/store/postgres/database.js';
 import { openDatabase } from '../../../services/provisioner/store/postgres/open-database.js';
 import { Secret } from '../../../shared/trust/secret.js';

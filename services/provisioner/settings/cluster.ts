@@ -2,15 +2,15 @@
 
 import { hostname } from 'node:os';
 import { z } from 'zod';
-import { duration, flag, hostPort, path, secret, text } from '../../shared/config/fields.js';
-import { ConfigError } from '../../shared/config-error.js';
-import { messageOf } from '../../shared/errors.js';
-import { readTextFile, TextFileError, type TextOptions } from '../../shared/files/text-file.js';
-import { parseHostPort, parseIp } from '../../shared/net/addresses.js';
-import { defaultPorts } from '../../shared/net/typed-address.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { readTlsFiles } from './store/postgres/tls-files.js';
-import { describeUrl, passwordOf, urlProblem } from './store/postgres/url.js';
+import { duration, flag, hostPort, path, secret, text } from '../../../shared/config/fields.js';
+import { ConfigError } from '../../../shared/config-error.js';
+import { messageOf } from '../../../shared/errors.js';
+import { readTextFile, TextFileError, type TextOptions } from '../../../shared/files/text-file.js';
+import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
+import { defaultPorts } from '../../../shared/net/typed-address.js';
+import { Secret } from '../../../shared/trust/secret.js';
+import { readTlsFiles } from '../store/postgres/tls-files.js';
+import { describeUrl, passwordOf, urlProblem } from '../store/postgres/url.js';
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/;
 const nameFormat = 'a name of 1 to 253 letters, digits, dots, hyphens and underscores';

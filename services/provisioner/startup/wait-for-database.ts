@@ -1,13 +1,13 @@
 // Waits at start for a cluster's database that is down, and serves the monitor endpoints in the meantime.
 
-import { type Clock, sleep } from '../../shared/async/clock.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import { Metrics } from '../../shared/telemetry/metrics.js';
-import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
-import type { ProvisionerConfig } from './config.js';
-import { registerDatabaseMetrics } from './database-metrics.js';
-import { OutageTracker } from './events/log/outage.js';
-import { DatabaseUnavailableError } from './store/database-health.js';
+import { type Clock, sleep } from '../../../shared/async/clock.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { Metrics } from '../../../shared/telemetry/metrics.js';
+import { type Monitor, startMonitor } from '../../../shared/telemetry/monitor.js';
+import type { ProvisionerConfig } from '../config.js';
+import { OutageTracker } from '../events/log/outage.js';
+import { registerDatabaseMetrics } from '../metrics/database.js';
+import { DatabaseUnavailableError } from '../store/database-health.js';
 
 const retryMs = 1_000;
 

@@ -1,25 +1,25 @@
 // Loads the provisioner's certificates, keys, tokens and secrets at startup, and reports all problems together.
 
-import type { Clock } from '../../shared/async/clock.js';
-import { ConfigError, type Problem } from '../../shared/config-error.js';
-import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
-import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
-import { parseHostPort } from '../../shared/net/addresses.js';
-import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
-import { RevokedTokens } from '../../shared/trust/revoked-tokens.js';
-import type { Secret } from '../../shared/trust/secret.js';
-import { TokenVerifier } from '../../shared/trust/token-verifier.js';
-import { TrustError } from '../../shared/trust/trust-error.js';
-import { VerificationKeySource } from '../../shared/trust/verification-key-source.js';
-import type { ProvisionerConfig } from './config.js';
-import { createCertificateGuard } from './enrolment/certificate-guard.js';
-import { defaultDenyPatterns, parseDenyList } from './enrolment/deny-list.js';
-import { isSameKeyText, SigningFiles } from './enrolment/signing.js';
-import { TokenFile } from './enrolment/token-file.js';
-import type { CredentialName } from './metrics.js';
-import type { Enrolment } from './run/run-context.js';
-import type { StaleFile } from './status/credentials.js';
-import { checkSecretFiles } from './webhooks/signing.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { ConfigError, type Problem } from '../../../shared/config-error.js';
+import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
+import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.js';
+import { parseHostPort } from '../../../shared/net/addresses.js';
+import { type Logger, silentLogger } from '../../../shared/telemetry/logger.js';
+import { RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
+import type { Secret } from '../../../shared/trust/secret.js';
+import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
+import { TrustError } from '../../../shared/trust/trust-error.js';
+import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
+import type { ProvisionerConfig } from '../config.js';
+import { createCertificateGuard } from '../enrolment/certificate-guard.js';
+import { defaultDenyPatterns, parseDenyList } from '../enrolment/deny-list.js';
+import { isSameKeyText, SigningFiles } from '../enrolment/signing.js';
+import { TokenFile } from '../enrolment/token-file.js';
+import type { CredentialName } from '../metrics/metrics.js';
+import type { Enrolment } from '../run/run-context.js';
+import type { StaleFile } from '../status/credentials.js';
+import { checkSecretFiles } from '../webhooks/signing.js';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */

@@ -1,20 +1,20 @@
 // Defines the provisioner's Prometheus metrics.
 
-import type { Metrics } from '../../shared/telemetry/metrics.js';
-import { hostStates } from './fleet/admission.js';
-import type { FleetStatus } from './fleet/fleet.js';
-import type { HelperObservation } from './helper/site-helper.js';
-import type { EventSink, ProvisioningEvent } from './model/event.js';
-import type { CallCode } from './model/node-agent.js';
-import type { NodeEvent } from './model/node-event.js';
+import type { Metrics } from '../../../shared/telemetry/metrics.js';
+import { hostStates } from '../fleet/admission.js';
+import type { FleetStatus } from '../fleet/fleet.js';
+import type { HelperObservation } from '../helper/site-helper.js';
+import type { EventSink, ProvisioningEvent } from '../model/event.js';
+import type { CallCode } from '../model/node-agent.js';
+import type { NodeEvent } from '../model/node-event.js';
 import type {
   FailureReason,
   HelperFailureReason,
   OutcomeKind,
   UpgradeFailureReason,
-} from './model/outcome.js';
-import type { AttemptObserver, NodeRpc } from './node-client/node-client.js';
-import type { EventLogStatus } from './status/status.js';
+} from '../model/outcome.js';
+import type { AttemptObserver, NodeRpc } from '../node-client/node-client.js';
+import type { EventLogStatus } from '../status/status.js';
 
 /** Updates the counters and histograms from events and calls. */
 export interface Meters extends EventSink, AttemptObserver {

@@ -1,21 +1,21 @@
 // Makes a provisioner a member of its cluster. Without `cluster.url`, it is the only member and forwards nothing.
 
 import { hostname } from 'node:os';
-import type { Clock } from '../../shared/async/clock.js';
-import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
-import type { ServedService } from '../../shared/grpc/server/server.js';
-import { formatHostPort, parseHostPort, parseIp } from '../../shared/net/addresses.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import type { Metrics } from '../../shared/telemetry/metrics.js';
-import { clusterApi } from './api/cluster/cluster-api.js';
-import { peerService } from './api/cluster/peer-service.js';
-import { Peers } from './api/cluster/peers.js';
-import { Membership, type MemberWork } from './cluster/membership.js';
-import { registerClusterMetrics } from './cluster/metrics.js';
-import type { ProvisionerConfig } from './config.js';
-import type { OperatorPause } from './fleet/pause.js';
-import type { OwnershipStore } from './store/ownership-store.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
+import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { formatHostPort, parseHostPort, parseIp } from '../../../shared/net/addresses.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { Metrics } from '../../../shared/telemetry/metrics.js';
+import { clusterApi } from '../api/cluster/cluster-api.js';
+import { peerService } from '../api/cluster/peer-service.js';
+import { Peers } from '../api/cluster/peers.js';
+import { Membership, type MemberWork } from '../cluster/membership.js';
+import { registerClusterMetrics } from '../cluster/metrics.js';
+import type { ProvisionerConfig } from '../config.js';
+import type { OperatorPause } from '../fleet/pause.js';
+import type { OwnershipStore } from '../store/ownership-store.js';
 import type { Trust } from './trust.js';
 
 export interface ClusterContext {

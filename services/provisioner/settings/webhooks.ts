@@ -1,11 +1,11 @@
 // The `webhooks` setting: schema, validation and warnings. No message quotes a URL, which may contain credentials.
 
 import { z } from 'zod';
-import { describeKind, expectedButGot } from '../../shared/config/describe.js';
-import { duration, listOf, path, secret, text, wholeNumber } from '../../shared/config/fields.js';
-import { suggestion } from '../../shared/config/nearest.js';
-import { eventTypeNames, outcomeNames } from './api/event-names.js';
-import { type WebhookSettings, webhookNamePattern } from './model/webhook.js';
+import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
+import { duration, listOf, path, secret, text, wholeNumber } from '../../../shared/config/fields.js';
+import { suggestion } from '../../../shared/config/nearest.js';
+import { eventTypeNames, outcomeNames } from '../api/event-names.js';
+import { type WebhookSettings, webhookNamePattern } from '../model/webhook.js';
 
 const maxWebhooks = 32;
 const maxUrlLength = 4096;

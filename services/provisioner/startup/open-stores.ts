@@ -1,27 +1,27 @@
 // Opens the provisioner's storage. No other code depends on which implementation it gets.
 
-import type { Clock } from '../../shared/async/clock.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import { eventEncoder } from './api/convert-event.js';
-import type { MemberConfig } from './cluster-config.js';
-import type { ProvisionerConfig } from './config.js';
-import { EventLog } from './events/log/event-log.js';
-import type { EventStore } from './events/log/event-store.js';
-import { SharedEventLog } from './events/log/shared-event-log.js';
-import type { DatabaseHealth } from './store/database-health.js';
-import { HighWaterMarkWriter, readHighWaterMark } from './store/local/high-water-mark.js';
-import { hasEmbeddedLog, openStore } from './store/local/open.js';
-import { LocalOwnershipStore } from './store/local/ownership.js';
-import { PauseFile } from './store/local/pause-file.js';
-import { openRecordJournal } from './store/local/record-journal.js';
-import { WebhookFile } from './store/local/webhook-file.js';
-import type { NodeRecordStore } from './store/node-record-store.js';
-import type { OwnershipStore } from './store/ownership-store.js';
-import type { PauseStore } from './store/pause-store.js';
-import { openPostgres } from './store/postgres/open.js';
-import { PostgresOwnershipStore } from './store/postgres/ownership.js';
-import { PostgresWebhookStore } from './store/postgres/postgres-webhooks.js';
-import type { WebhookStore } from './store/webhook-store.js';
+import type { Clock } from '../../../shared/async/clock.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
+import { eventEncoder } from '../api/convert-event.js';
+import type { ProvisionerConfig } from '../config.js';
+import { EventLog } from '../events/log/event-log.js';
+import type { EventStore } from '../events/log/event-store.js';
+import { SharedEventLog } from '../events/log/shared-event-log.js';
+import type { MemberConfig } from '../settings/cluster.js';
+import type { DatabaseHealth } from '../store/database-health.js';
+import { HighWaterMarkWriter, readHighWaterMark } from '../store/local/high-water-mark.js';
+import { hasEmbeddedLog, openStore } from '../store/local/open.js';
+import { LocalOwnershipStore } from '../store/local/ownership.js';
+import { PauseFile } from '../store/local/pause-file.js';
+import { openRecordJournal } from '../store/local/record-journal.js';
+import { WebhookFile } from '../store/local/webhook-file.js';
+import type { NodeRecordStore } from '../store/node-record-store.js';
+import type { OwnershipStore } from '../store/ownership-store.js';
+import type { PauseStore } from '../store/pause-store.js';
+import { openPostgres } from '../store/postgres/open.js';
+import { PostgresOwnershipStore } from '../store/postgres/ownership.js';
+import { PostgresWebhookStore } from '../store/postgres/postgres-webhooks.js';
+import type { WebhookStore } from '../store/webhook-store.js';
 
 export interface Stores {
   readonly events: EventStore;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Metrics } from '../../shared/telemetry/metrics.js';
-import { event } from '../../test/support/provisioning-events.js';
+import { Metrics } from '../../../shared/telemetry/metrics.js';
+import { event } from '../../../test/support/provisioning-events.js';
+import type { EventLogStatus } from '../status/status.js';
 import { createMeters, registerGauges } from './metrics.js';
-import type { EventLogStatus } from './status/status.js';
 
 const prefix = 'slipway_provisioner_';
 
