@@ -51,6 +51,9 @@ const meanings: ReadonlyMap<string, string> = new Map(
   Object.entries({ ...reasonMeanings, ...recordMeanings }),
 );
 
+/** The reasons that a node record can have. */
+export const recordReasons: readonly string[] = [...meanings.keys()];
+
 /** Returns an empty string if the reason is empty or unknown to this version. */
 export function describeReason(reason: string): string {
   return meanings.get(reason) ?? '';

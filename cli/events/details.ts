@@ -3,6 +3,8 @@
 import {
   type Event,
   type HostQueued,
+  OperatorAction,
+  type OperatorCommand,
   QueueCause,
   ReleaseCause,
   type RunFinished,
@@ -52,6 +54,8 @@ export function describeEvent({ details }: Event, view: View): string {
       const when = after === undefined ? '' : ` ${formatWireDuration(after)} after its run`;
       return `confirmed${when}${onItsOwnWord ? ', self-reported' : ''}`;
     }
+    case 'nodeReconfirmed':
+      return `back with its confirmed configuration, at ${printable(details.value.address)}`;
     case 'confirmationMissed':
       return `no confirmation within ${formatWireDuration(details.value.timeout)}`;
     case 'activationFailed': {
@@ -68,6 +72,12 @@ export function describeEvent({ details }: Event, view: View): string {
     case 'nodeConflict': {
       const { address, newcomerAddress } = details.value;
       return `identity conflict: kept ${printable(address)}, rejected ${printable(newcomerAddress)}`;
+    }
+    case 'operatorCommand':
+      return commanded(details.value);
+    case 'webhookSkipped': {
+      const { by, webhook, eventId } = details.value;
+      return `event ${printable(eventId)} of webhook ${printable(webhook)} skipped by ${printable(by)}`;
     }
     case 'paused':
     case 'resumed': {
@@ -89,9 +99,17 @@ export function describeEvent({ details }: Event, view: View): string {
   }
 }
 
-function queued({ cause, address, unexpectedReturn }: HostQueued): string {
+function commanded({ action, by, force, unsettled }: OperatorCommand): string {
+  const command = `${enumName(OperatorAction, action).toLowerCase()}${force ? ' --force' : ''}`;
+  return `${command} by ${printable(by)}${unsettled ? '; the result is unknown' : ''}`;
+}
+
+function queued({ cause, address, unexpectedReturn, requestedBy }: HostQueued): string {
   const note = unexpectedReturn ? ' (was confirmed, and returned without a request)' : '';
-  const why = (queueCauses[cause] ?? enumName(QueueCause, cause)) + note;
+  const why =
+    requestedBy === undefined
+      ? (queueCauses[cause] ?? enumName(QueueCause, cause)) + note
+      : `reprovisioned by ${printable(requestedBy)}`;
   return address === '' ? why : `${why}, at ${printable(address)}`;
 }
 

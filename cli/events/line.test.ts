@@ -4,6 +4,7 @@ import {
   EventType,
   Gap,
   GapReason,
+  OperatorAction,
   QueueCause,
   ReleaseCause,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
@@ -121,6 +122,21 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
       value: { message: 'hooks.check failed\nno nginx', failuresInARow: 2, nextAttemptAt: fromNoon(60) },
     },
     'rolled back, 2 failures in a row: hooks.check failed | no nginx; next attempt at 12:01:00',
+  ],
+  [
+    'OPERATOR_COMMAND',
+    { $case: 'operatorCommand', value: { action: OperatorAction.REPROVISION, by: 'eve', unsettled: true } },
+    'reprovision by eve; the result is unknown',
+  ],
+  [
+    'NODE_RECONFIRMED',
+    { $case: 'nodeReconfirmed', value: { address: '10.0.0.7:7430' } },
+    'back with its confirmed configuration, at 10.0.0.7:7430',
+  ],
+  [
+    'WEBHOOK_SKIPPED',
+    { $case: 'webhookSkipped', value: { by: 'eve', webhook: 'cmdb', eventId: 'e1' } },
+    'event e1 of webhook cmdb skipped by eve',
   ],
 ];
 

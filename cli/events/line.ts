@@ -57,6 +57,7 @@ const gapReasons: Readonly<Record<GapReason, string>> = {
 export function eventStyle({ type, details }: Event): Style | undefined {
   switch (type) {
     case EventType.NODE_CONFIRMED:
+    case EventType.NODE_RECONFIRMED:
     case EventType.BREAKER_CLOSED:
       return 'good';
     case EventType.HOST_DROPPED:
@@ -68,6 +69,8 @@ export function eventStyle({ type, details }: Event): Style | undefined {
     case EventType.LEADER_LOST:
       return 'bad';
     case EventType.STEP_FAILED:
+    case EventType.OPERATOR_COMMAND:
+    case EventType.WEBHOOK_SKIPPED:
     case EventType.PAUSED:
     case EventType.RESUMED:
       return 'busy';

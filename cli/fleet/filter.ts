@@ -1,7 +1,9 @@
 // The flags that select node records, shared by `slipway fleet` and the rolling operations.
 
 import { type Command, InvalidArgumentError } from 'commander';
+import { suggestion } from '../../shared/config/nearest.js';
 import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { recordReasons } from '../describe/reasons.js';
 import { enumListParser } from '../text/enum-option.js';
 import { collectLabel } from '../text/option-parsers.js';
 
@@ -34,7 +36,12 @@ export function filterOf(options: FilterOptions, identities: readonly string[] =
 }
 
 function collectReasons(text: string, before: readonly string[] = []): string[] {
-  return [...before, ...text.split(',').map((word) => word.trim().toUpperCase().replaceAll('-', '_'))];
+  const reasons = text.split(',').map((word) => word.trim().toUpperCase().replaceAll('-', '_'));
+  const unknown = reasons.find((reason) => !recordReasons.includes(reason));
+  if (unknown === undefined) return [...before, ...reasons];
+  const hint =
+    suggestion(unknown, recordReasons) || '; "slipway fleet" lists the reasons that nodes have now.';
+  throw new InvalidArgumentError(`${JSON.stringify(unknown)} is not a reason${hint}`);
 }
 
 /** An empty pattern, as from an unset shell variable, would otherwise select every node. */

@@ -39,6 +39,13 @@ export function nodeStateName(state: NodeState): string {
   return enumName(NodeState, state).toLowerCase().replaceAll('_', ' ');
 }
 
+export function styledNodeState(state: NodeState): {
+  readonly text: string;
+  readonly style: Style | undefined;
+} {
+  return { text: nodeStateName(state), style: styles[state] };
+}
+
 /** Returns a line such as `12 nodes: 10 confirmed, 2 failed`. */
 export function totalsLine(
   { total, states }: Pick<GetFleetTotalsResponse, 'total' | 'states'>,
@@ -110,7 +117,7 @@ function rowOf(record: NodeRecord, view: View): StyledText[] {
     `returned unrequested ${formatDistance(record.unexpectedReturnAt, view)} ago`;
   return [
     printable(record.identity),
-    { text: nodeStateName(state), style: styles[state] },
+    styledNodeState(state),
     formatDistance(record.stateSince, view),
     printable(record.reason),
     consecutiveFailures === 0 ? '' : String(consecutiveFailures),

@@ -1,5 +1,6 @@
 // Formats `slipway host`: the host's record, waits and runs.
 
+import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   Confirmation,
@@ -12,6 +13,7 @@ import { printable } from '../../shared/telemetry/printable.js';
 import { describeRunMessage, outcomeName, styledRunStatus } from '../describe/outcomes.js';
 import { styledState } from '../describe/states.js';
 import { describeWaitCause } from '../describe/wait-causes.js';
+import { shortMessage, styledNodeState } from '../fleet/lines.js';
 import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { formatFields } from '../text/fields.js';
@@ -25,14 +27,18 @@ import { positionOrStep } from './rows.js';
 import { wasTakenOver } from './run-history.js';
 
 export function hostDetails(response: GetHostResponse, view: View): string[] {
-  const { host, waits, runs, provisionerStartedAt } = response;
+  const { host, record, waits, runs, provisionerStartedAt } = response;
   const shown = host ?? Host.create();
   const failure = describeActivationFailure(runs, view);
   return [
     colourise({ text: printable(shown.identity), style: 'title' }, view),
     ...formatFields(
       [
-        ['state', stateLine(shown, view)],
+        ['state', record === undefined ? stateLine(shown, view) : recordLine(record, view)],
+        [
+          'scheduling',
+          record === undefined || shown.state === HostState.RELEASED ? '' : stateLine(shown, view),
+        ],
         ['until', formatTime(shown.stateUntil, view)],
         [
           'waiting for',
@@ -72,6 +78,13 @@ export function hostDetails(response: GetHostResponse, view: View): string[] {
 
 function restartLine(startedAt: Date | undefined, view: View): string {
   return `the provisioner, ${formatTime(startedAt, view)}; earlier runs were read from the event log`;
+}
+
+function recordLine(record: NodeRecord, view: View): StyledText {
+  const { text, style } = styledNodeState(record.state);
+  // The message of the last run has its own line.
+  const cause = printable(record.reason) || (record.state === NodeState.DEFERRED ? '' : shortMessage(record));
+  return { text: [text, formatSince(record.stateSince, view), cause].filter(Boolean).join(', '), style };
 }
 
 function stateLine(host: Host, view: View): StyledText {

@@ -1,10 +1,17 @@
 // Formats the first sentence of `slipway why`: the most important fact about a host.
 
+import { type NodeRecord, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { Confirmation, type Host, type Run } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import {
+  Confirmation,
+  type GetHostResponse,
+  Host,
+  type Run,
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { fromDuration } from '../../shared/grpc/time.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { describeRunMessage, describeRunResult } from '../describe/outcomes.js';
+import { nodeStateName, shortMessage } from '../fleet/lines.js';
 import { enumName } from '../text/enum-name.js';
 import { formatClock, formatDistance, formatSpan } from '../text/time.js';
 import type { View } from '../text/view.js';
@@ -14,12 +21,56 @@ export function isActive({ state }: Host): boolean {
   return state === HostState.QUEUED || state === HostState.RUNNING;
 }
 
+/** Returns the last run if it explains the node's state, in which case the headline describes it. */
+export function headlineRunOf({
+  host = Host.create(),
+  runs: [run],
+  record,
+}: GetHostResponse): Run | undefined {
+  if (isActive(host) || run === undefined) return undefined;
+  // Older provisioners send no record. A looping node's run was confirmed, and its headline adds the loop.
+  const isLooping = host.state === HostState.BACKING_OFF && record?.state === NodeState.WAITING;
+  return record === undefined || isLooping || explains(run, record) ? run : undefined;
+}
+
 /** Returns the headline without final punctuation. */
-export function headline(host: Host, lastRun: Run | undefined, view: View): string {
+export function headline(response: GetHostResponse, view: View): string {
+  const { host = Host.create(), record } = response;
   const name = printable(host.identity);
+  const run = headlineRunOf(response);
+  if (run !== undefined) return `${name} ${describeLastRun(host, run, view)}`;
   if (isActive(host)) return `${name} ${describeActivity(host, view)}`;
-  if (lastRun === undefined) return `${name} has no recorded runs`;
-  return `${name} ${describeLastRun(host, lastRun, view)}`;
+  return `${name} ${record === undefined ? 'has no recorded runs' : describeRecord(record, view)}`;
+}
+
+/** Returns false if something has changed the node's state since the run, such as an operator's command. */
+function explains({ outcome, confirmation, reason }: Run, record: NodeRecord): boolean {
+  if (confirmation === Confirmation.CONFIRMED) return record.state === NodeState.CONFIRMED;
+  const hasFailed = confirmation === Confirmation.ACTIVATION_FAILED || reason !== '';
+  if (hasFailed || confirmation === Confirmation.MISSED) return record.state === NodeState.FAILED;
+  switch (outcome) {
+    case Outcome.PROVISIONED:
+      return record.state === NodeState.AWAITING_CONFIRMATION;
+    case Outcome.DEFERRED:
+      return record.state === NodeState.DEFERRED;
+    case Outcome.SHUT_DOWN:
+      return record.state === NodeState.SHUT_DOWN;
+    case Outcome.SKIPPED_STALE:
+      return record.reason === 'NODE_GONE';
+    default:
+      return record.state === NodeState.WAITING;
+  }
+}
+
+function describeRecord(record: NodeRecord, view: View): string {
+  const { state, stateSince, reason } = record;
+  const detail = [printable(reason), shortMessage(record)].filter((text) => text !== '');
+  const since = stateSince === undefined ? '' : ` since ${formatClock(stateSince, view)}`;
+  const summary =
+    state === NodeState.FAILED
+      ? `failed${atTime(stateSince, view)}`
+      : `has been ${nodeStateName(state)}${since}`;
+  return [summary, ...detail].join(': ');
 }
 
 function describeActivity({ state, stateSince, step, queuePlace }: Host, view: View): string {

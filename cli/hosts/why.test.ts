@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, Outcome, Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   Confirmation,
@@ -152,7 +153,6 @@ Runs, newest first:
     ];
     const text = why({ host: { state: HostState.RELEASED, stateSince: fromNoon(-5) }, runs });
     expect(text).toBe(`n1.example.net was provisioned at 11:58:31 and confirmed 29 s later.
-Host record released 5 s ago, at 11:59:55.
 
 Runs, newest first:
   11:58:30  PROVISIONED after 1 s`);
@@ -361,5 +361,43 @@ describe('an activation failure', () => {
     expect(text).toContain(nginxError);
     expect(text).toMatch(/PROVISIONED +activation failed/);
     expect(hostRow(Host.create(host), plainView)).toContainEqual({ text: 'ACTIVATION_FAILED', style: 'bad' });
+  });
+});
+
+describe('a node whose state changed after its last run', () => {
+  const confirmed = {
+    outcome: Outcome.PROVISIONED,
+    confirmation: Confirmation.CONFIRMED,
+    startedAt: fromNoon(-245),
+  };
+  const deferred = { outcome: Outcome.DEFERRED, startedAt: fromNoon(-245) };
+  const shutDown = { state: NodeState.SHUT_DOWN, message: 'an operator shut the node down (eve\u001b)' };
+  const given = (record: Given['record'], runs: Given['runs'], state: HostState = HostState.RELEASED) =>
+    ({ host: { identity: 'n1', state }, record: { stateSince: fromNoon(-60), ...record }, runs }) as Given;
+
+  test.each([
+    ['has been shut down since 11:59:00: an operator shut the node down (eve\\x1b).', shutDown, [confirmed]],
+    ['has been waiting since 11:59:00.', { state: NodeState.WAITING }, [confirmed]],
+    ['has been confirmed since 11:59:00.', { state: NodeState.CONFIRMED }, [deferred]],
+    ['has been confirmed since 11:59:00.', { state: NodeState.CONFIRMED }, []],
+    [
+      'failed at 11:59:00: NODE_GONE: gone.',
+      { state: NodeState.FAILED, reason: 'NODE_GONE', message: 'gone' },
+      [],
+    ],
+  ])('%s', (expected, record, runs) => {
+    for (const state of [HostState.RELEASED, HostState.HELD])
+      expect(why(given(record, runs, state)).split('\n')[0]).toBe(`n1 ${expected}`);
+  });
+
+  test("is shown by slipway host in its record's state, never as released", () => {
+    const text = (state: HostState) =>
+      hostDetails(
+        GetHostResponse.create(given({ state: NodeState.CONFIRMED }, [confirmed], state)),
+        plainView,
+      ).join('\n');
+    expect(text(HostState.RELEASED)).toMatch(/^ *state +confirmed, for 1 min/m);
+    expect(text(HostState.RELEASED)).not.toMatch(/released/i);
+    expect(text(HostState.HELD)).toMatch(/^ *state +confirmed.*\n *scheduling +held/m);
   });
 });

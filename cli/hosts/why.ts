@@ -19,7 +19,7 @@ import { formatClock, formatSince, formatSpan, formatTime } from '../text/time.j
 import type { View } from '../text/view.js';
 import { indented } from '../text/wrap.js';
 import { describeActivationFailure } from './activation-failure.js';
-import { headline, isActive } from './headline.js';
+import { headline, headlineRunOf, isActive } from './headline.js';
 import { runHistoryLines } from './run-history.js';
 
 /** A 24-line terminal, less one line for the prompt. */
@@ -27,9 +27,9 @@ const screenLines = 23;
 
 export function whyLines(response: GetHostResponse, view: View): string[] {
   const { host = Host.create(), waits, runs } = response;
-  const headlineRun = isActive(host) ? undefined : runs[0];
+  const headlineRun = headlineRunOf(response);
   const summary = [
-    ...headlineLines(host, runs, headlineRun, view),
+    ...headlineLines(response, headlineRun, view),
     ...stateLines(host, waits, view),
     ...hostRefusalLines(response, view),
     ...waitLines(waits, headlineRun, view),
@@ -40,9 +40,9 @@ export function whyLines(response: GetHostResponse, view: View): string[] {
 }
 
 /** Returns the headline, followed by the hook output if an activation has failed since the last confirmation. */
-function headlineLines(host: Host, runs: readonly Run[], headlineRun: Run | undefined, view: View): string[] {
-  const title = headline(host, runs[0], view);
-  const failure = describeActivationFailure(runs, view);
+function headlineLines(response: GetHostResponse, headlineRun: Run | undefined, view: View): string[] {
+  const title = headline(response, view);
+  const failure = describeActivationFailure(response.runs, view);
   if (failure === undefined) return paragraph(title, [], 'title', view);
   if (headlineRun?.confirmation === Confirmation.ACTIVATION_FAILED) {
     return paragraph(title, failure.output, 'title', view);
@@ -79,10 +79,9 @@ export function describeState(host: Host, waits: readonly Wait[], view: View): s
 }
 
 function describeIdleState({ state, stateSince }: Host, view: View): string {
-  if (stateSince === undefined) return '';
-  return state === HostState.RELEASED
-    ? `Host record released ${formatTime(stateSince, view)}.`
-    : `The host has been ${stateName(state)} ${formatSince(stateSince, view)}.`;
+  // A released host is not scheduled, which says nothing about its node.
+  if (stateSince === undefined || state === HostState.RELEASED) return '';
+  return `The host has been ${stateName(state)} ${formatSince(stateSince, view)}.`;
 }
 
 function waitLines(waits: readonly Wait[], headlineRun: Run | undefined, view: View): string[] {

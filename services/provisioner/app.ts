@@ -12,9 +12,8 @@ import { Metrics } from '../../shared/telemetry/metrics.js';
 import { type Monitor, startMonitor } from '../../shared/telemetry/monitor.js';
 import { provisioningEventService } from './api/events-service.js';
 import { fleetService } from './api/fleet-service.js';
-import { createHistoryLoader } from './api/load-history.js';
 import { provisionerService } from './api/provisioner-service.js';
-import { recordedEvents } from './api/recorded-events.js';
+import { createHistoryLoader, recordedEvents } from './api/recorded-events.js';
 import { webhookService } from './api/webhook-service.js';
 import type { ProvisionerConfig } from './config.js';
 import { allPartitions } from './model/partition.js';
@@ -131,13 +130,13 @@ export async function createApp(
             overview: provisioner.overview,
             control: provisioner.control,
             refusals: provisioner.refusals,
-            loadHistory: createHistoryLoader({ events: eventLog, clock, instance, log }),
+            loadHistory: createHistoryLoader(eventLog, clock, log),
             authenticator: trust.tls?.authenticator,
             log,
           }),
           fleetService({ records: provisioner.records, control: provisioner.control, log }),
           events,
-          webhookService(webhooks, log),
+          webhookService(webhooks, provisioner.events, log),
           refusalService(provisioner.refusals, log),
         ],
         provisioner.pause,

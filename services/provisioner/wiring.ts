@@ -6,6 +6,7 @@ import { type Clock, systemClock } from '../../shared/async/clock.js';
 import { type Random, systemRandom } from '../../shared/async/random.js';
 import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
 import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
+import type { Identity } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import type { Logger } from '../../shared/telemetry/logger.js';
@@ -19,7 +20,6 @@ import type { Membership, MemberWork } from './cluster/membership.js';
 import type { ProvisionerConfig } from './config.js';
 import { FanOut } from './events/fan-out.js';
 import type { EventStore } from './events/log/event-store.js';
-import { PastRuns } from './events/log/past-runs.js';
 import { logLines } from './events/log-lines.js';
 import { Breaker } from './fleet/breaker.js';
 import { Fleet } from './fleet/fleet.js';
@@ -27,31 +27,33 @@ import { OperatorPause } from './fleet/pause.js';
 import { StalenessPolicy } from './fleet/staleness.js';
 import { createHelper, SiteHelper, type SiteHelperOptions } from './helper/site-helper.js';
 import type { ProgramRunner } from './helper/spawner/client.js';
+import { Intake } from './intake/intake.js';
+import { Reports } from './intake/reports.js';
+import { watchListener } from './intake/watch-listener.js';
 import { registerDatabaseMetrics } from './metrics/database.js';
 import { createMeters, registerGauges } from './metrics/metrics.js';
-import type { Dial } from './model/node-agent.js';
-import type { ProvisionedEvent } from './model/node-event.js';
-import { isSettled } from './model/node-record.js';
+import type { EventSink } from './model/event.js';
+import type { Dial, FirstContact } from './model/node-agent.js';
+import type { NodeEvent } from './model/node-event.js';
+import { upgradedFrom } from './model/node-past.js';
 import { partitionOf } from './model/partition.js';
+import { isOwnRunId, newMarkedRunId } from './model/run-id.js';
 import type { Tracer } from './model/trace.js';
 import { createDialer, createFirstContact, type DialerOptions } from './node-client/dialer.js';
 import { ByteBudget } from './operator/dry-run/byte-budget.js';
 import { LastInputs } from './operator/dry-run/last-inputs.js';
 import { OperatorControl } from './operator/operator-control.js';
+import { leftFleet } from './records/changes.js';
+import { markReturns } from './records/mark-returns.js';
 import { NodeRecords, type RecordedEventSource } from './records/node-records.js';
-import { RecordFeed } from './records/record-feed.js';
-import { restorePartitions } from './records/restore.js';
-import { markUnexpectedReturns } from './records/unexpected-returns.js';
 import { Confirmations, confirmTimeoutMs } from './run/confirmations.js';
 import { Fences } from './run/fences.js';
-import { orderedDelivery } from './run/ordered-delivery.js';
 import { createConfirmationPoller, createIncumbentCheck } from './run/probe.js';
 import { createRunner } from './run/runner.js';
 import { DiscoveryClient } from './sightings/discovery-client.js';
 import { Sightings } from './sightings/sightings.js';
 import { SiteRefusals } from './sightings/site-refusals.js';
 import type { ConnectDiscovery } from './sightings/watch.js';
-import { watchLog } from './sightings/watch-log.js';
 import { secondsToExpiry, type Trust } from './startup/trust.js';
 import { credentialStates } from './status/credentials.js';
 import { Overview } from './status/overview.js';
@@ -70,7 +72,7 @@ export interface Dependencies {
   readonly metrics: Metrics;
   readonly trust: Trust;
   readonly tracer?: Tracer | undefined;
-  readonly eventLog: Pick<EventStore, 'publish' | 'status' | 'newest'>;
+  readonly eventLog: Pick<EventStore, 'publish' | 'status'>;
   readonly pauseStore: PauseStore;
   readonly database?: DatabaseHealth | undefined;
   readonly recordStore: NodeRecordStore;
@@ -89,6 +91,8 @@ export interface Overrides {
   readonly random?: Random;
   /** Connects to a sighted node. */
   readonly dial?: Dial;
+  /** Connects to an address whose certificate is unknown. */
+  readonly firstContact?: FirstContact;
   readonly helperRunner?: ProgramRunner;
   readonly connectDiscovery?: ConnectDiscovery;
   /** Resolves the names of discovery services. By default, a replaced `connectDiscovery` gets them unresolved. */
@@ -100,12 +104,14 @@ export interface Provisioner {
   readonly overview: Overview;
   readonly control: OperatorControl;
   readonly refusals: SiteRefusals;
+  /** Publishes an event to the log and every other sink. */
+  readonly events: EventSink;
   /** The caller closes them, after the API and before the stores. */
   readonly records: NodeRecords;
   /** Starts and stops the work on partitions as the membership gains and loses them. */
   readonly work: MemberWork;
   readiness(): Readiness;
-  /** Takes over the nodes of the partitions: loads their records, backoff, holds and pending confirmations. */
+  /** Takes over the nodes of the partitions: loads their records and resumes their pending confirmations. */
   restore(partitions: readonly number[]): Promise<void>;
   /** Starts watching discovery. Restore the stored pause and the partitions first. */
   start(): void;
@@ -115,17 +121,83 @@ export interface Provisioner {
   close(): Promise<void>;
 }
 
+/** The components that most others need. */
+interface Base extends Dependencies {
+  readonly config: ProvisionerConfig;
+  readonly overrides: Overrides;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly meters: ReturnType<typeof createMeters>;
+  readonly staleness: StalenessPolicy;
+  readonly events: FanOut;
+  readonly records: NodeRecords;
+}
+
+/** The components that earlier ones call back into. They exist before the first callback. */
+type Later = () => { readonly fleet: Fleet; readonly work: FleetWork | undefined };
+
+type Network = ReturnType<typeof createNetwork>;
+type Runs = ReturnType<typeof createRuns>;
+
 /** Builds a provisioner. It opens no connection until it is started. */
 export function createProvisioner(
   config: ProvisionerConfig,
   dependencies: Dependencies,
   overrides: Overrides = {},
 ): Provisioner {
-  const { instance, env, log, metrics, trust, eventLog, subscribers, onReadinessChange } = dependencies;
-  const { membership, database } = dependencies;
+  const base = createBase(config, dependencies, overrides);
+  const { events, records, meters, log, eventLog, onReadinessChange } = base;
+  const later: Later = () => ({ fleet, work });
+  const network = createNetwork(base, later, (event) => {
+    overview.recordNodeEvent(event.type);
+    (work ?? intake).handle(event);
+  });
+  const runs = createRuns(base, network, later);
+  const fleet: Fleet = createFleet(base, network, runs, later);
+  const { intake, reports } = createIntake(base, network, runs, fleet);
+  const pause = createPause(base, network, fleet);
+  let stopping = false;
+  const { overview, readiness } = createStatus(base, network, runs, fleet, pause, () => stopping);
+  const control = createControl(base, network, runs, fleet, overview);
+  const restore = async (partitions: readonly number[]) => {
+    for (const record of await records.restore(partitions)) {
+      runs.confirmations.resume(record);
+      control.recover(record);
+    }
+  };
+  const work: FleetWork | undefined = createWork(base, network, runs, { fleet, intake, pause, restore });
+  // The records come first, because the other sinks and the publisher read them.
+  for (const sink of [records, logLines(log), meters, eventLog, overview, network.idleStreams])
+    events.add(sink);
+
+  return {
+    work: work ?? soleWork,
+    pause,
+    overview,
+    control,
+    refusals: network.refusals,
+    events,
+    records,
+    readiness,
+    restore,
+    start: () => network.sightings.start(),
+    stopRuns: async (graceMs) => {
+      stopping = true;
+      onReadinessChange();
+      intake.stop();
+      await fleet.stop(graceMs);
+    },
+    close: async () => {
+      for (const each of [reports, runs.confirmations, network.refusals, pause, network.tunnels])
+        each.close();
+      await Promise.all([network.sightings.stop(), runs.helper.close()]);
+    },
+  };
+}
+
+function createBase(config: ProvisionerConfig, dependencies: Dependencies, overrides: Overrides): Base {
+  const { log, metrics } = dependencies;
   const { clock = systemClock, random = systemRandom } = overrides;
-  const { tls, tokens, enrolment, signing } = trust;
-  const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
   const meters = createMeters(metrics);
   const staleness = new StalenessPolicy(clock, config.interval);
   const events = new FanOut((err, event) =>
@@ -143,10 +215,33 @@ export function createProvisioner(
     clock,
     log,
   });
+  return { ...dependencies, config, overrides, clock, random, meters, staleness, events, records };
+}
 
-  // Node connections and confirmations.
+/** The connections to discovery and to nodes. */
+function createNetwork(base: Base, later: Later, onEvent: (event: NodeEvent) => void) {
+  const { config, overrides, instance, trust, staleness, meters, metrics, clock, random, log } = base;
+  const credentials = discoveryCredentials(trust, clock);
+  const sightings = new Sightings({
+    discoveries: config.discovery,
+    components: config.lifecycle_component,
+    connect:
+      overrides.connectDiscovery ?? ((address, name) => new DiscoveryClient(address, credentials, name)),
+    lookup: overrides.lookupDiscovery ?? (overrides.connectDiscovery ? undefined : systemLookup),
+    listener: watchListener({ ...base, onEvent }),
+    clock,
+    random,
+    log,
+  });
+  const watches = () => sightings.statuses;
+  const refusals = new SiteRefusals({
+    clock,
+    metrics,
+    credentials: discoveryCredentials(trust, clock),
+    watches,
+  });
   const tunnels = new Tunnels({
-    instances: () => sightings.statuses,
+    instances: watches,
     credentials: discoveryCredentials(trust, clock),
     // Shorter than the timeout, so that the error names the cause.
     reconnectWaitMs: config.identify_timeout * 0.75,
@@ -154,7 +249,7 @@ export function createProvisioner(
   });
   const idleStreams = new IdleStreams({
     tunnels,
-    hostOf: (identity) => fleet.hostReader.get(identity),
+    hostOf: (identity) => later().fleet.hostReader.get(identity),
     intervalMs: () => staleness.intervalMs,
     clock,
   });
@@ -165,29 +260,30 @@ export function createProvisioner(
     maxInventoryBytes: config.max_inventory,
     networks: config.node_networks.map(parseCidr),
     tlsMode: config.tls.mode,
-    clientCertificate: tls?.files,
+    clientCertificate: trust.tls?.files,
     handshakeMs: Math.max(config.identify_timeout, config.rpc_timeout),
     clock,
     observer: meters,
     onAddressRefused: (identity, ip, message) => refusals.addressRefused(identity, ip, message),
   };
   const dial = overrides.dial ?? createDialer(dialing);
+  const timeouts = { identifyTimeoutMs: config.identify_timeout, rpcTimeoutMs: config.rpc_timeout };
+  return { sightings, refusals, tunnels, idleStreams, dialing, dial, timeouts };
+}
+
+/** The helper, the runner and the confirmations. */
+function createRuns(base: Base, { dial, timeouts }: Network, later: Later) {
+  const { config, overrides, env, staleness, events, meters, membership, clock, random, log } = base;
+  const { tokens, enrolment } = base.trust;
   const fences = new Fences(clock);
+  const owns = (identity: Identity) => later().work?.isCurrent(identity) ?? true;
   const confirmations = new Confirmations({
     clock,
     events,
     pollConfirmation: createConfirmationPoller({ ...timeouts, dial, tokens, clock, random }),
     timeoutMs: () => config.confirm_timeout ?? confirmTimeoutMs(staleness.intervalMs, config.restart_splay),
-    owns: (identity) => work?.isCurrent(identity) ?? true,
-    pastRuns: new PastRuns(eventLog),
-    isRecordedAsSettled: (identity, runId) => isSettled(records.get(identity), runId),
+    owns,
   });
-  const confirm = ({ node, runId, configurationDigest }: ProvisionedEvent, acceptUnknownRun: boolean) => {
-    if (runId === undefined) return;
-    confirmations.handleReport({ identity: node.identity, runId, configurationDigest }, acceptUnknownRun);
-  };
-
-  // The helper.
   const helperOptions: SiteHelperOptions = {
     command: config.helper,
     mode: config.helper_mode,
@@ -204,8 +300,6 @@ export function createProvisioner(
     : createHelper(helperOptions);
   const inputs = new LastInputs();
   const breaker = new Breaker({ limit: config.helper_breaker, clock, random, sink: events });
-
-  // Runs, and the fleet that schedules them.
   const startRun = createRunner({
     settings: {
       ...timeouts,
@@ -225,7 +319,8 @@ export function createProvisioner(
     confirmations,
     enrolment,
     tokens,
-    tracer: dependencies.tracer,
+    tracer: base.tracer,
+    newRunId: (identity) => newMarkedRunId(base.recordedEvents.position().logId, identity),
     hasLease: () => membership?.hasLease ?? true,
     newNonce: () => randomBytes(32),
     intervalMs: () => staleness.intervalMs,
@@ -234,98 +329,56 @@ export function createProvisioner(
     random,
     log,
   });
-  const fleet: Fleet = new Fleet({
+  return { fences, owns, confirmations, helper, inputs, breaker, startRun };
+}
+
+function createFleet(base: Base, { idleStreams }: Network, { breaker, startRun }: Runs, later: Later): Fleet {
+  const { config, staleness, records, events, membership, database, clock, random, log } = base;
+  database?.onOutageChange(() => {
+    if (database.outage === undefined) later().fleet.leaseChanged();
+  });
+  return new Fleet({
     workers: config.workers,
     queueLimit: config.queue_limit,
     holdMs: config.hold,
     backoffMaxMs: config.backoff_max,
     staleness,
     breaker,
-    startRun: (task) => startRun({ ...task, previous: records.get(task.node.identity)?.confirmed }),
-    isStillThere: createIncumbentCheck({ dial, identifyTimeoutMs: config.identify_timeout }),
+    startRun,
+    recordOf: records.get,
     // A lease outlasts the start of an outage, and does not show that events can be written.
-    hasLease: () => (work?.mayStartRuns ?? true) && database?.outage === undefined,
+    hasLease: () => (later().work?.mayStartRuns ?? true) && database?.outage === undefined,
     isAssigned: (identity) => membership?.isAssigned(partitionOf(identity)) ?? true,
-    onProvisioned: (event) => {
-      confirm(event, true);
-      // After a liveness check, the fleet accepts an event that the feed has already rejected.
-      recordFeed.handleNodeEvent(event);
-    },
-    rolledBack: (identity, runId) => confirmations.rolledBack(identity, runId),
     onRelease: (host, cause) => {
-      recordFeed.handleRelease(host);
+      records.update(host.identity, (record) => leftFleet(record, host));
       if (cause === 'OPERATOR') idleStreams.needed(host.node);
     },
-    sink: markUnexpectedReturns(events, records, log, clock),
+    sink: markReturns(events, records, log, clock),
     clock,
     random,
   });
-  const recordFeed = new RecordFeed(records, fleet.hostReader, clock);
+}
 
-  const handleNodeEvent = orderedDelivery(
-    (event) =>
-      'activationFailure' in event && event.activationFailure !== undefined
-        ? confirmations.lookUpRollback(event.node.identity, event.activationFailure.runId)
-        : undefined,
-    (event) => {
-      fleet.handle(event);
-      idleStreams.sighted(event);
-      // The fleet withholds `onProvisioned` while another machine may own the identity. A matching run ID and
-      // digest prove the run even then, so confirm known runs here too. A run is confirmed only once.
-      if (event.type === 'PROVISIONED') confirm(event, false);
-      recordFeed.handleNodeEvent(event);
-    },
-    (err) => log.error({ event: 'node_event_failed', err }, 'cannot handle an event from discovery'),
-  );
-
-  // Discovery watches.
-  const discoveryLog = watchLog(log, clock);
-  const sightings: Sightings = new Sightings({
-    discoveries: config.discovery,
-    components: config.lifecycle_component,
-    connect: overrides.connectDiscovery ?? discoveryConnector(trust, clock),
-    lookup: overrides.lookupDiscovery ?? (overrides.connectDiscovery ? undefined : systemLookup),
-    listener: {
-      event: (event) => {
-        meters.sighted(event.type);
-        overview.recordNodeEvent(event.type);
-        if (work === undefined) handleNodeEvent(event);
-        else work.handle(event);
-      },
-      skipped: (discovery, why) => {
-        meters.sighted('INVALID');
-        discoveryLog.skipped(discovery, why);
-      },
-      synced: (discovery, intervalMs, address) => {
-        staleness.synced(address ?? discovery, intervalMs);
-        discoveryLog.synced(discovery, intervalMs, address);
-        onReadinessChange();
-      },
-      lost: (discovery, why, wasSynced, address) => {
-        staleness.lost(address ?? discovery);
-        discoveryLog.lost(discovery, why, wasSynced, address);
-        onReadinessChange();
-      },
-      removed: (discovery, address) => {
-        staleness.removed(address);
-        discoveryLog.removed(discovery, address);
-        onReadinessChange();
-      },
-    },
-    clock,
-    random,
-    log,
+function createIntake(base: Base, { dial, timeouts, idleStreams }: Network, runs: Runs, fleet: Fleet) {
+  const { records, recordedEvents } = base;
+  const reports = new Reports({
+    ...base,
+    ...runs,
+    recordOf: records.get,
+    findLoggedRun: (identity, runId) => recordedEvents.findRun(identity, runId),
+    isOwnRun: (identity, runId) => isOwnRunId(recordedEvents.position().logId, identity, runId),
   });
-  const refusals = new SiteRefusals({
-    clock,
-    metrics,
-    credentials: discoveryCredentials(trust, clock),
-    watches: () => sightings.statuses,
-  });
+  const isStillThere = createIncumbentCheck({ dial, ...timeouts });
+  return { reports, intake: new Intake({ ...base, fleet, reports, idleStreams, isStillThere }) };
+}
 
-  // Operator commands.
-  const pause = new OperatorPause({
-    store: dependencies.pauseStore,
+function createPause(
+  { pauseStore, events, clock }: Base,
+  { sightings }: Network,
+  fleet: Fleet,
+): OperatorPause {
+  return new OperatorPause({
+    store: pauseStore,
     paused: () => fleet.pause(),
     resumed: () => {
       fleet.resume();
@@ -335,14 +388,28 @@ export function createProvisioner(
     sink: events,
     clock,
   });
-  const control = new OperatorControl({
+}
+
+function createControl(
+  base: Base,
+  network: Network,
+  runs: Runs,
+  fleet: Fleet,
+  overview: Overview,
+): OperatorControl {
+  const { config, records, events, clock, random } = base;
+  const { tokens, enrolment } = base.trust;
+  const { dial, dialing, timeouts } = network;
+  const { fences, helper, inputs } = runs;
+  return new OperatorControl({
     ...timeouts,
     operatorRequests: fleet.requests,
     hostReader: fleet.hostReader,
     records,
+    events,
     getHost: (identity) => overview.hosts.of(identity)?.host,
     dial,
-    firstContact: createFirstContact(dialing),
+    firstContact: base.overrides.firstContact ?? createFirstContact(dialing),
     networks: dialing.networks,
     lookup: systemLookup,
     tokens,
@@ -355,7 +422,7 @@ export function createProvisioner(
       inputs,
       hasRefusedRestart: (identity) =>
         overview.hosts.of(identity)?.runs.some(({ reason }) => reason === 'PROVISIONING_ENABLED') === true,
-      upgradedFrom: (identity) => fleet.hostReader.upgradedFrom(identity),
+      upgradedFrom: (identity) => upgradedFrom(records.get(identity), clock.now()),
       features: config.features,
       upgradesRepository: config.upgrades_repository,
       upgradesOptional: config.upgrades_optional,
@@ -365,12 +432,24 @@ export function createProvisioner(
       clock,
     },
   });
+}
 
-  // Status and metrics.
-  let stopping = false;
+/** The status, readiness and gauges. */
+function createStatus(
+  base: Base,
+  { sightings }: Network,
+  { confirmations, helper, breaker }: Runs,
+  fleet: Fleet,
+  pause: OperatorPause,
+  isStopping: () => boolean,
+) {
+  const { config, instance, trust, records, staleness, eventLog, database, membership, metrics, clock } =
+    base;
+  const { subscribers, onReadinessChange } = base;
+  const { tls, signing } = trust;
   const readiness = () =>
     readinessOf({
-      stopping,
+      stopping: isStopping(),
       certificate: tls?.files,
       signer: signing,
       staleFiles: trust.staleFiles(),
@@ -382,7 +461,7 @@ export function createProvisioner(
     });
   const logStatus = () => ({ ...eventLog.status, subscribers: subscribers() });
   const hasSigningToken = config.jwt_signing_token !== undefined;
-  const overview: Overview = new Overview({
+  const overview = new Overview({
     about: { site: config.site, provisioner: instance, version: productVersion(), startedAt: clock.now() },
     bounds: {
       workers: config.workers,
@@ -422,75 +501,40 @@ export function createProvisioner(
   });
   tls?.files.onExpiryChange(onReadinessChange);
   registerDatabaseMetrics(metrics, database);
-  database?.onOutageChange(() => {
-    onReadinessChange();
-    if (database.outage === undefined) fleet.leaseChanged();
+  database?.onOutageChange(onReadinessChange);
+  return { overview, readiness };
+}
+
+/** Returns undefined outside a cluster. */
+function createWork(
+  base: Base,
+  { sightings }: Network,
+  { confirmations }: Runs,
+  parts: Pick<Provisioner, 'pause' | 'restore'> & { readonly fleet: Fleet; readonly intake: Intake },
+): FleetWork | undefined {
+  const { membership, records, recordedEvents, staleness, onReadinessChange, clock } = base;
+  const { fleet, intake, pause, restore } = parts;
+  if (membership === undefined) return undefined;
+  return new FleetWork({
+    membership,
+    fleet,
+    intake,
+    confirmations,
+    staleness,
+    state: {
+      restore,
+      flush: () => recordedEvents.committed().then(() => records.flush()),
+      forget: (partitions) => records.forget(partitions),
+    },
+    canWork: () => sightings.connected > 0,
+    refreshPause: () => pause.refresh(),
+    onLeaseChange: onReadinessChange,
+    clock,
   });
-
-  for (const sink of [records, recordFeed, logLines(log), meters, eventLog, overview, idleStreams])
-    events.add(sink);
-  events.add({
-    publish: (event) => {
-      if (event.type === 'NODE_CONFIRMED') fleet.confirmed(event.identity);
-    },
-  });
-
-  // Takeover of partitions.
-  const restore = (partitions: readonly number[]) =>
-    restorePartitions({ records, fleet, confirmations, holdMs: config.hold, clock }, partitions);
-  const work: FleetWork | undefined =
-    membership &&
-    new FleetWork({
-      membership,
-      fleet,
-      confirmations,
-      staleness,
-      state: {
-        restore,
-        flush: () => dependencies.recordedEvents.committed().then(() => records.flush()),
-        forget: (partitions) => records.forget(partitions),
-      },
-      canWork: () => sightings.connected > 0,
-      refreshPause: () => pause.refresh(),
-      onLeaseChange: onReadinessChange,
-      deliver: handleNodeEvent,
-      confirm: (event) => confirm(event, true),
-      clock,
-    });
-
-  return {
-    work: work ?? soleWork,
-    pause,
-    overview,
-    control,
-    refusals,
-    records,
-    readiness,
-    restore,
-    start: () => sightings.start(),
-    stopRuns: async (graceMs) => {
-      stopping = true;
-      onReadinessChange();
-      await fleet.stop(graceMs);
-    },
-    close: async () => {
-      confirmations.close();
-      refusals.close();
-      pause.close();
-      tunnels.close();
-      recordFeed.close();
-      await Promise.all([sightings.stop(), helper.close()]);
-    },
-  };
 }
 
 function discoveryCredentials({ tls }: Trust, clock: Clock) {
   return tls === undefined
     ? insecureNodeCredentials(clock)
     : serviceCredentials(tls.files, 'discovery', clock);
-}
-
-function discoveryConnector(trust: Trust, clock: Clock): ConnectDiscovery {
-  const credentials = discoveryCredentials(trust, clock);
-  return (address, discovery) => new DiscoveryClient(address, credentials, discovery);
 }

@@ -54,3 +54,15 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<v
     signal?.addEventListener('abort', onAbort, { once: true });
   });
 }
+
+/** Resolves when `work` succeeds or fails, or after `ms` milliseconds if that is sooner. */
+export function waitAtMost(clock: Clock, ms: number, work: Promise<unknown>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.setTimer(ms, resolve);
+    const finish = () => {
+      timer.cancel();
+      resolve();
+    };
+    work.then(finish, finish);
+  });
+}

@@ -8,7 +8,7 @@ import {
 } from '../gen/slipway/discovery/v1/refusals.js';
 import { RpcError } from '../grpc/errors.js';
 import { pageSizeOf, pageSizeProblem } from '../grpc/pages.js';
-import type { AccessTable } from '../grpc/server/access.js';
+import type { Access, AccessTable } from '../grpc/server/access.js';
 import { unary } from '../grpc/server/handler.js';
 import type { ServedService } from '../grpc/server/server.js';
 import { toTimestamp } from '../grpc/time.js';
@@ -21,7 +21,9 @@ export interface RefusalReader {
   list(query: RefusalQuery): RefusalList | Promise<RefusalList>;
 }
 
-export const refusalAccess: AccessTable = { ListRefusals: ['viewer', 'operator', 'provisioner'] };
+export const refusalReaders: Access = ['viewer', 'operator', 'provisioner'];
+
+export const refusalAccess: AccessTable = { ListRefusals: refusalReaders };
 
 export function refusalService(reader: RefusalReader, log: Logger): ServedService {
   const listRefusals = unary(log, async (request: ListRefusalsRequest) =>

@@ -16,13 +16,7 @@ import {
   tunnelAccess,
 } from '../../services/discovery/api/access.js';
 import { agentAccess } from '../../services/mock-node/api/access.js';
-import {
-  eventsAccess,
-  fleetAccess,
-  peerAccess,
-  provisionerAccess,
-  webhookAccess,
-} from '../../services/provisioner/api/access.js';
+import { rpcs } from '../../services/provisioner/api/rpcs.js';
 import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
 import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
 import type { Access } from '../../shared/grpc/server/access.js';
@@ -127,14 +121,10 @@ test('the access rules of the services match the table', () => {
     [callHome, callHomeAccess],
     [tunnels, tunnelAccess],
     [agent, agentAccess],
-    [events, eventsAccess],
-    [fleet, fleetAccess],
-    [webhooks, webhookAccess],
-    [peers, peerAccess],
-    [provisioner, provisionerAccess],
   ] as const) {
     for (const [name, requirement] of Object.entries(access)) given[`${service}/${name}`] = requirement;
   }
+  for (const [path, { access }] of rpcs) given[path.slice(1)] = access;
   const listed = Object.entries(table).map(([path, requirement]) => [
     path,
     typeof requirement === 'string' ? 'OPEN' : requirement,

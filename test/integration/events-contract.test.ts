@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { maxWatches } from '../../services/provisioner/api/limits.js';
+import { maxWatches } from '../../services/provisioner/api/rpcs.js';
 import { StoreError } from '../../services/provisioner/store/log-store.js';
 import { newRunId } from '../../shared/model/identity.js';
 import { plain } from '../support/fakes/fake-event-log.js';

@@ -11,7 +11,7 @@ import type { NodeLocation } from '../../services/provisioner/operator/identify-
 import { stopNode } from '../../services/provisioner/operator/stop-node.js';
 import { Fences } from '../../services/provisioner/run/fences.js';
 import { systemClock } from '../../shared/async/clock.js';
-import type { Identity } from '../../shared/model/identity.js';
+import { type Identity, newRunId } from '../../shared/model/identity.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { systemLookup } from '../../shared/net/lookup.js';
 import { Secret } from '../../shared/trust/secret.js';
@@ -68,9 +68,7 @@ function reprovisionAt(
       fences: new Fences(clock),
       tokens: () => [new Secret('newer'), new Secret('s3cret')],
     },
-    'REPROVISION',
-    identity,
-    place,
+    { action: 'REPROVISION', identity, runId: newRunId(), location: place, beforeCall: async () => {} },
     new AbortController().signal,
   );
 }

@@ -19,7 +19,7 @@ import { createConfirmationPoller } from '../../services/provisioner/run/probe.j
 import type { RunFeatures } from '../../services/provisioner/run/run-context.js';
 import { createRunner } from '../../services/provisioner/run/runner.js';
 import { systemClock } from '../../shared/async/clock.js';
-import { newBootId } from '../../shared/model/identity.js';
+import { newBootId, newRunId } from '../../shared/model/identity.js';
 import { parseHostPort } from '../../shared/net/addresses.js';
 import { parseCidr } from '../../shared/net/dial-policy.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
@@ -179,6 +179,7 @@ export function createRunHarness(options: RunHarnessOptions = {}) {
     log: silentLogger(),
     intervalMs: () => 60_000,
     fences: new Fences(clock),
+    newRunId,
     confirmations,
     tokens,
     settings: {

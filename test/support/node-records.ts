@@ -10,6 +10,8 @@ export const noRecordedEvents: RecordedEventSource = {
   position: () => ({ logId: '', sequence: 0 }),
   committed: async () => {},
   after: async function* () {},
+  findRun: async () => undefined,
+  onCommitted: () => {},
 };
 
 /** Returns a waiting node's record, with the given overrides. */

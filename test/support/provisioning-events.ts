@@ -60,6 +60,7 @@ export function sampleEvents(
       onItsOwnWord: false,
       afterMs: 1_500,
     },
+    NODE_RECONFIRMED: { type: 'NODE_RECONFIRMED', ...run, ...location, bootId: boot(5) },
     CONFIRMATION_MISSED: { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: 120_000 },
     ACTIVATION_FAILED: {
       type: 'ACTIVATION_FAILED',
@@ -76,6 +77,14 @@ export function sampleEvents(
       newcomerAddress: '192.0.2.7:1',
       newcomerBootId: boot(2),
     },
+    OPERATOR_COMMAND: {
+      type: 'OPERATOR_COMMAND',
+      ...run,
+      ...location,
+      action: 'RESTART',
+      by: 'ops.example.net',
+    },
+    WEBHOOK_SKIPPED: { type: 'WEBHOOK_SKIPPED', by: 'ops.example.net', webhook: 'cmdb', eventId: 'e1' },
     PAUSED: { type: 'PAUSED', by: 'ops.example.net', message: 'maintenance' },
     RESUMED: { type: 'RESUMED', by: 'ops.example.net', message: '' },
     BREAKER_OPENED: { type: 'BREAKER_OPENED', failures: 20, reason: 'HELPER_EXIT', message: 'exit code 3' },

@@ -39,7 +39,9 @@ export async function readNode(
     api.listEvents({ filter: EventFilter.create({ identity }), pageSize, pageToken: '', newestFirst: true }),
   ]);
   const advice = reasons[0]?.advice ?? '';
-  return nodeDetails({ response: host, record: records[0], advice, events: events.toReversed() }, view);
+  // Older provisioners return no record with the host.
+  const record = host.record ?? records[0];
+  return nodeDetails({ response: host, record, advice, events: events.toReversed() }, view);
 }
 
 export async function readEvents(

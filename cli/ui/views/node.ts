@@ -6,7 +6,7 @@ import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisio
 import { routeOf } from '../../../shared/model/route.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { describeActivationFailure } from '../../hosts/activation-failure.js';
-import { headline, isActive } from '../../hosts/headline.js';
+import { headline, headlineRunOf } from '../../hosts/headline.js';
 import { describeState, describeWaits, sentence } from '../../hosts/why.js';
 import { describeHostRefusals } from '../../nodes/refusal-lines.js';
 import { count } from '../../text/count.js';
@@ -29,12 +29,12 @@ export interface NodeSources {
 
 export function nodeDetails({ response, record, advice, events }: NodeSources, view: View): NodeDetails {
   const { host = Host.create(), waits, runs } = response;
-  const explained = describeWaits(waits, isActive(host) ? undefined : runs[0], view);
+  const explained = describeWaits(waits, headlineRunOf(response), view);
   const hasAdvice = explained.some(({ details }) => details.some((text) => text.startsWith('What to do: ')));
   return {
     identity: printable(host.identity),
     state: record === undefined ? null : stateNameOf(record.state),
-    headline: sentence(headline(host, runs[0], view)),
+    headline: sentence(headline(response, view)),
     summary: describeState(host, waits, view),
     activationFailure: describeActivationFailure(runs, view) ?? null,
     waits: [...describeHostRefusals(response, view), ...explained],

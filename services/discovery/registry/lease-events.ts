@@ -30,7 +30,7 @@ export class LeaseEvents {
     if (event === undefined) return;
     switch (event) {
       case 'STARTUP':
-        if (!lease.startedUp) this.emit('STARTUP', lease);
+        if (!lease.startedUp) this.#emitStartup(lease);
         lease.startedUp = true;
         return;
       case 'UPGRADED':
@@ -53,10 +53,19 @@ export class LeaseEvents {
     this.#emit({ type: 'CONFLICT', time, node: nodeOf(incumbent), newcomer: announcedNode(newcomer, time) });
   }
 
+  /** A configured boot that gets its identity back from this one is then reported again. */
+  #emitStartup(lease: Lease): void {
+    const retained = this.#provisioned.get(lease.identity);
+    if (retained !== undefined) retained.isDisplaced = true;
+    lease.provisionedEventId = '';
+    this.emit('STARTUP', lease);
+  }
+
   /** A duplicate has the same event ID (from any boot), or the same boot, run ID and configuration digest. */
   #emitProvisioned(lease: Lease, from: Announcement): void {
     const { eventId, runId, configurationDigest } = from;
-    const retained = this.#provisioned.get(lease.identity);
+    const entry = this.#provisioned.get(lease.identity);
+    const retained = entry?.isDisplaced ? undefined : entry;
     const repeated = lease.provisionedEventId === eventId || retained?.eventId === eventId;
     lease.provisionedEventId = eventId;
     if (repeated || (retained !== undefined && hasSameContent(retained.provisionedEvent, from))) return;

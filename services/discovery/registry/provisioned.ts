@@ -8,6 +8,8 @@ import type { ProvisionedEvent } from '../model/node-event.js';
 interface Entry {
   readonly eventId: string;
   readonly provisionedEvent: ProvisionedEvent;
+  /** Set when another boot has started with the identity since. */
+  isDisplaced?: true;
 }
 
 export class ProvisionedNodes {
@@ -23,9 +25,7 @@ export class ProvisionedNodes {
   }
 
   /** Returns the identity's last PROVISIONED event if it is still retained. */
-  get(
-    identity: Identity,
-  ): { readonly eventId: string; readonly provisionedEvent: ProvisionedEvent } | undefined {
+  get(identity: Identity): Entry | undefined {
     return this.#cache.get(identity);
   }
 

@@ -1,8 +1,10 @@
-// Validates requests against a schema and reports every invalid field.
+// Validates requests against a schema and reports every invalid field. Defines the arguments that RPCs share.
 
 import { status } from '@grpc/grpc-js';
 import { z } from 'zod';
 import { type FieldViolation, RpcError } from '../../../shared/grpc/errors.js';
+import { pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
+import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
 
 /**
  * Validates and parses a request.
@@ -42,3 +44,30 @@ export function invalid(violations: readonly FieldViolation[]): RpcError {
 function protoName(name: string): string {
   return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
+
+const maxIdentityLength = 253;
+
+export const invalidIdentityMessage = `is not a valid identity: expected 1 to ${maxIdentityLength} characters from a-z, 0-9, dot, hyphen and underscore`;
+
+/** A required identity. The error message describes the valid format. */
+export const identityArgument = z.string().transform((text, context): Identity => {
+  const identity = parseIdentity(text);
+  if (identity !== undefined) return identity;
+  const message = text === '' ? 'is missing' : invalidIdentityMessage;
+  context.addIssue({ code: 'custom', message });
+  return z.NEVER;
+});
+
+/** An identity prefix. Its length is limited because a watch keeps it in memory until the watch ends. */
+export const identityPrefixArgument = z
+  .string()
+  .max(maxIdentityLength, `is too long: an identity has at most ${maxIdentityLength} characters`)
+  .transform((prefix) => prefix.toLowerCase());
+
+/** An unset page size becomes the default, and one above the maximum is clamped. */
+export const pageSizeArgument = z.number().transform((requested, context): number => {
+  const size = pageSizeOf(requested);
+  if (size !== undefined) return size;
+  context.addIssue({ code: 'custom', message: pageSizeProblem });
+  return z.NEVER;
+});

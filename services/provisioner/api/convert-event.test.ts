@@ -38,7 +38,7 @@ describe('an encoded event', () => {
   /** Events with every field set, even if the combination is unrealistic. */
   const full: readonly ProvisioningEvent[] = Object.values({
     ...sampleEvents(),
-    HOST_QUEUED: event('HOST_QUEUED', { unexpectedReturn: true }),
+    HOST_QUEUED: event('HOST_QUEUED', { unexpectedReturn: true, requestedBy: 'ops' }),
     RUN_STARTED: event('RUN_STARTED', { failuresInRow: 2 }),
     STEP_FAILED: event('STEP_FAILED', { reason: 'REBOOTED' }),
     RUN_FINISHED: event('RUN_FINISHED', {
@@ -48,7 +48,11 @@ describe('an encoded event', () => {
       unsettled: true,
       failuresInRow: 3,
       credentialExpiresAt: Date.UTC(2031, 0, 1),
+      bootId: event('RUN_STARTED').bootId,
+      upgradedFrom: '1.0',
+      incomplete: 'CONFIGURED',
     }),
+    OPERATOR_COMMAND: event('OPERATOR_COMMAND', { unsettled: true, force: true }),
     NODE_CONFIRMED: event('NODE_CONFIRMED', { onItsOwnWord: true }),
     RESUMED: event('RESUMED', { message: 'done' }),
   });

@@ -4,6 +4,8 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import {
   Event,
   EventType,
+  IncompleteState,
+  OperatorAction,
   QueueCause,
   ReleaseCause,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
@@ -36,7 +38,7 @@ export function eventEncoder({ site, provisioner }: EventOrigin): EncodeEvent {
       site,
       provisioner,
       identity: 'identity' in event ? event.identity : '',
-      runId: 'runId' in event ? event.runId : '',
+      runId: ('runId' in event && event.runId) || '',
       type: EventType[event.type],
       details: detailsOf(event, at),
     };
@@ -54,7 +56,8 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
   switch (event.type) {
     case 'HOST_QUEUED': {
       const { address, bootId, unexpectedReturn } = event;
-      const value = { cause: QueueCause[event.cause], address, bootId, unexpectedReturn };
+      const requestedBy = event.requestedBy && truncate(event.requestedBy);
+      const value = { cause: QueueCause[event.cause], address, bootId, unexpectedReturn, requestedBy };
       return { $case: 'hostQueued', value };
     }
     case 'HOST_DROPPED': {
@@ -84,6 +87,8 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
       const after = afterMs === undefined ? undefined : toDuration(afterMs);
       return { $case: 'nodeConfirmed', value: { configurationDigest, onItsOwnWord, after } };
     }
+    case 'NODE_RECONFIRMED':
+      return { $case: 'nodeReconfirmed', value: { address: event.address, bootId: event.bootId } };
     case 'CONFIRMATION_MISSED':
       return { $case: 'confirmationMissed', value: { timeout: toDuration(event.timeoutMs) } };
     case 'ACTIVATION_FAILED': {
@@ -102,6 +107,15 @@ function detailsOf(event: ProvisioningEvent, at: number): Details {
     case 'NODE_CONFLICT': {
       const { address, bootId, newcomerAddress, newcomerBootId = '' } = event;
       return { $case: 'nodeConflict', value: { address, bootId, newcomerAddress, newcomerBootId } };
+    }
+    case 'OPERATOR_COMMAND': {
+      const { address, bootId, unsettled = false, force = false } = event;
+      const command = { action: OperatorAction[event.action], by: truncate(event.by) };
+      return { $case: 'operatorCommand', value: { ...command, address, bootId, unsettled, force } };
+    }
+    case 'WEBHOOK_SKIPPED': {
+      const { by, webhook, eventId } = event;
+      return { $case: 'webhookSkipped', value: { by: truncate(by), webhook, eventId } };
     }
     case 'PAUSED':
       return { $case: 'paused', value: { by: truncate(event.by), message: truncate(event.message) } };
@@ -143,6 +157,10 @@ function runFinished(event: Extract<ProvisioningEvent, { type: 'RUN_FINISHED' }>
     failuresInARow: failuresInRow,
     credentialExpiresAt:
       event.credentialExpiresAt === undefined ? undefined : toTimestamp(event.credentialExpiresAt),
+    lastStep: event.lastStep && Step[event.lastStep],
+    bootId: event.bootId,
+    upgradedFrom: event.upgradedFrom && truncate(event.upgradedFrom),
+    incomplete: event.incomplete && IncompleteState[event.incomplete],
   };
 }
 

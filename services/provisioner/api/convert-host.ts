@@ -27,7 +27,7 @@ export function toHost(host: HostSummary): Host {
     stateUntil: optionalTimestamp(host.until),
     address: host.address,
     ...(isCallHome(host.address) && { callHome: true }),
-    bootId: host.bootId ?? '',
+    bootId: host.bootId,
     version: host.version,
     certificateSha256: certificateSha256 === '' ? none : Buffer.from(certificateSha256, 'hex'),
     discovery: host.discovery,
@@ -49,18 +49,18 @@ export function toRun(run: RunDetails): Run {
   const { confirmed } = run;
   return {
     runId: run.runId,
-    fence: run.fence,
+    fence: BigInt(run.fence),
     bootId: run.bootId,
     startedAt: toTimestamp(run.startedAt),
     duration: run.durationMs === undefined ? undefined : toDuration(run.durationMs),
     outcome: toOutcome(run.outcome),
-    reason: run.reason,
-    message: run.message,
+    reason: run.reason ?? '',
+    message: run.message ?? '',
     lastStep: toStep(run.lastStep),
-    unsettled: run.unsettled,
+    unsettled: run.unsettled ?? false,
     confirmation: Confirmation[confirmed?.state ?? 'UNSPECIFIED'],
     confirmationAt: optionalTimestamp(confirmed?.at),
-    earlier: run.earlier === true,
+    earlier: run.earlier,
     activationMessage: run.activationMessage,
   };
 }

@@ -14,9 +14,8 @@ import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventLogReader } from '../model/log-reader.js';
 import { StoreError } from '../store/log-store.js';
-import { eventsAccess } from './access.js';
-import { eventsLimits } from './limits.js';
 import { listEvents } from './list-events.js';
+import { served } from './rpcs.js';
 import { EventWatches } from './watch-events.js';
 
 export interface EventsServiceOptions {
@@ -45,8 +44,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
   const timeSlicer = new TimeSlicer(clock);
   const watches = new EventWatches({ log: events, clock, timeSlicer });
   return {
-    definition,
-    implementation: {
+    ...served(definition, {
       watchEvents: serverStream<WatchEventsRequest, Buffer>(
         log,
         (request, { signal }, write) => withRpcErrors(() => watches.serve(request, signal, write)),
@@ -55,9 +53,7 @@ export function provisioningEventService(options: EventsServiceOptions): EventsS
       listEvents: unary(log, (request: ListEventsRequest, { signal }) =>
         withRpcErrors(() => listEvents({ log: events, timeSlicer }, request, signal)),
       ),
-    },
-    access: eventsAccess,
-    limits: eventsLimits,
+    }),
     get subscribers() {
       return watches.open;
     },

@@ -1,6 +1,5 @@
 // Implements slipway.provisioner.v1.FleetService.
 
-import { z } from 'zod';
 import {
   type FleetServiceServer,
   FleetServiceService,
@@ -13,38 +12,28 @@ import { type CallContext, unary } from '../../../shared/grpc/server/handler.js'
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { OperatorControl } from '../operator/operator-control.js';
-import { fleetAccess } from './access.js';
-import { parseRequest } from './arguments.js';
-import { callerOf, withRpcErrors } from './control-status.js';
-import { identityArgument } from './identity-argument.js';
-import { fleetLimits } from './limits.js';
+import { stopNode } from './node-commands.js';
 import { getFleetTotals, listNodeRecords, type RecordReader } from './node-records.js';
+import { served } from './rpcs.js';
 
 export interface FleetServiceOptions {
   readonly records: RecordReader;
-  readonly control: Pick<OperatorControl, 'restart' | 'shutdown'>;
+  readonly control: Pick<OperatorControl, 'stop'>;
   readonly log: Logger;
 }
 
-const nodeSchema = z.object({ identity: identityArgument, address: z.string() });
-
 /** Creates the fleet service. */
 export function fleetService({ records, control, log }: FleetServiceOptions): ServedService {
-  const stopHandler = (action: 'restart' | 'shutdown') =>
+  const stopHandler = (action: 'RESTART' | 'SHUTDOWN') =>
     unary(log, async (request: RestartNodeRequest | ShutdownNodeRequest, context: CallContext) => {
-      const { identity, address } = parseRequest(nodeSchema, request);
-      const { runId, message, boot } = await withRpcErrors(() =>
-        control[action](identity, address, context.signal),
-      );
-      const fields = { identity, run_id: runId, by: callerOf(context), ...(address !== '' && { address }) };
-      context.log.info({ event: `${action}_requested`, ...fields }, `${action} requested by an operator`);
+      const { runId, message, boot } = await stopNode(control, action, request, context);
       return { runId, message, bootId: boot.bootId };
     });
   const implementation: FleetServiceServer = {
     listNodeRecords: unary(log, (request: ListNodeRecordsRequest) => listNodeRecords(records, request)),
     getFleetTotals: unary(log, (request: GetFleetTotalsRequest) => getFleetTotals(records, request)),
-    restartNode: stopHandler('restart'),
-    shutdownNode: stopHandler('shutdown'),
+    restartNode: stopHandler('RESTART'),
+    shutdownNode: stopHandler('SHUTDOWN'),
   };
-  return { definition: FleetServiceService, implementation, access: fleetAccess, limits: fleetLimits };
+  return served(FleetServiceService, implementation);
 }

@@ -8,12 +8,12 @@ import type {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
 import { RpcError } from '../../../shared/grpc/errors.js';
 import { toTimestamp } from '../../../shared/grpc/time.js';
+import type { HistoryLoader } from '../records/history.js';
 import type { Overview } from '../status/overview.js';
 import type { ProvisionerStatus } from '../status/status.js';
-import { parseRequest } from './arguments.js';
+import { identityArgument, parseRequest } from './arguments.js';
 import { toHost, toRun, toWait } from './convert-host.js';
-import { identityArgument } from './identity-argument.js';
-import type { HistoryLoader } from './load-history.js';
+import { toWireRecord } from './node-records.js';
 
 const requestSchema = z.object({ identity: identityArgument });
 
@@ -24,14 +24,14 @@ export async function getHost(
   request: GetHostRequest,
 ): Promise<GetHostResponse> {
   const { identity } = parseRequest(requestSchema, request);
-  const logged = await loadHistory(identity);
-  const account = overview.hosts.of(identity, () => logged);
+  const account = overview.hosts.of(identity, await loadHistory(identity));
   if (account === undefined) throw notFoundError(identity, overview.status());
-  const { host, waits, runs } = account;
+  const { host, waits, runs, record } = account;
   return {
     host: toHost(host),
     waits: waits.map(toWait),
     runs: runs.map(toRun),
+    record: record && toWireRecord(record),
     provisionerStartedAt: toTimestamp(overview.about.startedAt),
   };
 }

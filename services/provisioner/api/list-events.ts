@@ -9,10 +9,9 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import { type Cursor, firstCursor, list } from '../events/watch/listing.js';
 import type { EventLogReader, Order } from '../model/log-reader.js';
 import { StoreError } from '../store/log-store.js';
-import { invalid, parseRequest } from './arguments.js';
+import { invalid, pageSizeArgument, parseRequest } from './arguments.js';
 import { encodePage } from './encode-events.js';
 import { filterSchema } from './event-arguments.js';
-import { pageSizeArgument } from './page-size-argument.js';
 
 const requestSchema = z.object({
   pageSize: pageSizeArgument,

@@ -11,10 +11,8 @@ import {
 import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
 import type { HostState } from '../fleet/admission.js';
 import type { HostQueries } from '../status/host-queries.js';
-import { choices, parseRequest } from './arguments.js';
+import { choices, identityPrefixArgument, pageSizeArgument, parseRequest } from './arguments.js';
 import { toHost } from './convert-host.js';
-import { identityPrefixArgument } from './identity-argument.js';
-import { pageSizeArgument } from './page-size-argument.js';
 
 const requestSchema = z.object({
   pageSize: pageSizeArgument,

@@ -3,8 +3,7 @@
 import { z } from 'zod';
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { type NodeFilter, nodeStates } from '../model/node-record.js';
-import { choices } from './arguments.js';
-import { identityArgument, identityPrefixArgument } from './identity-argument.js';
+import { choices, identityArgument, identityPrefixArgument } from './arguments.js';
 
 const maxLabels = 16;
 const maxIdentities = 1_000;

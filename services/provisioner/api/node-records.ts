@@ -18,9 +18,8 @@ import { parseIdentity } from '../../../shared/model/identity.js';
 import { lastFinishedRun, type NodeRecord, nodeStates, type RecordReason } from '../model/node-record.js';
 import { adviceFor } from '../status/waits/format.js';
 import type { NodeRecordStore } from '../store/node-record-store.js';
-import { parseRequest } from './arguments.js';
+import { pageSizeArgument, parseRequest } from './arguments.js';
 import { nodeFilterArgument } from './node-filter-argument.js';
-import { pageSizeArgument } from './page-size-argument.js';
 
 export type RecordReader = Pick<NodeRecordStore, 'list' | 'count'>;
 
@@ -98,17 +97,19 @@ function throwUnavailable(cause: unknown): never {
   });
 }
 
-function toWireRecord(record: NodeRecord): WireRecord {
-  const { identity, reason, message, address, bootId, version, labels } = record;
+export function toWireRecord(record: NodeRecord): WireRecord {
+  const { identity, state, run, reason, address, bootId, version, labels } = record;
   const lastRun = lastFinishedRun(record);
+  const wasInterrupted =
+    state === 'WAITING' && run !== undefined && (run.outcome ?? run.confirmation) === undefined;
   return {
     identity,
-    state: NodeState[record.state],
+    state: NodeState[state],
     stateSince: timeOf(record.stateSince),
     lastOutcome: Outcome[lastRun?.outcome ?? 'UNSPECIFIED'],
     reason,
-    message,
-    runId: record.run?.runId ?? '',
+    message: wasInterrupted ? 'the provisioner stopped during the last run' : record.message,
+    runId: run?.runId ?? '',
     firstSeenAt: timeOf(record.firstSeenAt),
     updatedAt: timeOf(record.updatedAt),
     lastRunAt: timeOf(lastRun?.endedAt),

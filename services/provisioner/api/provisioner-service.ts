@@ -20,23 +20,21 @@ import { RpcError } from '../../../shared/grpc/errors.js';
 import type { Authenticator } from '../../../shared/grpc/server/access.js';
 import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
 import type { ServedService } from '../../../shared/grpc/server/server.js';
+import { toDuration } from '../../../shared/grpc/time.js';
 import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../fleet/pause.js';
 import type { OperatorControl } from '../operator/operator-control.js';
+import type { HistoryLoader } from '../records/history.js';
 import type { Overview } from '../status/overview.js';
-import { provisionerAccess } from './access.js';
 import { parseRequest } from './arguments.js';
 import { callerOf, describeCaller } from './control-status.js';
 import { toPauseStatus } from './convert-pause.js';
 import { toStatus } from './convert-status.js';
 import { getHost } from './get-host.js';
-import { provisionerLimits } from './limits.js';
 import { listHosts } from './list-hosts.js';
-import type { HistoryLoader } from './load-history.js';
-import { provisionHost } from './provision-host.js';
-import { releaseHost } from './release-host.js';
-import { reprovisionHost } from './reprovision-host.js';
+import { provisionHost, releaseHost, stopNode } from './node-commands.js';
+import { served } from './rpcs.js';
 import { testHelper } from './test-helper.js';
 import { hostWithRefusals, statusWithRefusals } from './with-refusals.js';
 
@@ -92,18 +90,14 @@ export function provisionerService(options: ProvisionerServiceOptions): ServedSe
     provisionHost: unary(log, (request: ProvisionHostRequest, context) =>
       provisionHost(control, request, context),
     ),
-    reprovisionHost: unary(log, (request: ReprovisionHostRequest, context) =>
-      reprovisionHost(control, request, context),
-    ),
+    reprovisionHost: unary(log, async (request: ReprovisionHostRequest, context) => {
+      const { runId, message, restartingInMs: ms } = await stopNode(control, 'REPROVISION', request, context);
+      return { runId, message, restartingIn: ms === undefined ? undefined : toDuration(ms) };
+    }),
     releaseHost: unary(log, (request: ReleaseHostRequest, context) => releaseHost(control, request, context)),
     testHelper: unary(log, (request: TestHelperRequest, context) => testHelper(control, request, context)),
   };
-  return {
-    definition: ProvisionerServiceService,
-    implementation,
-    access: provisionerAccess,
-    limits: provisionerLimits,
-  };
+  return served(ProvisionerServiceService, implementation);
 }
 
 function rethrowAsRpcError(error: unknown): never {

@@ -1,26 +1,49 @@
-// Reads the events that node records are built from, and converts them from wire to domain types.
+// Reads the events that node records and histories are built from, and converts them from wire to domain types.
 
-import { Event, QueueCause, ReleaseCause } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { type Clock, waitAtMost } from '../../../shared/async/clock.js';
+import {
+  Event,
+  IncompleteState,
+  OperatorAction,
+  QueueCause,
+  ReleaseCause,
+} from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
 import { fromDuration } from '../../../shared/grpc/time.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventStore } from '../events/log/event-store.js';
-import type { LogEvent } from '../model/log-reader.js';
+import type { ProvisioningEvent } from '../model/event.js';
+import type { LogItem } from '../model/log-reader.js';
 import type { FailureReason } from '../model/outcome.js';
-import { type RecordedEvent, recordedTypes } from '../records/apply-event.js';
+import { isRecorded } from '../records/apply-event.js';
+import { type HistoryEvent, type HistoryLoader, historyOf } from '../records/history.js';
 import type { RecordedEventSource } from '../records/node-records.js';
-import { nameOf } from './history-from-events.js';
+import { StoreError } from '../store/log-store.js';
+import { RecordError } from '../store/record.js';
 
 const batchSize = 1_000;
-const isRecordedType: ReadonlySet<string> = new Set(recordedTypes);
+/** A history has only this many of a node's newest events. A run has about fifteen, or more with retries. */
+const maxHistoryEvents = 300;
+/** How long a read waits for buffered events. It then returns the committed ones. */
+const flushTimeoutMs = 1_000;
 
 /** Returns the source that replays the log. Gaps, and events with values from a later version, are skipped. */
 export function recordedEvents(
-  log: Pick<EventStore, 'logId' | 'last' | 'read' | 'refresh' | 'flush'>,
+  log: Pick<EventStore, 'logId' | 'last' | 'read' | 'refresh' | 'flush' | 'newest' | 'onCommitted'>,
 ): RecordedEventSource {
   return {
     position: () => ({ logId: log.logId, sequence: log.last }),
     committed: () => log.flush(),
+    onCommitted: (listener) => log.onCommitted(listener),
+    async findRun(identity, runId) {
+      const items = await log.newest(identity, maxHistoryEvents).catch((error: unknown) => {
+        if (error instanceof StoreError || error instanceof RecordError) return [];
+        throw error;
+      });
+      const ofRun = items.filter(({ header }) => header.runId === runId);
+      return historyOf(ofRun.flatMap(decode).reverse()).runs.get(runId);
+    },
     async *after(sequence, isWanted) {
       await log.refresh();
       const end = log.last;
@@ -29,25 +52,49 @@ export function recordedEvents(
         const newest = items.at(-1);
         if (newest === undefined) return;
         cursor = newest.kind === 'GAP' ? newest.last : newest.sequence;
-        yield items.flatMap((item) =>
-          item.kind === 'EVENT' && isRecordedType.has(item.header.type) && isWanted(item.header.identity)
-            ? decode(item)
-            : [],
-        );
+        yield items
+          .filter(
+            (item) => item.kind === 'EVENT' && isRecorded(item.header) && isWanted(item.header.identity),
+          )
+          .flatMap(decode);
       }
     },
   };
 }
 
-function decode(item: LogEvent): { event: RecordedEvent; at: number }[] {
+/** Returns the function that loads a node's history for GetHost. */
+export function createHistoryLoader(
+  events: Pick<EventStore, 'readOf' | 'flush'>,
+  clock: Clock,
+  log: Pick<Logger, 'warn'>,
+): HistoryLoader {
+  return async (identity) => {
+    // A run that has just ended must appear in the history, although its events are still buffered.
+    await waitAtMost(clock, flushTimeoutMs, events.flush());
+    try {
+      const range = { order: 'NEWEST_FIRST', at: Number.MAX_SAFE_INTEGER, max: maxHistoryEvents } as const;
+      return historyOf((await events.readOf(identity, range)).flatMap(decode).reverse());
+    } catch (err) {
+      // The caller may be investigating this very failure, so GetHost still answers from the node's record.
+      log.warn(
+        { event: 'history_load_failed', err, identity },
+        "cannot read the node's history from the event log",
+      );
+      return undefined;
+    }
+  };
+}
+
+function decode(item: LogItem): HistoryEvent[] {
+  if (item.kind === 'GAP') return [];
   const wire = Event.decode(item.bytes);
   const at = wire.time?.getTime() ?? 0;
-  const event = toRecordedEvent(wire, at, item.header.configurationDigest ?? '');
-  return event === undefined ? [] : [{ event, at }];
+  const event = toDomainEvent(wire, at, item.header.configurationDigest ?? '');
+  return event === undefined ? [] : [{ event, at, provisioner: wire.provisioner }];
 }
 
 /** The casts are safe: the values were validated before they were logged. */
-function toRecordedEvent(wire: Event, at: number, configurationDigest: string): RecordedEvent | undefined {
+function toDomainEvent(wire: Event, at: number, configurationDigest: string): ProvisioningEvent | undefined {
   const host = { identity: wire.identity as Identity };
   const run = { ...host, runId: wire.runId as RunId };
   const msUntil = (time: Date | undefined) => time && time.getTime() - at;
@@ -63,6 +110,7 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
         address,
         bootId: bootId as BootId,
         unexpectedReturn: details.value.unexpectedReturn || undefined,
+        requestedBy: details.value.requestedBy,
       };
     }
     case 'hostReleased': {
@@ -73,6 +121,12 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
     case 'runStarted': {
       const { fence, address, bootId, failuresInARow: failuresInRow } = details.value;
       return { type: 'RUN_STARTED', ...run, fence, address, bootId: bootId as BootId, failuresInRow };
+    }
+    case 'stepCompleted':
+    case 'stepFailed': {
+      // A history needs only the step that a run has reached.
+      const step = nameOf(Step, details.value.step);
+      return step && { type: 'STEP_COMPLETED', ...run, step, tries: 0, durationMs: 0 };
     }
     case 'runFinished': {
       const { value } = details;
@@ -88,11 +142,14 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
         durationMs: msOf(value.duration),
         nextState,
         nextStateMs: msUntil(value.nextStateUntil),
-        lastStep: undefined,
+        lastStep: nameOf(Step, value.lastStep),
         unsettled: value.unsettled,
         configurationDigest,
         failuresInRow: value.failuresInARow,
         credentialExpiresAt: value.credentialExpiresAt?.getTime(),
+        bootId: value.bootId as BootId | undefined,
+        upgradedFrom: value.upgradedFrom,
+        incomplete: nameOf(IncompleteState, value.incomplete),
       };
     }
     case 'nodeConfirmed': {
@@ -105,6 +162,13 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
         onItsOwnWord,
         afterMs: after && msOf(after),
       };
+    }
+    case 'nodeReconfirmed':
+      return { type: 'NODE_RECONFIRMED', ...run, ...details.value, bootId: details.value.bootId as BootId };
+    case 'operatorCommand': {
+      const { value } = details;
+      const action = nameOf(OperatorAction, value.action);
+      return action && { type: 'OPERATOR_COMMAND', ...run, ...value, action, bootId: value.bootId as BootId };
     }
     case 'confirmationMissed':
       return { type: 'CONFIRMATION_MISSED', ...run, timeoutMs: msOf(details.value.timeout) };
@@ -137,4 +201,14 @@ function toRecordedEvent(wire: Event, at: number, configurationDigest: string): 
 
 function msOf(duration: Parameters<typeof fromDuration>[0]): number {
   return duration === undefined ? 0 : fromDuration(duration);
+}
+
+type Name<Enum> = Exclude<keyof Enum, 'UNSPECIFIED' | 'UNRECOGNIZED'>;
+
+/** Returns undefined if the value is unset or was written by a later version. */
+function nameOf<Enum extends Readonly<Record<string, number>>>(
+  names: Enum,
+  value = 0,
+): Name<Enum> | undefined {
+  return Object.keys(names).find((name) => value > 0 && names[name] === value) as Name<Enum> | undefined;
 }

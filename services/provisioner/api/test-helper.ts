@@ -8,10 +8,9 @@ import type {
 import type { CallContext } from '../../../shared/grpc/server/handler.js';
 import type { DryRunInput } from '../operator/dry-run/dry-run.js';
 import type { OperatorControl } from '../operator/operator-control.js';
-import { invalid, parseRequest } from './arguments.js';
+import { identityArgument, invalid, parseRequest } from './arguments.js';
 import { callerOf, withRpcErrors } from './control-status.js';
 import { toTestHelperResponse } from './convert-dry-run.js';
-import { identityArgument } from './identity-argument.js';
 
 /** Leaves room for the other fields within gRPC's message size limit. */
 const maxInputBytes = 4_000_000;

@@ -17,19 +17,23 @@ import { type CallContext, unary } from '../../../shared/grpc/server/handler.js'
 import type { ServedService } from '../../../shared/grpc/server/server.js';
 import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
+import type { EventSink } from '../model/event.js';
 import { webhookNamePattern } from '../model/webhook.js';
 import { StoreError } from '../store/log-store.js';
 import type { SkipResult } from '../webhooks/delivery.js';
 import type { OwnedWebhookStatus, Webhooks } from '../webhooks/webhooks.js';
-import { webhookAccess } from './access.js';
 import { parseRequest } from './arguments.js';
 import { callerOf } from './control-status.js';
-import { webhookLimits } from './limits.js';
+import { served } from './rpcs.js';
 
 const nameSchema = z.object({ name: z.string().regex(webhookNamePattern, 'is not a valid webhook name') });
 
 /** Creates the webhook service. */
-export function webhookService(webhooks: Pick<Webhooks, 'all' | 'list'>, log: Logger): ServedService {
+export function webhookService(
+  webhooks: Pick<Webhooks, 'all' | 'list'>,
+  events: EventSink,
+  log: Logger,
+): ServedService {
   const find = (request: { readonly name: string }) => {
     const { name } = parseRequest(nameSchema, request);
     const webhook = webhooks.all.find((each) => each.name === name);
@@ -55,10 +59,14 @@ export function webhookService(webhooks: Pick<Webhooks, 'all' | 'list'>, log: Lo
     }),
     skipWebhookEvent: unary(log, async (request: SkipWebhookEventRequest, context: CallContext) => {
       const webhook = find(request);
-      return toSkipResponse(webhook.name, await webhook.skip(callerOf(context), context.signal));
+      const by = callerOf(context);
+      const result = await webhook.skip(by, context.signal);
+      if (result.kind === 'SKIPPED')
+        events.publish({ type: 'WEBHOOK_SKIPPED', by, webhook: webhook.name, eventId: result.event.id });
+      return toSkipResponse(webhook.name, result);
     }),
   };
-  return { definition: WebhookServiceService, implementation, access: webhookAccess, limits: webhookLimits };
+  return served(WebhookServiceService, implementation);
 }
 
 function toWebhook({ name, owner, cursor, lagEvents, lagMs, isStalled }: OwnedWebhookStatus): WireWebhook {

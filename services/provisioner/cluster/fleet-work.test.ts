@@ -2,9 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { newRunId } from '../../../shared/model/identity.js';
 import { FleetHarness, provisioned } from '../../../test/support/harnesses/fleet-harness.js';
 import { gone, identity, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
-import type { ProvisionedEvent } from '../model/node-event.js';
 import { partitionOf } from '../model/partition.js';
-import { Confirmations } from '../run/confirmations.js';
+import type { Confirmations } from '../run/confirmations.js';
 import { EventCache, maxNodesPerPartition } from './event-cache.js';
 import { FleetWork } from './fleet-work.js';
 
@@ -24,21 +23,13 @@ class Member {
   };
 
   constructor() {
-    const confirm = ({ node: { identity }, runId, configurationDigest }: ProvisionedEvent) =>
-      runId && this.confirmations.handleReport({ identity, runId, configurationDigest });
     this.harness = new FleetHarness({
       hasLease: () => this.work.mayStartRuns,
       isAssigned: (name) => this.#assigned.has(partitionOf(name)),
-      onProvisioned: confirm,
-    });
-    const { fleet, clock, sink, staleness } = this.harness;
-    this.confirmations = new Confirmations({
-      clock,
-      events: sink,
-      pollConfirmation: async () => false,
-      timeoutMs: () => timeoutMs,
       owns: (name) => this.work.isCurrent(name),
     });
+    const { fleet, intake, clock, staleness } = this.harness;
+    this.confirmations = this.harness.confirmations;
     this.work = new FleetWork({
       membership: this.#membership,
       fleet,
@@ -48,8 +39,7 @@ class Member {
       canWork: () => true,
       refreshPause: () => this.refreshPause(),
       onLeaseChange: () => {},
-      deliver: (event) => fleet.handle(event),
-      confirm,
+      intake,
       clock,
     });
   }

@@ -5,7 +5,8 @@ import { TimeSlicer } from '../../../shared/async/time-slicer.js';
 import type { Identity } from '../../../shared/model/identity.js';
 import type { Fleet } from '../fleet/fleet.js';
 import type { StalenessPolicy } from '../fleet/staleness.js';
-import type { NodeEvent, ProvisionedEvent } from '../model/node-event.js';
+import type { Intake } from '../intake/intake.js';
+import type { NodeEvent } from '../model/node-event.js';
 import { allPartitions, partitionOf } from '../model/partition.js';
 import type { Confirmations } from '../run/confirmations.js';
 import { EventCache } from './event-cache.js';
@@ -23,10 +24,7 @@ export interface FleetWorkOptions {
   /** Reads the shared pause, which may have changed while this member had no lease. */
   readonly refreshPause: () => Promise<void>;
   readonly onLeaseChange: () => void;
-  /** Applies a discovery event to the fleet and the confirmations. */
-  readonly deliver: (event: NodeEvent) => void;
-  /** Applies a report to the confirmations only. */
-  readonly confirm: (event: ProvisionedEvent) => void;
+  readonly intake: Pick<Intake, 'handle'>;
   readonly clock: Clock;
 }
 
@@ -53,7 +51,7 @@ export class FleetWork implements MemberWork {
   handle(event: NodeEvent): void {
     const partition = partitionOf(event.node.identity);
     this.#cache.add(partition, event);
-    if (this.#isCurrent(partition)) this.#options.deliver(event);
+    if (this.#isCurrent(partition)) this.#options.intake.handle(event);
   }
 
   /** Returns true if this member owns the node and has applied all its events, so that it may judge a confirmation. */
@@ -139,13 +137,13 @@ export class FleetWork implements MemberWork {
   }
 
   #replay(partition: number): void {
-    const { deliver, confirm } = this.#options;
+    const { intake } = this.#options;
     this.#behind.delete(partition);
     if (!this.#isCurrent(partition)) return;
     for (const { provisioned, latest } of this.#cache.of(partition)) {
-      // A report that a later event has overtaken can still confirm its run, but no longer describes the host.
-      if (provisioned !== undefined) (latest === undefined ? deliver : confirm)(provisioned);
-      if (latest !== undefined) deliver(latest);
+      const isOutdated = latest !== undefined;
+      if (provisioned !== undefined) intake.handle({ ...provisioned, isReplayed: true }, isOutdated);
+      if (latest !== undefined) intake.handle(latest);
     }
   }
 

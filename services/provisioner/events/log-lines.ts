@@ -25,10 +25,14 @@ const levels: Readonly<Record<EventType, 'debug' | 'info' | 'warn' | 'error'>> =
   STEP_FAILED: 'warn',
   RUN_FINISHED: 'info',
   NODE_CONFIRMED: 'info',
+  NODE_RECONFIRMED: 'info',
   CONFIRMATION_MISSED: 'warn',
   ACTIVATION_FAILED: 'warn',
   PROVISION_LOOP: 'warn',
   NODE_CONFLICT: 'warn',
+  // The RPC handlers and the webhook log these at a higher level.
+  OPERATOR_COMMAND: 'debug',
+  WEBHOOK_SKIPPED: 'debug',
   PAUSED: 'info',
   RESUMED: 'info',
   BREAKER_OPENED: 'error',
@@ -53,6 +57,8 @@ function messageOf(event: ProvisioningEvent): string {
       return `run finished: ${event.outcome}`;
     case 'NODE_CONFIRMED':
       return 'node came up with its configuration';
+    case 'NODE_RECONFIRMED':
+      return 'node is back with its confirmed configuration';
     case 'CONFIRMATION_MISSED':
       return 'node did not say that it came up with its configuration';
     case 'ACTIVATION_FAILED':
@@ -61,6 +67,10 @@ function messageOf(event: ProvisioningEvent): string {
       return 'node keeps coming back unprovisioned';
     case 'NODE_CONFLICT':
       return 'two machines speak in the name of one node';
+    case 'OPERATOR_COMMAND':
+      return 'operator command';
+    case 'WEBHOOK_SKIPPED':
+      return 'webhook event skipped by an operator';
     case 'PAUSED':
       return 'paused by an operator';
     case 'RESUMED':

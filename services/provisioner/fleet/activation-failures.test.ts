@@ -1,12 +1,13 @@
 import { expect, it } from 'vitest';
-import { newRunId, type RunId } from '../../../shared/model/identity.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import {
   FleetHarness,
   failure,
   intervalMs,
   provisioned,
 } from '../../../test/support/harnesses/fleet-harness.js';
-import { gone, identity, node, sighted } from '../../../test/support/node-events.js';
+import { gone, identity, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
+import { event } from '../../../test/support/provisioning-events.js';
 import type { Sighting } from '../model/node-event.js';
 
 const name = identity('a');
@@ -17,11 +18,7 @@ class Harness extends FleetHarness {
   #sighting: Sighting = sighted(name);
 
   constructor() {
-    const reported = new Set<RunId>();
-    super({
-      backoffMaxMs: 10 * intervalMs,
-      rolledBack: (_identity, runId) => !reported.has(runId) && reported.add(runId).has(runId),
-    });
+    super({ backoffMaxMs: 10 * intervalMs });
     this.sight();
   }
 
@@ -34,7 +31,7 @@ class Harness extends FleetHarness {
   }
 
   sight(): void {
-    this.fleet.handle(this.#sighting);
+    this.intake.handle(this.#sighting);
   }
 
   /** Sights a new boot that reports the rollback of a run. */
@@ -73,7 +70,7 @@ it('emits one event and backs off from the first failure', async () => {
     },
   ]);
   expect(harness.state).toBe('BACKING_OFF');
-  expect(harness.fleet.hostReader.failuresInRow(name)).toBe(1);
+  expect(harness.records.get(name)?.failures).toBe(1);
 });
 
 it.each(['after', 'before'])(
@@ -99,7 +96,7 @@ it('does not count a rollback reported during its run towards a provisioning loo
   for (let round = 0; round < 4; round += 1) {
     harness.rollBack();
     await harness.end(provisioned);
-    harness.fleet.requests.release(name);
+    harness.fleet.requests.release(name, 'ops');
     harness.sight();
     expect(harness.state).toBe('RUNNING');
   }
@@ -117,10 +114,28 @@ it('resets the count after a confirmation', async () => {
   harness.rollBack();
   await harness.intervalsUntilNextRun();
   await harness.end(provisioned);
-  harness.fleet.confirmed(name);
-  expect(harness.fleet.hostReader.failuresInRow(name)).toBe(0);
-  harness.rollBack(newRunId());
+  harness.intake.handle(provisionedEvent(name, 3, harness.runs.last.runId));
+  expect(harness.records.get(name)?.failures).toBe(0);
+  harness.intake.handle(sighted(name, 4));
+  await harness.end(provisioned);
+  harness.boot = 4;
+  harness.rollBack();
   expect(harness.failures.at(-1)).toMatchObject({ failuresInRow: 1, backoffMs: intervalMs });
+});
+
+it("ignores the rollback of an unknown run, another node's run, a confirmed run and a run that sent nothing", async () => {
+  const harness = new Harness();
+  await harness.end(failure());
+  harness.intake.handle(sighted('b'));
+  await harness.end(provisioned);
+  harness.rollBack(harness.runs.all[0]?.runId);
+  harness.rollBack(harness.runs.all[1]?.runId);
+  harness.rollBack(newRunId());
+  await harness.end(provisioned);
+  const { runId } = harness.runs.all[2] ?? harness.runs.last;
+  harness.events.publish({ ...event('NODE_CONFIRMED'), identity: name, runId });
+  harness.rollBack(runId);
+  expect(harness.failures).toEqual([]);
 });
 
 it('backs off if the hold ended before the report arrived', async () => {
@@ -134,7 +149,7 @@ it('backs off if the hold ended before the report arrived', async () => {
 
 it('emits the event while paused and applies the backoff after the pause', async () => {
   const harness = new Harness();
-  await harness.end(failure('RPC_FAILED'));
+  await harness.end(failure('RPC_FAILED'), undefined, 'CONFIGURED');
   harness.fleet.pause();
   harness.rollBack();
   expect([harness.failures.length, harness.state]).toEqual([1, undefined]);
@@ -156,7 +171,7 @@ it('takes a queued host out of the queue', async () => {
   const harness = new Harness();
   const { runId } = harness.runs.last;
   harness.fleet.handle(sighted('b'));
-  await harness.end(failure('RPC_FAILED'));
+  await harness.end(failure('RPC_FAILED'), undefined, 'CONFIGURED');
   harness.sight();
   expect(harness.state).toBe('QUEUED');
   harness.rollBack(runId);
@@ -167,7 +182,7 @@ it('retries at once when an operator provisions the host', async () => {
   const harness = new Harness();
   await harness.end(provisioned);
   harness.rollBack();
-  expect(harness.fleet.requests.provision({ identity: name, force: false })).toBe('DONE');
+  expect(harness.fleet.requests.provision({ identity: name, by: 'ops', force: false })).toBe('DONE');
   expect(harness.state).toBe('RUNNING');
 });
 
@@ -175,7 +190,7 @@ it('does not disturb a newer run if the report arrives late', async () => {
   const harness = new Harness();
   const { runId } = harness.runs.last;
   await harness.end(provisioned);
-  harness.fleet.requests.provision({ identity: name, force: false, identified: node(name, 2) });
+  harness.fleet.requests.provision({ identity: name, by: 'ops', force: false, identified: node(name, 2) });
   harness.rollBack(runId);
   expect(harness.failures).toMatchObject([{ runId, backoffMs: undefined }]);
   expect(harness.runs.last).toMatchObject({ settled: false, interruptions: [] });

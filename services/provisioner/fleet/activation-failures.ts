@@ -2,18 +2,16 @@
 // starts the node's backoff.
 
 import type { Random } from '../../../shared/async/random.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { BootId, RunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
 import type { Sighting } from '../model/node-event.js';
-import type { Counters } from './counters.js';
+import { awaitsResult, findRun, type RecordOf } from '../model/node-record.js';
 import { activationBackoffMs, type DispositionPolicy } from './disposition.js';
 import type { Enqueuer } from './enqueuer.js';
 import type { Host } from './host.js';
 
 export interface ActivationFailuresOptions {
-  /** Returns true for the first report that a node rolled back one of its own runs. */
-  readonly rolledBack: (identity: Identity, runId: RunId) => boolean;
-  readonly counters: Counters;
+  readonly recordOf: RecordOf;
   readonly enqueuer: Enqueuer;
   readonly policy: () => DispositionPolicy;
   readonly random: Random;
@@ -24,20 +22,23 @@ export interface ActivationFailuresOptions {
  * Handles the sighting's activation failure, if it has a new one. Call this before the sighting is admitted: {@link
  * Enqueuer} applies the backoff to hosts that are unknown, held or still running.
  *
- * @param host undefined if the fleet has no record of the node
+ * @param host undefined if the fleet has no host for the node
  */
 export function handleActivationFailure(
-  { rolledBack, counters, enqueuer, policy, random, sink }: ActivationFailuresOptions,
+  { recordOf, enqueuer, policy, random, sink }: ActivationFailuresOptions,
   { node, activationFailure }: Sighting,
   host: Host | undefined,
 ): void {
   const { identity, bootId } = node;
-  if (activationFailure === undefined || !rolledBack(identity, activationFailure.runId)) return;
+  if (activationFailure === undefined) return;
   const { runId, message } = activationFailure;
-  const failuresInRow = counters.activationFailures(identity) + 1;
+  const record = recordOf(identity);
+  const run = findRun(record, runId);
+  // Sightings repeat the failure, and a node can name any run.
+  if (run === undefined || !awaitsResult(run)) return;
+  const failuresInRow = (record?.rollbacks?.count ?? 0) + 1;
   const isRetried = host !== undefined && hasNewerRun(host, runId, bootId);
   const backoffMs = isRetried ? undefined : activationBackoffMs(failuresInRow, policy(), random);
-  counters.activationFailed(identity, runId, backoffMs);
   sink.publish({ type: 'ACTIVATION_FAILED', identity, runId, message, failuresInRow, backoffMs });
   if (host === undefined || backoffMs === undefined) return;
   switch (host.state.kind) {

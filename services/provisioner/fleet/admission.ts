@@ -8,7 +8,7 @@ export const hostStates = ['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'] as const;
 
 export type HostState = (typeof hostStates)[number];
 
-/** A row of the admission table. UNKNOWN means that the fleet has no record of the node. */
+/** A row of the admission table. UNKNOWN means that the fleet has no host for the node. */
 export type AdmissionState = HostState | 'UNKNOWN';
 
 /** A column of the admission table. */

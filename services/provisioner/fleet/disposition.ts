@@ -2,8 +2,8 @@
 
 import { backoffMs } from '../../../shared/async/backoff.js';
 import type { Random } from '../../../shared/async/random.js';
+import { loopThreshold } from '../model/node-past.js';
 import { maxDeferralMs, type Outcome } from '../model/outcome.js';
-import { loopThreshold } from './counters.js';
 
 /** Returns the effect of an outcome on the node's streak of consecutive failures. */
 export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {

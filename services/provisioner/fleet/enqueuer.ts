@@ -1,22 +1,28 @@
-// Queues hosts on admission and when a hold or backoff ends. A node in a provisioning loop, or with a recent
-// activation failure, backs off first.
+// Queues hosts on admission and when a hold or backoff ends. A wait in the node's record, or a provisioning loop,
+// delays the host first.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { EventSink } from '../model/event.js';
 import { inventoryTtlIntervals } from '../model/inventory.js';
 import type { SightedNode } from '../model/node-event.js';
-import { type Counters, loopThreshold, loopWindowMs } from './counters.js';
+import {
+  backoffLeftMs,
+  holdLeftMs,
+  isLoopReturn,
+  loopThreshold,
+  loopWindowMs,
+  recentReturns,
+} from '../model/node-past.js';
+import type { RecordOf } from '../model/node-record.js';
 import { type DispositionPolicy, loopBackoffMs } from './disposition.js';
 import { type Host, newHost } from './host.js';
 import type { Hosts } from './hosts.js';
-import type { RestoredWaits } from './restored-waits.js';
 import type { StalenessPolicy } from './staleness.js';
 
 export interface EnqueuerOptions {
   readonly hosts: Hosts;
-  readonly counters: Counters;
-  readonly restoredWaits: RestoredWaits;
+  readonly recordOf: RecordOf;
   readonly staleness: StalenessPolicy;
   readonly clock: Clock;
   readonly random: Random;
@@ -39,12 +45,13 @@ export class Enqueuer {
    * @param sightedAt monotonic milliseconds; defaults to now
    */
   admit(node: SightedNode, sightedAt: number = this.#options.clock.monotonic()): void {
-    const { hosts, restoredWaits } = this.#options;
-    if (restoredWaits.isHeld(node.identity, node.bootId)) return;
+    const { hosts, recordOf, policy, clock } = this.#options;
     const host = newHost(node, sightedAt);
-    const delayMs = restoredWaits.take(node.identity) ?? this.#delayMs(host);
-    if (delayMs === undefined) hosts.admit(host);
-    else hosts.admitBackingOff(host, delayMs, () => this.#onBackoffEnded(host));
+    const heldMs = holdLeftMs(recordOf(node.identity), node.bootId, policy().holdMs, clock.now());
+    const delayMs = this.#delayMs(host);
+    if (delayMs !== undefined) this.backOff(hosts.add(host), delayMs);
+    else if (heldMs > 0) hosts.hold(hosts.add(host), heldMs);
+    else hosts.admit(host);
   }
 
   /** Ends a hold early because the node has rebooted. */
@@ -73,14 +80,12 @@ export class Enqueuer {
   }
 
   /** Returns how long the host must back off before it is queued, or undefined if it can be queued now. */
-  #delayMs(host: Host): number | undefined {
-    return this.#options.counters.activationBackoffLeftMs(host.identity) ?? this.#loopBackoffMs(host);
-  }
-
-  /** Returns the backoff in milliseconds if the node is in a provisioning loop, otherwise undefined. */
-  #loopBackoffMs({ identity, node }: Host): number | undefined {
-    const { counters, sink, policy, random } = this.#options;
-    const times = counters.sighted(identity, node.bootId);
+  #delayMs({ identity, node }: Host): number | undefined {
+    const { recordOf, sink, policy, clock, random } = this.#options;
+    const [record, now] = [recordOf(identity), clock.now()];
+    const leftMs = backoffLeftMs(record, now);
+    if (leftMs > 0) return leftMs;
+    const times = isLoopReturn(record, node.bootId) ? recentReturns(record, now).length + 1 : 0;
     if (times < loopThreshold) return undefined;
     const backoffMs = loopBackoffMs(times, policy(), random);
     sink.publish({ type: 'PROVISION_LOOP', identity, times, withinMs: loopWindowMs, backoffMs });

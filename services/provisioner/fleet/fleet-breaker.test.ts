@@ -174,7 +174,7 @@ describe('a fleet whose helper keeps failing', () => {
   it('keeps a host queued even if an operator requests a run', async () => {
     const harness = new Harness(1, 1, 'ab');
     await harness.fails('a');
-    const request = { identity: sighted('a').node.identity, force: false };
+    const request = { identity: sighted('a').node.identity, by: 'ops', force: false };
     expect(harness.fleet.requests.provision(request)).toBe('DONE');
     expect(harness.running).toEqual([]);
     expect(await harness.next()).toBe('a');
@@ -201,7 +201,7 @@ describe('a fleet whose helper keeps failing', () => {
     const harness = new Harness(1, 1, 'ab');
     await harness.fails('a');
     expect(await harness.next()).toBe('a');
-    harness.fleet.requests.release(sighted('a').node.identity);
+    harness.fleet.requests.release(sighted('a').node.identity, 'ops');
     await harness.end({ kind: 'CANCELLED', cause: 'RELEASED' });
     expect(harness.running).toEqual(['b']);
     expect(harness.sink.of('HOST_RELEASED').map(({ identity }) => identity)).toEqual(['a']);

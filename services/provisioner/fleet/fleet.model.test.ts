@@ -99,16 +99,16 @@ class Simulation extends FleetHarness {
   async take(action: Step): Promise<void> {
     switch (action.do) {
       case 'SIGHT':
-        this.fleet.handle(
+        this.intake.handle(
           sighted(action.name, action.boot, { discovery: action.discovery, address: action.address }),
         );
         break;
       case 'LEAVE':
-        this.fleet.handle(gone(action.name, action.boot));
+        this.intake.handle(gone(action.name, action.boot));
         break;
       case 'COME_UP': {
         const run = this.runs.open.find(({ task }) => task.node.identity === action.name);
-        this.fleet.handle(
+        this.intake.handle(
           provisionedEvent(action.name, action.boot, action.ofItsRun ? run?.runId : undefined),
         );
         break;

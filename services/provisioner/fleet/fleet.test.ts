@@ -7,8 +7,6 @@ import {
 } from '../../../test/support/harnesses/fleet-harness.js';
 import { boot, gone, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
 
-const elsewhere = { discovery: 'discovery-2:7412', address: '192.0.2.2:7430' };
-
 describe('admission', () => {
   it('runs a sighted node once, however often it is sighted', () => {
     const harness = new FleetHarness({ workers: 4 });
@@ -64,17 +62,6 @@ describe('admission', () => {
     fleet.handle(sighted('c'));
     await harness.end(provisioned);
     expect(harness.ran).toEqual(['a', 'b', 'c']);
-  });
-
-  it('only emits NODE_CONFLICT for a conflict event', () => {
-    const harness = new FleetHarness();
-    const { fleet } = harness;
-    const newcomer = { newcomerAddress: '192.0.2.7:1', newcomerBootId: boot(2) };
-    fleet.handle({ type: 'CONFLICT', node: node('a'), ...newcomer });
-    expect(fleet.status.queued).toBe(0);
-    expect(harness.sink.events).toEqual([
-      { type: 'NODE_CONFLICT', identity: 'a', address: '192.0.2.1:7430', bootId: boot(1), ...newcomer },
-    ]);
   });
 });
 
@@ -182,8 +169,8 @@ describe('a hold', () => {
     await harness.end(provisioned);
     fleet.handle(sighted('a', 2));
     expect(harness.runs.last.task).toMatchObject({ node: { bootId: boot(2) }, fetched: undefined });
-    // The hold's timer is cancelled; only the purge timer of the counters remains.
-    expect(harness.clock.pendingTimers).toBe(1);
+    // The hold's timer is cancelled.
+    expect(harness.clock.pendingTimers).toBe(0);
   });
 
   it('ends with a new boot that was sighted past the point of no return', async () => {
@@ -227,138 +214,6 @@ describe('a hold', () => {
     fleet.handle(sighted('a', 2));
     expect(harness.sink.of('HOST_DROPPED')).toMatchObject([{ count: 1, examples: ['a'] }]);
     expect(fleet.status.hosts.HELD).toBe(0);
-  });
-});
-
-describe('a node reported by another discovery service', () => {
-  it('takes over if the incumbent does not answer', async () => {
-    const harness = new FleetHarness();
-    const { fleet } = harness;
-    for (const name of ['a', 'b']) fleet.handle(sighted(name));
-    fleet.handle(sighted('b', 2, elsewhere));
-    await settle();
-    await harness.clock.advance(10_000);
-    await harness.end(provisioned);
-    expect(harness.runs.last.task.node).toMatchObject(elsewhere);
-  });
-
-  it('needs two failed checks to replace a call-home node that has the same address', async () => {
-    const harness = new FleetHarness();
-    const address = '192.0.2.1:0';
-    harness.fleet.handle(sighted('a', 1, { address }));
-    harness.fleet.handle(sighted('a', 2, { ...elsewhere, address }));
-    await settle();
-    expect(harness.runs.last.interruptions).toEqual([]);
-    await harness.clock.advance(10_000);
-    expect(harness.runs.last.interruptions).toEqual(['SUPERSEDED']);
-  });
-
-  it('only causes NODE_CONFLICT if the incumbent answers', async () => {
-    const harness = new FleetHarness();
-    const { fleet } = harness;
-    fleet.handle(sighted('a'));
-    harness.stillThere.push(harness.runs.last.task.node);
-    fleet.handle(sighted('a', 2, elsewhere));
-    await settle();
-    expect(harness.runs.last.interruptions).toEqual([]);
-    expect(harness.sink.of('NODE_CONFLICT')).toEqual([
-      {
-        type: 'NODE_CONFLICT',
-        identity: 'a',
-        address: '192.0.2.1:7430',
-        bootId: boot(1),
-        newcomerAddress: '192.0.2.2:7430',
-        newcomerBootId: boot(2),
-      },
-    ]);
-  });
-
-  it.each([
-    ['the same boot with another certificate', sighted('b', 1, { ...elsewhere, certificateSha256: 'ee' })],
-    [
-      'its shutdown, with another certificate',
-      gone('b', 1, 'SHUTDOWN', { ...elsewhere, certificateSha256: 'ee' }),
-    ],
-    ['that another boot of it is configured', provisionedEvent('b', 2, undefined, 'd1', elsewhere)],
-  ])('cannot move or remove a live incumbent by reporting %s', async (_name, event) => {
-    const harness = new FleetHarness({
-      onProvisioned: () => expect.fail('onProvisioned must not be called'),
-    });
-    const { fleet } = harness;
-    fleet.handle(sighted('a'));
-    const seen = sighted('b', 1, { certificateSha256: 'cc' });
-    fleet.handle(seen);
-    harness.stillThere.push(seen.node);
-    fleet.handle(event);
-    await settle();
-    expect(harness.sink.of('NODE_CONFLICT')).toMatchObject([{ newcomerAddress: elsewhere.address }]);
-    await harness.end(provisioned);
-    expect(harness.runs.last.task.node).toEqual(seen.node);
-  });
-
-  it('is also checked if the same discovery service has restarted', async () => {
-    const harness = new FleetHarness();
-    const { fleet } = harness;
-    const { address } = elsewhere;
-    for (const name of ['a', 'b']) fleet.handle(sighted(name));
-    const incumbent = sighted('b', 1, { epoch: 'e2' });
-    harness.stillThere.push(incumbent.node);
-    fleet.handle(incumbent);
-    for (const name of ['a', 'b']) fleet.handle(sighted(name, 2, { address, epoch: 'e3' }));
-    await settle();
-    await harness.clock.advance(10_000);
-    expect(harness.runs.last.interruptions).toEqual(['SUPERSEDED']);
-    expect(harness.sink.of('NODE_CONFLICT')).toMatchObject([{ identity: 'b', newcomerAddress: address }]);
-    await harness.end(provisioned);
-    expect(harness.runs.last.task.node).toEqual(incumbent.node);
-  });
-
-  it('is accepted if its boot and certificate match the incumbent', async () => {
-    const harness = new FleetHarness();
-    const { fleet } = harness;
-    for (const name of ['a', 'b']) fleet.handle(sighted(name, 1, { certificateSha256: 'cc' }));
-    fleet.handle(gone('b', 1, 'SHUTDOWN', { ...elsewhere, certificateSha256: 'cc' }));
-    expect(fleet.status.hosts.QUEUED).toBe(0);
-  });
-
-  it('is reported as provisioned if no live node owns its identity', async () => {
-    const arrived: string[] = [];
-    const harness = new FleetHarness({ onProvisioned: ({ node }) => arrived.push(node.bootId) });
-    const { fleet } = harness;
-    fleet.handle(provisionedEvent('a', 1));
-    for (const name of ['a', 'b']) fleet.handle(sighted(name, 2));
-    fleet.handle(provisionedEvent('b', 3));
-    fleet.handle(sighted('b', 4));
-    fleet.handle(provisionedEvent('b', 5, undefined, 'd1', elsewhere));
-    await settle();
-    await harness.clock.advance(10_000);
-    expect(arrived).toEqual([boot(1), boot(3), boot(5)]);
-  });
-
-  it('is checked again if the incumbent rebooted during the liveness check', async () => {
-    const harness = new FleetHarness();
-    const { fleet } = harness;
-    for (const name of ['a', 'b']) fleet.handle(sighted(name));
-    fleet.handle(sighted('b', 2, elsewhere));
-    const rebooted = sighted('b', 3);
-    harness.stillThere.push(rebooted.node);
-    fleet.handle(rebooted);
-    await settle();
-    await harness.clock.advance(10_000);
-    await harness.end(provisioned);
-    expect(harness.runs.last.task.node).toEqual(rebooted.node);
-    expect(harness.sink.of('NODE_CONFLICT')).toHaveLength(1);
-  });
-
-  it('is admitted if the incumbent was released in the meantime', async () => {
-    const harness = new FleetHarness();
-    const { fleet } = harness;
-    for (const name of ['a', 'b']) fleet.handle(sighted(name));
-    fleet.handle(sighted('b', 2, elsewhere));
-    fleet.handle(gone('b'));
-    await settle();
-    await harness.clock.advance(10_000);
-    expect(fleet.status.hosts.QUEUED).toBe(1);
   });
 });
 

@@ -3,27 +3,24 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
-import { isCallHome } from '../../../shared/model/route.js';
 import type { EventSink, ReleaseCause } from '../model/event.js';
-import type { Conflict, NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.js';
+import type { HostEvent } from '../model/node-event.js';
+import { isUpgradedBoot } from '../model/node-past.js';
+import type { RecordOf } from '../model/node-record.js';
 import type { StartRun } from '../run/run.js';
 import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
 import { type Action, admission, classifyEvent, type HostState } from './admission.js';
 import type { Breaker } from './breaker.js';
-import { Counters } from './counters.js';
 import { Enqueuer } from './enqueuer.js';
 import { type Host, learnBootOfRun, recordEvent } from './host.js';
 import { HostReader, type HostView } from './host-reader.js';
 import { Hosts } from './hosts.js';
-import { Incumbents, type LivenessCheck } from './incumbents.js';
 import { OperatorRequests } from './operator-requests.js';
-import { type RestoredNode, RestoredWaits } from './restored-waits.js';
 import { RunCompletionHandler } from './run-completion.js';
 import type { StalenessPolicy } from './staleness.js';
-import { UpgradedBoots } from './upgraded-boots.js';
 import { Workers } from './workers.js';
 
-export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBack'> {
+export interface FleetOptions {
   /** The maximum number of concurrent runs. */
   readonly workers: number;
   /** The maximum number of queued hosts. */
@@ -36,9 +33,8 @@ export interface FleetOptions extends Pick<ActivationFailuresOptions, 'rolledBac
   /** Must be the same breaker that runs report helper results to. */
   readonly breaker: Breaker;
   readonly startRun: StartRun;
-  readonly isStillThere: LivenessCheck;
-  /** Called when a node has started with a configuration, unless another live node owns its identity. */
-  readonly onProvisioned: (event: ProvisionedEvent) => void;
+  /** The fleet keeps no history of its own. A record must include each event as soon as `sink` has received it. */
+  readonly recordOf: RecordOf;
   /** Called just before a host is released. */
   readonly onRelease?: (host: HostView, cause: ReleaseCause) => void;
   readonly sink: EventSink;
@@ -56,21 +52,22 @@ export interface FleetStatus {
   readonly busyWorkers: number;
 }
 
-type HostEvent = Sighting | NodeGoneEvent | ProvisionedEvent;
+/** What the fleet did with an event from discovery. */
+export type Verdict =
+  | { readonly kind: 'ACCEPTED' }
+  /** The event is about a boot that is not the node's current one. */
+  | { readonly kind: 'OUTDATED' }
+  /** The event was not applied, because it may come from another machine than the host's. */
+  | { readonly kind: 'CONTESTED'; readonly incumbent: Pick<Host, 'node' | 'left'> };
 
 export class Fleet {
   readonly hostReader: HostReader;
   readonly requests: OperatorRequests;
   readonly #clock: Clock;
-  readonly #sink: EventSink;
   readonly #hosts: Hosts;
   readonly #workers: Workers;
   readonly #enqueuer: Enqueuer;
-  readonly #incumbents: Incumbents;
-  readonly #counters: Counters;
-  readonly #upgradedBoots: UpgradedBoots;
-  readonly #restoredWaits: RestoredWaits;
-  readonly #onProvisioned: (event: ProvisionedEvent) => void;
+  readonly #recordOf: RecordOf;
   readonly #activationFailures: ActivationFailuresOptions;
   readonly #hasLease: () => boolean;
   readonly #leaving = new Set<Identity>();
@@ -78,17 +75,14 @@ export class Fleet {
   #stopping = false;
 
   constructor(options: FleetOptions) {
-    const { clock, sink, staleness, holdMs, backoffMaxMs } = options;
-    const counters = new Counters(clock);
+    const { clock, staleness, holdMs, backoffMaxMs } = options;
     const hosts = new Hosts({
       ...options,
       onRelease: (host, cause) => options.onRelease?.(this.hostReader.view(host), cause),
     });
-    this.hostReader = new HostReader({ hosts, counters, staleness, clock });
+    this.hostReader = new HostReader({ hosts, staleness, clock });
     const policy = () => ({ holdMs, backoffMaxMs, intervalMs: staleness.intervalMs });
-    const upgradedBoots = new UpgradedBoots(clock);
-    const restoredWaits = new RestoredWaits(clock);
-    const parts = { ...options, hosts, counters, upgradedBoots, restoredWaits, policy };
+    const parts = { ...options, hosts, policy };
     const enqueuer = new Enqueuer({ ...parts, queued: () => this.#workers.fill() });
     const blockedReason = () => (this.#stopping ? 'STOPPING' : this.#paused ? 'PAUSED' : undefined);
     const mayAdmit = () => blockedReason() === undefined;
@@ -96,18 +90,10 @@ export class Fleet {
     const completion = new RunCompletionHandler({ ...parts, enqueuer, mayAdmit });
     this.#hasLease = options.hasLease ?? (() => true);
     this.#clock = clock;
-    this.#sink = sink;
     this.#hosts = hosts;
     this.#enqueuer = enqueuer;
-    this.#counters = counters;
+    this.#recordOf = options.recordOf;
     this.#activationFailures = { ...parts, enqueuer };
-    this.#upgradedBoots = upgradedBoots;
-    this.#restoredWaits = restoredWaits;
-    this.#incumbents = new Incumbents(options.isStillThere, clock);
-    this.#onProvisioned = (event) => {
-      counters.reportedConfigured(event.node.identity, event.node.bootId);
-      options.onProvisioned(event);
-    };
     this.#workers = new Workers({
       ...parts,
       mayStart: () => mayAdmit() && this.#hasLease(),
@@ -132,22 +118,15 @@ export class Fleet {
     };
   }
 
-  /** Applies an event from a discovery service. */
-  handle(event: NodeEvent): void {
-    if (event.type === 'CONFLICT') this.#publishConflict(event);
-    else this.#apply(event);
+  /**
+   * Applies an event from a discovery service.
+   *
+   * @param deadBoot the incumbent's boot, if it has just failed a liveness check
+   */
+  handle(event: HostEvent, deadBoot?: BootId): Verdict {
+    const verdict = this.#apply(event, deadBoot);
     this.#workers.fill();
-  }
-
-  /** Restores a node's failure counts, and the wait that applies when it is next sighted. */
-  restore(identity: Identity, node: RestoredNode): void {
-    this.#counters.restore(identity, node);
-    this.#restoredWaits.restore(identity, node);
-  }
-
-  /** Resets the node's count of activation failures, because one of its runs was confirmed. */
-  confirmed(identity: Identity): void {
-    this.#counters.confirmed(identity);
+    return verdict;
   }
 
   /** Stops admitting nodes and starting runs, and interrupts runs that are before their point of no return. */
@@ -187,39 +166,30 @@ export class Fleet {
   /** Stops starting runs, gives active runs `graceMs` to finish, and waits for them. */
   async stop(graceMs: number): Promise<void> {
     this.#stopping = true;
-    this.#incumbents.stop();
     await this.#workers.stop(graceMs);
-    this.#counters.stopPurging();
-    this.#upgradedBoots.stopPurging();
   }
 
-  /** @param deadBoot the incumbent's boot, if it has just failed a liveness check */
-  #apply(event: HostEvent, deadBoot?: BootId): void {
+  #apply(event: HostEvent, deadBoot?: BootId): Verdict {
     const { identity, bootId } = event.node;
-    // A boot that was just upgraded counts as replaced, even if its successor has not been sighted yet.
-    const isReplaced = this.#upgradedBoots.has(identity, bootId);
     const host = this.#hosts.get(identity);
-    if (host === undefined) {
-      const action = admission.UNKNOWN[classifyEvent(event.type, isReplaced ? 'REPLACED' : 'NEW')];
-      if ('activationFailure' in event && action === 'ADMIT') {
-        handleActivationFailure(this.#activationFailures, event, undefined);
-      }
-      if (action === 'ADMIT' && !this.#paused && !this.#stopping) this.#enqueuer.admit(event.node);
-      if (event.type === 'PROVISIONED') this.#onProvisioned(event);
-      return;
+    if (host !== undefined) {
+      learnBootOfRun(host);
+      settleRun(host, event);
     }
-    learnBootOfRun(host);
-    settleRun(host, event);
-    const category = classifyEvent(event.type, isReplaced ? 'REPLACED' : host.boots.relation(bootId));
-    if (category !== 'NOTHING' && claimsIdentity(host, event) && host.node.bootId !== deadBoot) {
-      this.#checkIncumbent(host, event);
-    } else {
-      if ('activationFailure' in event && category !== 'NOTHING') {
-        handleActivationFailure(this.#activationFailures, event, host);
-      }
-      this.#act(admission[host.state.kind][category], host, event);
-      if (event.type === 'PROVISIONED') this.#onProvisioned(event);
-    }
+    // A boot that was just upgraded counts as replaced, even if its successor has not been sighted yet.
+    const isReplaced = isUpgradedBoot(this.#recordOf(identity), bootId, this.#clock.now());
+    const category = classifyEvent(
+      event.type,
+      isReplaced ? 'REPLACED' : (host?.boots.relation(bootId) ?? 'NEW'),
+    );
+    if (category === 'NOTHING') return { kind: host === undefined && !isReplaced ? 'ACCEPTED' : 'OUTDATED' };
+    if (host !== undefined && claimsIdentity(host, event) && host.node.bootId !== deadBoot)
+      return { kind: 'CONTESTED', incumbent: host };
+    if ('activationFailure' in event) handleActivationFailure(this.#activationFailures, event, host);
+    const action = admission[host?.state.kind ?? 'UNKNOWN'][category];
+    if (host !== undefined) this.#act(action, host, event);
+    else if (action === 'ADMIT' && !this.#paused && !this.#stopping) this.#enqueuer.admit(event.node);
+    return { kind: 'ACCEPTED' };
   }
 
   #act(action: Action, host: Host, event: HostEvent): void {
@@ -244,30 +214,6 @@ export class Fleet {
       case 'RELEASE':
         this.#hosts.release(host, event.type === 'PROVISIONED' ? 'CONFIGURED' : 'GONE');
     }
-  }
-
-  /** Resolves a competing claim to an identity: it is a conflict if the incumbent still answers, else a new boot. */
-  #checkIncumbent(host: Host, event: HostEvent): void {
-    const incumbent = host.node;
-    const onResult = (isAlive: boolean) => {
-      if (isAlive) {
-        const { address: newcomerAddress, bootId: newcomerBootId } = event.node;
-        this.#publishConflict({ type: 'CONFLICT', node: incumbent, newcomerAddress, newcomerBootId });
-        return;
-      }
-      this.#apply(event, incumbent.bootId);
-      this.#workers.fill();
-    };
-    // Nodes that call home share addresses, and a node that announced its stop has not stalled.
-    const isReboot = event.node.address === incumbent.address && !isCallHome(incumbent.address);
-    const mayBeStalled = !isReboot && host.left === undefined;
-    this.#incumbents.check(incumbent, onResult, mayBeStalled);
-  }
-
-  #publishConflict({ node, newcomerAddress, newcomerBootId }: Conflict): void {
-    const { identity, address, bootId } = node;
-    const newcomer = { newcomerAddress, newcomerBootId };
-    this.#sink.publish({ type: 'NODE_CONFLICT', identity, address, bootId, ...newcomer });
   }
 }
 

@@ -83,7 +83,7 @@ describe('a host view', () => {
       ['b', 'QUEUED', 'GONE'],
       ['a', 'RUNNING', 'RUN_FINISHED'],
     ]);
-    expect(harness.fleet.hostReader.failuresInRow(identity('a'))).toBe(1);
+    expect(harness.records.get(identity('a'))?.failures).toBe(1);
   });
 });
 

@@ -5,7 +5,6 @@ import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { SightedNode } from '../model/node-event.js';
 import type { RunProgress } from '../run/progress.js';
 import type { HostState } from './admission.js';
-import type { Counters } from './counters.js';
 import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
 import type { StalenessPolicy } from './staleness.js';
@@ -52,7 +51,6 @@ export interface HostPage {
 
 export interface HostReaderOptions {
   readonly hosts: Hosts;
-  readonly counters: Counters;
   readonly staleness: StalenessPolicy;
   readonly clock: Clock;
 }
@@ -67,16 +65,6 @@ export class HostReader {
   get(identity: Identity): HostView | undefined {
     const host = this.#options.hosts.get(identity);
     return host && this.view(host);
-  }
-
-  /** Returns the node's consecutive failures, even if its host has been released. */
-  failuresInRow(identity: Identity): number {
-    return this.#options.counters.failuresInRow(identity);
-  }
-
-  /** Returns the starting versions of the node's recent consecutive upgrades. */
-  upgradedFrom(identity: Identity): readonly string[] {
-    return this.#options.counters.upgradedFrom(identity);
   }
 
   page({ after, prefix, states, size }: HostQuery): HostPage {

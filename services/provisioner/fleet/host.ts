@@ -1,8 +1,8 @@
-// A host: the provisioner's record of one node, from admission until it is released.
+// A host: the scheduling state of one node, from admission until it is released.
 
 import type { Timer } from '../../../shared/async/clock.js';
 import type { BootId, Identity } from '../../../shared/model/identity.js';
-import type { NodeGoneEvent, ProvisionedEvent, SightedNode, Sighting } from '../model/node-event.js';
+import type { HostEvent, SightedNode } from '../model/node-event.js';
 import type { Fetched, RunInProgress } from '../run/run.js';
 import { Boots } from './boots.js';
 
@@ -87,11 +87,7 @@ export function sourceOf(node: SightedNode): string {
 }
 
 /** Updates a host from a node event without changing its state. */
-export function recordEvent(
-  host: Host,
-  event: Sighting | NodeGoneEvent | ProvisionedEvent,
-  now: number,
-): void {
+export function recordEvent(host: Host, event: HostEvent, now: number): void {
   switch (event.type) {
     case 'SHUTDOWN':
     case 'EXPIRED':

@@ -10,11 +10,20 @@ import type { RunInProgress } from '../run/run.js';
 import type { HostState } from './admission.js';
 import { Drops } from './drops.js';
 import type { Deadline, Host, HostStateData } from './host.js';
-import { releaseMessages } from './release-messages.js';
 import { RunQueue } from './run-queue.js';
 
 // Node.js and Vitest disagree on the default export of a CommonJS package; require() works in both.
 const { default: BTree }: typeof sortedBtree = createRequire(import.meta.url)('sorted-btree');
+
+const releaseMessages: Readonly<Record<ReleaseCause, string>> = {
+  HOLD_OVER: 'the hold expired; the next sighting admits the node again',
+  RUN_FINISHED: 'the run ended without a hold or backoff; the next sighting admits the node again',
+  GONE: 'the node shut down, or its lease expired',
+  CONFIGURED: 'the node started with a configuration',
+  NOT_SIGHTED: 'the node was not sighted recently enough for a retry; the next sighting admits it again',
+  QUEUE_FULL: 'the queue was full; a later sighting admits the node when there is room',
+  OPERATOR: 'an operator released the host; the next sighting admits the node again',
+};
 
 export interface HostsOptions {
   readonly clock: Clock;
@@ -28,7 +37,7 @@ export class Hosts {
   readonly #clock: Clock;
   readonly #sink: EventSink;
   readonly #onRelease: HostsOptions['onRelease'];
-  readonly #records = new Map<Identity, Host>();
+  readonly #hosts = new Map<Identity, Host>();
   /** The same hosts sorted by identity, for paging. */
   readonly #sorted = new BTree<string, Host>();
   readonly #counts: Record<HostState, number> = { QUEUED: 0, RUNNING: 0, HELD: 0, BACKING_OFF: 0 };
@@ -44,7 +53,7 @@ export class Hosts {
   }
 
   get(identity: Identity): Host | undefined {
-    return this.#records.get(identity);
+    return this.#hosts.get(identity);
   }
 
   /** Iterates over the hosts in identity order, beginning at `start`. Invalid once a host is added or released. */
@@ -81,14 +90,15 @@ export class Hosts {
       this.#drops.add(host.identity);
       return;
     }
-    this.#record(host);
-    this.#enqueue(host, 'TAIL', cause);
+    this.#enqueue(this.add(host), 'TAIL', cause);
   }
 
-  /** Adds a host in the BACKING_OFF state. */
-  admitBackingOff(host: Host, ms: number, onEnd: () => void): void {
-    this.#record(host);
-    this.backOff(host, ms, onEnd);
+  /** Adds a host without queueing it. The caller must synchronously move it to another state. */
+  add(host: Host): Host {
+    this.#hosts.set(host.identity, host);
+    this.#sorted.set(host.identity, host);
+    this.#counts[host.state.kind] += 1;
+    return host;
   }
 
   /** Queues a host after a hold or backoff. If the queue is full, the host is released and counted as dropped. */
@@ -137,18 +147,12 @@ export class Hosts {
   drop(host: Host): void {
     this.#leave(host);
     this.#counts[host.state.kind] -= 1;
-    this.#records.delete(host.identity);
+    this.#hosts.delete(host.identity);
     this.#sorted.delete(host.identity);
   }
 
   #deadline(ms: number, callback: () => void): Deadline {
     return { at: this.#clock.monotonic() + ms, timer: this.#clock.setTimer(ms, callback) };
-  }
-
-  #record(host: Host): void {
-    this.#records.set(host.identity, host);
-    this.#sorted.set(host.identity, host);
-    this.#counts[host.state.kind] += 1;
   }
 
   #enqueue(host: Host, at: 'HEAD' | 'TAIL', cause: QueueCause): void {

@@ -8,6 +8,7 @@ import {
   supersededByBoot,
 } from '../../../test/support/harnesses/fleet-harness.js';
 import { boot, gone, identity, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
+import { event } from '../../../test/support/provisioning-events.js';
 import type { HostState } from './admission.js';
 import type { ProvisionParams } from './operator-requests.js';
 
@@ -15,20 +16,20 @@ const a = identity('a');
 const elsewhere = { address: '198.51.100.7:7430', discovery: 'operator', epoch: '' };
 
 function request(over: Partial<ProvisionParams> = {}): ProvisionParams {
-  return { identity: a, force: false, ...over };
+  return { identity: a, by: 'ops', force: false, ...over };
 }
 
 /** Returns a fleet whose only worker is busy, so that further hosts are queued. */
 function busy(over: ConstructorParameters<typeof FleetHarness>[0] = {}): FleetHarness {
   const harness = new FleetHarness(over);
-  harness.fleet.handle(sighted('busy'));
+  harness.intake.handle(sighted('busy'));
   return harness;
 }
 
 /** Returns a fleet in which node `a` is in the given state. */
 async function inState(state: HostState): Promise<FleetHarness> {
   const harness = state === 'QUEUED' ? busy() : new FleetHarness();
-  harness.fleet.handle(sighted('a'));
+  harness.intake.handle(sighted('a'));
   if (state === 'HELD') await harness.end(provisioned);
   if (state === 'BACKING_OFF') {
     await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 3_600_000 });
@@ -70,7 +71,7 @@ describe('a provision request', () => {
 
   it('runs a held host again if its node is in provisioning mode', async () => {
     const harness = await inState('HELD');
-    harness.fleet.handle(gone('a'));
+    harness.intake.handle(gone('a'));
     expect(harness.fleet.requests.provision(request({ identified: node('a') }))).toBe('DONE');
     expect(harness.ran).toEqual(['a', 'a']);
     expect(harness.runs.open).toHaveLength(1);
@@ -78,7 +79,7 @@ describe('a provision request', () => {
 
   it('keeps the position of a queued host', async () => {
     const harness = await inState('QUEUED');
-    harness.fleet.handle(sighted('b'));
+    harness.intake.handle(sighted('b'));
     expect(harness.fleet.requests.provision(request({ force: true }))).toBe('DONE');
     expect(queueCauses(harness)).toEqual(['ADMITTED']);
     await harness.end(provisioned);
@@ -98,7 +99,7 @@ describe('a provision request', () => {
 
   it('runs a stale host', async () => {
     const harness = busy();
-    harness.fleet.handle(sighted('stale'));
+    harness.intake.handle(sighted('stale'));
     harness.fleet.requests.provision(request({ identified: node('a') }));
     await harness.clock.advance(5 * intervalMs);
     await harness.end(provisioned);
@@ -109,7 +110,7 @@ describe('a provision request', () => {
   it('does not reset the count of consecutive failures', async () => {
     const harness = new FleetHarness();
     for (let times = 0; times < 3; times++) {
-      harness.fleet.handle(sighted('a'));
+      harness.intake.handle(sighted('a'));
       await harness.end(failure());
     }
     harness.fleet.requests.provision(request());
@@ -133,9 +134,9 @@ describe('a provision request', () => {
   it('does not count a reprovisioned node towards a provisioning loop', async () => {
     const harness = new FleetHarness();
     for (let times = 1; times <= 6; times++) {
-      harness.fleet.handle(sighted('a', times));
+      harness.intake.handle(sighted('a', times));
       await harness.end(provisioned);
-      harness.fleet.requests.expectReturn(a);
+      harness.events.publish(event('OPERATOR_COMMAND', { identity: a, action: 'REPROVISION' }));
     }
     expect(harness.ran).toHaveLength(6);
     expect(harness.sink.of('PROVISION_LOOP')).toEqual([]);
@@ -157,10 +158,10 @@ describe('a provision request is rejected', () => {
 
   it('if the queue is full, without changing or dropping any host', async () => {
     const harness = new FleetHarness({ queueLimit: 1 });
-    harness.fleet.handle(sighted('a'));
+    harness.intake.handle(sighted('a'));
     await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 3_600_000 });
-    harness.fleet.handle(sighted('busy'));
-    harness.fleet.handle(sighted('b'));
+    harness.intake.handle(sighted('busy'));
+    harness.intake.handle(sighted('b'));
     expect(harness.fleet.requests.provision(request())).toBe('QUEUE_FULL');
     expect(harness.fleet.hostReader.get(a)?.state).toBe('BACKING_OFF');
     const c = request({ identity: identity('c'), identified: node('c') });
@@ -177,14 +178,14 @@ describe('an operator-supplied address', () => {
     harness.fleet.requests.provision(
       request({ identified: node('a', 1, elsewhere), addressOverridden: true }),
     );
-    harness.fleet.handle(sighted('a'));
+    harness.intake.handle(sighted('a'));
     await harness.end(provisioned);
     expect(harness.runs.last.task.node.address).toBe(elsewhere.address);
     await harness.end({ kind: 'CANCELLED', cause: 'PAUSED' });
-    harness.fleet.handle(sighted('a'));
+    harness.intake.handle(sighted('a'));
     expect(harness.runs.last.task.node.address).toBe(elsewhere.address);
     await harness.end({ kind: 'DEFERRED', by: 'HELPER', message: '', retryAfterMs: 60_000 });
-    harness.fleet.handle(sighted('a'));
+    harness.intake.handle(sighted('a'));
     expect(harness.fleet.hostReader.get(a)?.node.address).toBe(node('a').address);
   });
 
@@ -193,30 +194,30 @@ describe('an operator-supplied address', () => {
     const identified = node('a', 1, elsewhere);
     harness.fleet.requests.provision(request({ identified, addressOverridden: true }));
     harness.stillThere.push(identified);
-    harness.fleet.handle(sighted('a', 2));
+    harness.intake.handle(sighted('a', 2));
     await settle();
     expect(harness.sink.of('NODE_CONFLICT')).toHaveLength(1);
     expect(harness.fleet.hostReader.get(a)?.node.address).toBe(elsewhere.address);
     harness.stillThere.pop();
-    harness.fleet.handle(sighted('a', 2));
+    harness.intake.handle(sighted('a', 2));
     await settle();
     // One failed check may be a stall, so a second one follows.
     expect(harness.fleet.hostReader.get(a)?.node.address).toBe(elsewhere.address);
     await harness.clock.advance(10_000);
     expect(harness.fleet.hostReader.get(a)?.node).toEqual(node('a', 2));
-    harness.fleet.handle(sighted('a', 2, { address: '192.0.2.99:7430' }));
+    harness.intake.handle(sighted('a', 2, { address: '192.0.2.99:7430' }));
     expect(harness.fleet.hostReader.get(a)?.node.address).toBe('192.0.2.99:7430');
   });
 
   it('makes the identified boot current even if it was replaced', async () => {
     const harness = await inState('QUEUED');
-    harness.fleet.handle(sighted('a', 2));
+    harness.intake.handle(sighted('a', 2));
     harness.fleet.requests.provision(
       request({ identified: node('a', 1, elsewhere), addressOverridden: true }),
     );
     await harness.end(provisioned);
     expect(harness.runs.last.task.node).toMatchObject({ bootId: boot(1), address: elsewhere.address });
-    harness.fleet.handle(sighted('a', 1));
+    harness.intake.handle(sighted('a', 1));
     expect(harness.runs.last.interruptions).toEqual([]);
   });
 });
@@ -229,7 +230,7 @@ describe('a forced provision request', () => {
     await harness.end(supersededByBoot);
     expect(harness.runs.last.task.force).toBe(true);
     await harness.end(provisioned);
-    harness.fleet.handle(sighted('a', 2));
+    harness.intake.handle(sighted('a', 2));
     expect(harness.runs.last.task.force).toBeUndefined();
   });
 });
@@ -239,22 +240,22 @@ describe('a release request', () => {
     'releases a %s host, and the next sighting admits it again',
     async (state) => {
       const harness = await inState(state);
-      expect(harness.fleet.requests.release(a)).toEqual({ previous: state, run: undefined });
+      expect(harness.fleet.requests.release(a, 'ops')).toEqual({ previous: state, run: undefined });
       expect(harness.fleet.hostReader.get(a)).toBeUndefined();
       expect(harness.sink.of('HOST_RELEASED').at(-1)).toMatchObject({ identity: 'a', cause: 'OPERATOR' });
       await harness.clock.advance(4 * 3_600_000);
-      harness.fleet.handle(sighted('a'));
+      harness.intake.handle(sighted('a'));
       expect(harness.fleet.hostReader.get(a)).toBeDefined();
     },
   );
 
   it('returns undefined for an unknown host', () => {
-    expect(new FleetHarness().fleet.requests.release(a)).toBeUndefined();
+    expect(new FleetHarness().fleet.requests.release(a, 'ops')).toBeUndefined();
   });
 
   it('cancels the active run and releases the host when the run ends', async () => {
     const harness = await inState('RUNNING');
-    const released = harness.fleet.requests.release(a);
+    const released = harness.fleet.requests.release(a, 'ops');
     expect(harness.runs.last.interruptions).toEqual(['RELEASED']);
     expect(harness.fleet.hostReader.get(a)?.state).toBe('RUNNING');
     await harness.end({ kind: 'CANCELLED', cause: 'RELEASED' });
@@ -269,8 +270,8 @@ describe('a release request', () => {
     'releases the host if its run ends as $kind',
     async (outcome) => {
       const harness = await inState('RUNNING');
-      const released = harness.fleet.requests.release(a);
-      harness.fleet.handle(sighted('a', 2));
+      const released = harness.fleet.requests.release(a, 'ops');
+      harness.intake.handle(sighted('a', 2));
       await harness.end(outcome);
       expect(await released?.run?.outcome).toBe(outcome.kind);
       expect(harness.fleet.hostReader.get(a)).toBeUndefined();
@@ -280,8 +281,8 @@ describe('a release request', () => {
 
   it('releases the host even if its node starts with the configuration in the meantime', async () => {
     const harness = await inState('RUNNING');
-    harness.fleet.requests.release(a);
-    harness.fleet.handle(provisionedEvent('a', 2, harness.runs.last.runId));
+    harness.fleet.requests.release(a, 'ops');
+    harness.intake.handle(provisionedEvent('a', 2, harness.runs.last.runId));
     expect(harness.runs.last.settled).toBe(true);
     await harness.end(provisioned);
     expect(harness.fleet.hostReader.get(a)).toBeUndefined();

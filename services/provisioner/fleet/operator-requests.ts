@@ -2,18 +2,16 @@
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { EventOf, EventSink } from '../model/event.js';
 import type { SightedNode } from '../model/node-event.js';
 import type { OutcomeKind } from '../model/outcome.js';
 import type { HostState } from './admission.js';
-import type { Counters } from './counters.js';
 import { type Host, newHost, type OperatorRequest, recordIdentified } from './host.js';
 import type { Hosts } from './hosts.js';
-import type { RestoredWaits } from './restored-waits.js';
 
 export interface OperatorRequestsOptions {
   readonly hosts: Hosts;
-  readonly counters: Counters;
-  readonly restoredWaits: RestoredWaits;
+  readonly sink: EventSink;
   readonly clock: Clock;
   /** Returns why the fleet is not admitting nodes or starting runs; undefined if it is. */
   readonly blockedReason: () => 'PAUSED' | 'STOPPING' | undefined;
@@ -26,6 +24,8 @@ export type RejectReason = 'PAUSED' | 'STOPPING' | 'QUEUE_FULL';
 
 export interface ProvisionParams {
   readonly identity: Identity;
+  /** Identifies the operator. */
+  readonly by: string;
   /** Override a fence that is far ahead of the clock. */
   readonly force: boolean;
   /** The node, if it has just answered Identify in provisioning mode. */
@@ -86,11 +86,11 @@ export class OperatorRequests {
   }
 
   /** Releases a host, so that its next sighting admits it again. Returns undefined if the host is unknown. */
-  release(identity: Identity): ReleaseResult | undefined {
+  release(identity: Identity, by: string): ReleaseResult | undefined {
     const { hosts } = this.#options;
     const host = hosts.get(identity);
     if (host === undefined) return undefined;
-    this.#options.counters.endActivationBackoff(identity);
+    this.#publish(host, { action: 'RELEASE', by });
     const previous = host.state.kind;
     if (host.state.kind !== 'RUNNING') {
       hosts.release(host, 'OPERATOR');
@@ -100,11 +100,6 @@ export class OperatorRequests {
     host.request = { kind: 'RELEASE' };
     run.interrupt('RELEASED');
     return { previous, run: { runId: run.runId, outcome: run.finished.then(({ outcome }) => outcome.kind) } };
-  }
-
-  /** Exempts the node's next boot from loop detection, because an operator has reprovisioned it. */
-  expectReturn(identity: Identity): void {
-    this.#options.counters.expectReturn(identity);
   }
 
   #admit(request: ProvisionParams): 'NOT_IDENTIFIED' | 'DONE' {
@@ -117,17 +112,20 @@ export class OperatorRequests {
     return 'DONE';
   }
 
-  #record(host: Host, { force, identified, addressOverridden = false }: ProvisionParams): void {
-    const { clock, counters } = this.#options;
+  #record(host: Host, { by, force, identified, addressOverridden = false }: ProvisionParams): void {
     const before: OperatorRequest | undefined = host.request;
-    counters.endActivationBackoff(host.identity);
-    this.#options.restoredWaits.take(host.identity);
-    if (identified !== undefined) {
-      recordIdentified(host, identified, clock.monotonic());
-      counters.expectReturn(host.identity);
-    }
+    if (identified !== undefined) recordIdentified(host, identified, this.#options.clock.monotonic());
+    this.#publish(host, { action: 'PROVISION', by, force });
     const known = before?.kind === 'PROVISION' ? before : { force: false, addressOverridden: false };
     const isOverridden = identified === undefined ? known.addressOverridden : addressOverridden;
     host.request = { kind: 'PROVISION', force: force || known.force, addressOverridden: isOverridden };
+  }
+
+  #publish(
+    { identity, node }: Host,
+    command: Pick<EventOf<'OPERATOR_COMMAND'>, 'action' | 'by' | 'force'>,
+  ): void {
+    const { address, bootId } = node;
+    this.#options.sink.publish({ type: 'OPERATOR_COMMAND', identity, ...command, address, bootId });
   }
 }

@@ -1,11 +1,13 @@
-// Handles the end of a run: updates the node's counters, emits RUN_FINISHED and moves the host to its next state.
+// Handles the end of a run: emits RUN_FINISHED and moves the host to its next state.
 
+import type { Clock } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import type { BootId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
+import { loopThreshold, loopWindowMs, recentReturns } from '../model/node-past.js';
+import type { RecordedRun, RecordOf } from '../model/node-record.js';
 import type { Outcome } from '../model/outcome.js';
 import type { RunResult } from '../run/run.js';
-import { type Counters, type IncompleteRun, loopThreshold, loopWindowMs } from './counters.js';
 import {
   afterRun,
   type DispositionPolicy,
@@ -16,12 +18,11 @@ import {
 import type { Enqueuer } from './enqueuer.js';
 import { type Host, learnBootOfRun } from './host.js';
 import type { Hosts } from './hosts.js';
-import type { UpgradedBoots } from './upgraded-boots.js';
 
 export interface RunCompletionOptions {
   readonly hosts: Hosts;
-  readonly counters: Counters;
-  readonly upgradedBoots: UpgradedBoots;
+  readonly recordOf: RecordOf;
+  readonly clock: Clock;
   readonly enqueuer: Enqueuer;
   readonly random: Random;
   readonly sink: EventSink;
@@ -38,23 +39,23 @@ export class RunCompletionHandler {
   }
 
   /** @param incompleteRun an earlier run that left the node configured but not restarted */
-  ended(host: Host, result: RunResult, incompleteRun?: IncompleteRun): void {
+  ended(host: Host, result: RunResult, incompleteRun?: RecordedRun): void {
     const { outcome, fetched } = result;
     const ranBoot = learnBootOfRun(host);
+    const bootId = host.state.kind === 'RUNNING' && host.state.boot !== ranBoot ? ranBoot : undefined;
     const bootedSince = host.boots.current !== ranBoot;
     host.version = fetched?.inventory?.value.version ?? host.version;
     host.fetched = fetched?.bootId === host.boots.current ? fetched : undefined;
     host.provisioned = outcome.kind === 'PROVISIONED' && !bootedSince;
 
     const outdated = !bootedSince && host.node.certificateSha256 !== '';
-    const history = { outdated, ...this.#count(host, ranBoot, result) };
+    const history = { outdated, ...this.#count(host, outcome) };
     const isReleased = host.request?.kind === 'RELEASE';
     const next: NextState = isReleased
       ? { state: 'RELEASED' }
       : afterRun(outcome, history, this.#options.policy(), this.#options.random);
     if (next.state !== 'QUEUED') host.request = undefined;
-    this.#trackIncompleteRun(host, ranBoot, result);
-    this.#publish(host, result, next, history, incompleteRun);
+    this.#publish(host, { ...result, bootId }, next, history, incompleteRun);
     if (isReleased) this.#options.hosts.release(host, 'OPERATOR');
     else this.#transition(host, next, outcome);
     if (bootedSince && host.left === undefined && !isReleased) this.#handleNewBoot(host, next, outcome);
@@ -68,49 +69,21 @@ export class RunCompletionHandler {
     if (outcome.kind === 'UPGRADED' && mayAdmit()) enqueuer.admit(host.node, host.lastSightedAt);
   }
 
-  #count(
-    { identity }: Host,
-    boot: BootId,
-    { runId, outcome }: RunResult,
-  ): Pick<FailureHistory, 'failuresInRow' | 'loopCount'> {
-    const { counters, upgradedBoots } = this.#options;
-    // The node can report a rollback before its run ends. Its next boot then does not count towards a loop.
-    if (outcome.kind === 'PROVISIONED' && !counters.wasRolledBack(identity, runId)) {
-      counters.provisioned(identity, boot);
-    }
-    if (outcome.kind === 'UPGRADED') {
-      counters.upgraded(identity, outcome.from);
-      upgradedBoots.add(identity, boot);
-    }
-    const loopCount = isPreventedLoop(outcome) ? counters.countReturn(identity) : 0;
-    switch (streakEffect(outcome)) {
-      case 'ADDS':
-        return { failuresInRow: counters.failed(identity), loopCount };
-      case 'ENDS':
-        counters.succeeded(identity);
-        return { failuresInRow: 0, loopCount };
-      case 'KEEPS':
-        return { failuresInRow: counters.failuresInRow(identity), loopCount };
-    }
-  }
-
-  #trackIncompleteRun({ identity }: Host, boot: BootId, { runId, outcome, incomplete }: RunResult): void {
-    const { counters } = this.#options;
-    const isProvisioned = outcome.kind === 'PROVISIONED';
-    if (incomplete !== undefined) {
-      const certain = incomplete === 'CONFIGURED';
-      counters.recordIncompleteRun(identity, { runId, certain, boot: isProvisioned ? boot : undefined });
-    } else if (isProvisioned) {
-      counters.restarted(identity);
-    }
+  #count({ identity }: Host, outcome: Outcome): Pick<FailureHistory, 'failuresInRow' | 'loopCount'> {
+    const record = this.#options.recordOf(identity);
+    const before = record?.failures ?? 0;
+    return {
+      failuresInRow: { ADDS: before + 1, KEEPS: before, ENDS: 0 }[streakEffect(outcome)],
+      loopCount: isPreventedLoop(outcome) ? recentReturns(record, this.#options.clock.now()).length + 1 : 0,
+    };
   }
 
   #publish(
     { identity }: Host,
-    result: RunResult,
+    result: RunResult & { readonly bootId: BootId | undefined },
     next: NextState,
     history: FailureHistory,
-    incompleteRun?: IncompleteRun,
+    incompleteRun?: RecordedRun,
   ): void {
     const { runId, outcome, durationMs, lastStep } = result;
     const { sink } = this.#options;
@@ -129,6 +102,9 @@ export class RunCompletionHandler {
       unsettled: outcome.kind === 'PROVISIONED' && outcome.unsettled,
       failuresInRow: history.failuresInRow,
       credentialExpiresAt: result.credentialExpiresAt,
+      bootId: result.bootId,
+      upgradedFrom: outcome.kind === 'UPGRADED' ? outcome.from : undefined,
+      incomplete: result.incomplete,
     });
     if (history.loopCount >= loopThreshold) {
       const backoffMs = 'ms' in next ? next.ms : 0;
@@ -167,7 +143,7 @@ function isPreventedLoop(outcome: Outcome): boolean {
   return outcome.kind === 'FAILED' && outcome.reason === 'PROVISIONING_ENABLED';
 }
 
-function messageOf(outcome: Outcome, incompleteRun: IncompleteRun | undefined): string {
+function messageOf(outcome: Outcome, incompleteRun: RecordedRun | undefined): string {
   switch (outcome.kind) {
     case 'PROVISIONED':
       return provisionedMessage(outcome.unsettled, incompleteRun);
@@ -185,11 +161,11 @@ function upgradedMessage({ from, to, unsettled }: Extract<Outcome, { kind: 'UPGR
   return unsettled ? `${changed}; the upgrade is not settled: the next run checks the version` : changed;
 }
 
-function provisionedMessage(unsettled: boolean, incompleteRun: IncompleteRun | undefined): string {
+function provisionedMessage(unsettled: boolean, incompleteRun: RecordedRun | undefined): string {
   const messages: string[] = [];
   if (unsettled) messages.push('the restart is not settled: check that the node confirms the run');
   if (incompleteRun !== undefined) {
-    const configured = incompleteRun.certain ? 'configured' : 'perhaps configured';
+    const configured = incompleteRun.incomplete === 'CONFIGURED' ? 'configured' : 'perhaps configured';
     messages.push(`run ${incompleteRun.runId} had ${configured} it and could not restart it`);
   }
   return messages.join('; ');

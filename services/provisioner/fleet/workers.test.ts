@@ -5,7 +5,6 @@ import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
 import { node } from '../../../test/support/node-events.js';
 import type { RunResult } from '../run/run.js';
 import { Breaker } from './breaker.js';
-import { Counters } from './counters.js';
 import { type Host, newHost } from './host.js';
 import { Hosts } from './hosts.js';
 import { StalenessPolicy } from './staleness.js';
@@ -30,7 +29,7 @@ async function workerThatTakes(change: (host: Host) => void) {
     clock,
     workers: 1,
     hosts,
-    counters: new Counters(clock),
+    recordOf: () => undefined,
     staleness,
     breaker: new Breaker({ limit: 1, clock, random: () => 0.5, sink }),
     startRun: runs.start,

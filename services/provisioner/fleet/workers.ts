@@ -3,10 +3,11 @@
 import type { Clock } from '../../../shared/async/clock.js';
 import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import type { EventSink } from '../model/event.js';
+import { incompleteRun, recentFailures, upgradedFrom } from '../model/node-past.js';
+import type { RecordedRun, RecordOf } from '../model/node-record.js';
 import type { Interruption, Outcome } from '../model/outcome.js';
 import type { RunInProgress, RunResult, StartRun } from '../run/run.js';
 import type { Breaker } from './breaker.js';
-import type { Counters, IncompleteRun } from './counters.js';
 import type { Host } from './host.js';
 import type { Hosts } from './hosts.js';
 import { type StalenessPolicy, staleAfterIntervals } from './staleness.js';
@@ -14,7 +15,7 @@ import { type StalenessPolicy, staleAfterIntervals } from './staleness.js';
 export interface WorkersOptions {
   readonly workers: number;
   readonly hosts: Hosts;
-  readonly counters: Counters;
+  readonly recordOf: RecordOf;
   readonly staleness: StalenessPolicy;
   readonly breaker: Pick<Breaker, 'mayStart' | 'started' | 'ended'>;
   readonly startRun: StartRun;
@@ -25,7 +26,7 @@ export interface WorkersOptions {
   /** Returns false if another member of the cluster is responsible for the node. */
   readonly isAssigned?: (identity: Identity) => boolean;
   /** Called when a run ends. `incompleteRun` is an earlier run that configured the node without restarting it. */
-  readonly ended: (host: Host, result: RunResult, incompleteRun?: IncompleteRun) => void;
+  readonly ended: (host: Host, result: RunResult, incompleteRun?: RecordedRun) => void;
 }
 
 export class Workers {
@@ -87,14 +88,16 @@ export class Workers {
   }
 
   #start(host: Host): void {
-    const { hosts, counters, breaker, startRun, ended } = this.#options;
-    const incompleteRun = counters.incompleteRun(host.identity, host.node.bootId);
+    const { hosts, recordOf, breaker, startRun, ended, clock } = this.#options;
+    const record = recordOf(host.identity);
+    const incomplete = incompleteRun(record, host.node.bootId, clock.now());
     const run = startRun({
       node: host.node,
       fetched: host.fetched,
-      queuedMs: this.#options.clock.monotonic() - host.queuedAt,
-      upgradedFrom: counters.upgradedFrom(host.identity),
-      ...(incompleteRun && { incompleteRun: incompleteRun.runId }),
+      queuedMs: clock.monotonic() - host.queuedAt,
+      upgradedFrom: upgradedFrom(record, clock.now()),
+      previous: record?.confirmed && { ...record.confirmed, requested: record.returnRequested === true },
+      ...(incomplete && { incompleteRun: incomplete.runId }),
       ...(host.request?.kind === 'PROVISION' && host.request.force && { force: true }),
     });
     breaker.started(run.runId);
@@ -104,15 +107,15 @@ export class Workers {
     void run.finished.then((result) => {
       this.#running.delete(run);
       breaker.ended(run.runId);
-      ended(host, result, incompleteRun);
+      ended(host, result, incomplete);
       this.fill();
     });
   }
 
   #publishStart({ identity, node }: Host, { runId, fence }: Pick<RunInProgress, 'runId' | 'fence'>): void {
-    const { sink, counters } = this.#options;
+    const { sink, recordOf, clock } = this.#options;
     const { bootId, address } = node;
-    const failuresInRow = counters.failuresInRow(identity);
+    const failuresInRow = recentFailures(recordOf(identity), clock.now());
     sink.publish({ type: 'RUN_STARTED', identity, runId, fence, bootId, address, failuresInRow });
   }
 }

@@ -94,7 +94,11 @@ test('quotes, line separators and lone surrogates in names cannot break the JSON
 });
 
 test('has the time and the run of the last confirmation', () => {
-  const previous = { at: Date.UTC(2030, 0, 1), runId: 'run' };
+  const previous = { at: Date.UTC(2030, 0, 1), runId: 'run', requested: true };
   const text = encodeInput({ identity, inventory, previous });
-  expect(JSON.parse(text).previous).toEqual({ confirmed_at: '2030-01-01T00:00:00.000Z', run_id: 'run' });
+  expect(JSON.parse(text).previous).toEqual({
+    confirmed_at: '2030-01-01T00:00:00.000Z',
+    run_id: 'run',
+    requested: true,
+  });
 });

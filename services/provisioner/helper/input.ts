@@ -21,8 +21,8 @@ export function encodeInput(input: HelperInput, traceparent?: string): string {
   return `{${members.join(',')}}\n`;
 }
 
-function encodePrevious({ at, runId }: NonNullable<HelperInput['previous']>): string {
-  return JSON.stringify({ confirmed_at: new Date(at).toISOString(), run_id: runId });
+function encodePrevious({ at, runId, requested }: NonNullable<HelperInput['previous']>): string {
+  return JSON.stringify({ confirmed_at: new Date(at).toISOString(), run_id: runId, requested });
 }
 
 function encodeCsr({ csrPem, publicKeyPem, sslDir, dnsNames }: NodeCsr): string {

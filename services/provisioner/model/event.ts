@@ -2,6 +2,7 @@
 // become log field names, so they must not change.
 
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { IncompleteState } from './incomplete-run.js';
 import type { FailureReason, HelperFailureReason, OutcomeKind, UpgradeFailureReason } from './outcome.js';
 
 /** The steps of a run. */
@@ -34,6 +35,9 @@ export type ReleaseCause =
 /** A host's state after its run. */
 export type NextState = 'QUEUED' | 'HELD' | 'BACKING_OFF' | 'RELEASED';
 
+/** A command that ends a node's current boot. */
+export type StopAction = 'REPROVISION' | 'RESTART' | 'SHUTDOWN';
+
 /** A failed attempt of a step. */
 export interface FailedAttempt {
   readonly step: StepName;
@@ -57,6 +61,8 @@ export type ProvisioningEvent =
       readonly bootId: BootId;
       /** Set if the node was confirmed and has returned to provisioning mode without an operator's request. */
       readonly unexpectedReturn?: true | undefined;
+      /** The operator who reprovisioned the node. Set until the first run after the request. */
+      readonly requestedBy?: string | undefined;
     }
   | { readonly type: 'HOST_DROPPED'; readonly count: number; readonly examples: readonly Identity[] }
   | {
@@ -112,6 +118,12 @@ export type ProvisioningEvent =
       readonly failuresInRow: number;
       /** When the first credential in the configuration expires, in Unix milliseconds; undefined if it has none. */
       readonly credentialExpiresAt?: number | undefined;
+      /** The boot that answered the run, if it differs from the one in RUN_STARTED. */
+      readonly bootId?: BootId | undefined;
+      /** For UPGRADED: the version before the upgrade. */
+      readonly upgradedFrom?: string | undefined;
+      /** Set if the run configured the node but the restart was not acknowledged. */
+      readonly incomplete?: IncompleteState | undefined;
     }
   | {
       readonly type: 'NODE_CONFIRMED';
@@ -123,6 +135,13 @@ export type ProvisioningEvent =
       readonly onItsOwnWord: boolean;
       /** Time since the run ended; 0 if it is still in progress, undefined if unknown. */
       readonly afterMs: number | undefined;
+    }
+  | {
+      readonly type: 'NODE_RECONFIRMED';
+      readonly identity: Identity;
+      readonly runId: RunId;
+      readonly address: string;
+      readonly bootId: BootId;
     }
   | {
       readonly type: 'CONFIRMATION_MISSED';
@@ -160,7 +179,26 @@ export type ProvisioningEvent =
       /** Undefined if unknown. */
       readonly newcomerBootId: BootId | undefined;
     }
-  /** `by` identifies the caller. */
+  | {
+      readonly type: 'OPERATOR_COMMAND';
+      readonly identity: Identity;
+      readonly action: StopAction | 'PROVISION' | 'RELEASE';
+      /** Identifies the caller. */
+      readonly by: string;
+      /** The ID of the call to the node; undefined for PROVISION and RELEASE. */
+      readonly runId?: RunId | undefined;
+      readonly address: string;
+      readonly bootId: BootId;
+      /** True if the call was sent and its result is unknown. */
+      readonly unsettled?: boolean;
+      readonly force?: boolean;
+    }
+  | {
+      readonly type: 'WEBHOOK_SKIPPED';
+      readonly by: string;
+      readonly webhook: string;
+      readonly eventId: string;
+    }
   | { readonly type: 'PAUSED'; readonly by: string; readonly message: string }
   | { readonly type: 'RESUMED'; readonly by: string; readonly message: string }
   | {
@@ -172,6 +210,8 @@ export type ProvisioningEvent =
     }
   /** `afterMs` is how long the breaker was open. */
   | { readonly type: 'BREAKER_CLOSED'; readonly afterMs: number };
+
+export type EventOf<T extends ProvisioningEvent['type']> = Extract<ProvisioningEvent, { readonly type: T }>;
 
 /** Receives events. `publish` never throws or blocks. */
 export interface EventSink {

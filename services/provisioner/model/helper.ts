@@ -18,8 +18,10 @@ export interface HelperInput {
   readonly inventory: Inventory;
   /** The provisioning token's verified claims as a JSON object, without secrets. */
   readonly claimsJson?: string | undefined;
-  /** The node's last confirmation, if it has one. `at` is in Unix milliseconds. */
-  readonly previous?: { readonly at: number; readonly runId: string } | undefined;
+  /** The node's last confirmation, at `at` in Unix milliseconds, and whether an operator asked for its return. */
+  readonly previous?:
+    | { readonly at: number; readonly runId: string; readonly requested: boolean }
+    | undefined;
   /** Whether the node announces Features.files. Kept for dry runs; the helper does not receive it. */
   readonly nodeSupportsFiles?: boolean;
 }

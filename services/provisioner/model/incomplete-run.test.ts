@@ -176,10 +176,10 @@ describe('a node that restarts by itself after an incomplete run', () => {
     harness.node.fault('getRunStatus', ...always(unanswered));
     const { runId, outcome } = await harness.run();
     expect(outcome.kind).toBe('FAILED');
-    await harness.clock.advance(3_000_000);
+    await harness.clock.advance(100_000);
     const { identity } = harness.node;
     const configurationDigest = harness.node.records.get(runId)?.configurationDigest ?? '';
-    harness.confirmations.handleReport({ identity, runId, configurationDigest }, false);
+    harness.confirmations.handleReport({ identity, runId, configurationDigest });
     expect(harness.sink.of('NODE_CONFIRMED')).toEqual([
       {
         type: 'NODE_CONFIRMED',
@@ -187,7 +187,7 @@ describe('a node that restarts by itself after an incomplete run', () => {
         runId,
         configurationDigest,
         onItsOwnWord: false,
-        afterMs: 3_000_000,
+        afterMs: 100_000,
       },
     ]);
   });

@@ -47,6 +47,8 @@ export interface ProvisionedEvent {
   readonly runId: RunId | undefined;
   /** Hex SHA-256 of the configuration; empty if not reported. */
   readonly configurationDigest: string;
+  /** Set if the event comes from a snapshot or a cache, so that the boot may have ended since. */
+  readonly isReplayed?: true;
 }
 
 /** A second machine claimed the identity of a live node. */
@@ -59,4 +61,7 @@ export interface Conflict {
   readonly newcomerBootId: BootId | undefined;
 }
 
-export type NodeEvent = Sighting | NodeGoneEvent | ProvisionedEvent | Conflict;
+/** An event that can change a host. */
+export type HostEvent = Sighting | NodeGoneEvent | ProvisionedEvent;
+
+export type NodeEvent = HostEvent | Conflict;

@@ -1,7 +1,8 @@
 // Defines the persistent record of a node, and the filter that selects records.
 
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { ReleaseCause, StepName } from './event.js';
+import type { ReleaseCause, StepName, StopAction } from './event.js';
+import type { IncompleteState } from './incomplete-run.js';
 import type { NodeSource } from './node-event.js';
 import type { OutcomeKind } from './outcome.js';
 
@@ -34,11 +35,20 @@ export interface RecordedRun {
   readonly message?: string | undefined;
   readonly lastStep?: StepName | undefined;
   readonly unsettled?: boolean | undefined;
+  readonly incomplete?: IncompleteState | undefined;
   /** Hex SHA-256; empty if the run built no configuration. */
   readonly configurationDigest?: string | undefined;
   readonly confirmation?: 'CONFIRMED' | 'MISSED' | 'ACTIVATION_FAILED' | undefined;
   readonly confirmationAt?: number | undefined;
   readonly activationMessage?: string | undefined;
+}
+
+export interface OperatorCall {
+  readonly action: StopAction;
+  readonly by: string;
+  readonly runId: RunId;
+  readonly address: string;
+  readonly bootId: BootId;
 }
 
 /**
@@ -58,19 +68,40 @@ export interface NodeRecord {
   readonly run?: RecordedRun | undefined;
   /** The last finished run. Kept only while `run` has no outcome. */
   readonly previousRun?: RecordedRun | undefined;
+  /** The last run before `run` that may have configured the node. Kept until a confirmation. */
+  readonly unconfirmedRun?: RecordedRun | undefined;
   /** The last confirmation. `bootId` is the boot that its run configured, if that is known. */
   readonly confirmed?:
-    | { readonly at: number; readonly runId: RunId; readonly bootId?: BootId | undefined }
+    | {
+        readonly at: number;
+        readonly runId: RunId;
+        readonly bootId?: BootId | undefined;
+        readonly configurationDigest?: string | undefined;
+      }
     | undefined;
+  /** The last boot that was seen to run the confirmed configuration. */
+  readonly configuredBoot?: BootId | undefined;
   /** True from a confirmation until the node returns to provisioning mode. */
   readonly expectConfigured: boolean;
   /** True if an operator has asked the node to return to provisioning mode since its last confirmation. */
   readonly returnRequested?: boolean | undefined;
+  /** The operator who reprovisioned the node. Cleared when the next run starts. */
+  readonly reprovisionedBy?: string | undefined;
+  /** An operator's call that has no event yet. The node can be sighted, or the process can crash, before the reply. */
+  readonly callInFlight?: OperatorCall | undefined;
   readonly unexpectedReturnAt?: number | undefined;
   /** Consecutive runs that failed or whose activation failed. */
   readonly failures: number;
   /** The activation failures since the last confirmation, and the run that was rolled back last. */
   readonly rollbacks?: { readonly count: number; readonly runId: RunId } | undefined;
+  /** The run that last provisioned the node. Cleared when the node returns to provisioning mode. */
+  readonly provisioned?: { readonly runId: RunId; readonly bootId: BootId } | undefined;
+  /** The recent returns to provisioning mode, actual or prevented, each with the run that it followed. */
+  readonly returns?: readonly { readonly runId: RunId; readonly at: number }[] | undefined;
+  /** The recent upgrades, oldest first. `from` is removed when the upgrade no longer counts towards a loop. */
+  readonly upgrades?:
+    | readonly { readonly bootId: BootId; readonly at: number; readonly from?: string | undefined }[]
+    | undefined;
   /** The end of the backoff or deferral. */
   readonly nextRetryAt?: number | undefined;
   readonly address: string;
@@ -95,14 +126,22 @@ export interface NodeRecord {
     | undefined;
 }
 
+/** Returns undefined if the node has no record, or another member of the cluster owns it. */
+export type RecordOf = (identity: Identity) => NodeRecord | undefined;
+
 /** Returns the record's last run that has an outcome. */
 export function lastFinishedRun({ run, previousRun }: NodeRecord): RecordedRun | undefined {
   return run?.outcome === undefined ? previousRun : run;
 }
 
-/** Returns true if the record shows that the run was confirmed or rolled back. */
-export function isSettled(record: NodeRecord | undefined, runId: RunId): boolean {
-  return record?.confirmed?.runId === runId || record?.rollbacks?.runId === runId;
+/** Returns the run if the record still has it. */
+export function findRun(record: NodeRecord | undefined, runId: RunId): RecordedRun | undefined {
+  return [record?.run, record?.previousRun, record?.unconfirmedRun].find((run) => run?.runId === runId);
+}
+
+/** Returns true if the run may have delivered a configuration, and was neither confirmed nor rolled back. */
+export function awaitsResult({ outcome, configurationDigest, confirmation }: RecordedRun): boolean {
+  return (outcome === undefined || Boolean(configurationDigest)) && (confirmation ?? 'MISSED') === 'MISSED';
 }
 
 /** A record must match every property that is present. An empty list matches nothing. */

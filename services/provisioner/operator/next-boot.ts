@@ -2,9 +2,9 @@
 
 import { sleep } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
-import type { ContactedBoot } from '../records/changes.js';
 import { ControlError } from './control-error.js';
 import { type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
+import type { ContactedBoot } from './stop-node.js';
 
 const pollIntervalMs = 2_000;
 const maxPolls = 300;

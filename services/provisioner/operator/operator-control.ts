@@ -1,10 +1,14 @@
 // The entry point for operator requests: provision, reprovision, restart, shutdown, release and helper dry runs.
 
-import type { Identity } from '../../../shared/model/identity.js';
+import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { isCallHome } from '../../../shared/model/route.js';
 import type { ReleaseResult } from '../fleet/operator-requests.js';
-import { type ContactedBoot, reprovisioned, shutDown } from '../records/changes.js';
+import type { EventSink, StopAction } from '../model/event.js';
+import type { NodeRecord, OperatorCall } from '../model/node-record.js';
+import { callEnded } from '../records/apply-event.js';
+import { sighted } from '../records/changes.js';
 import type { NodeRecords } from '../records/node-records.js';
+import { storableText } from '../records/storable-text.js';
 import type { HostSummary } from '../status/host-queries.js';
 import { ControlError } from './control-error.js';
 import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
@@ -12,14 +16,18 @@ import type { NodeLocation } from './identify-node.js';
 import { nextBoot } from './next-boot.js';
 import { type ProvisionOptions, type ProvisionRequest, provision } from './provision.js';
 import { locationOf } from './recorded-location.js';
-import { type StopOptions, type StopResult, stopNode } from './stop-node.js';
+import { type ContactedBoot, type StopOptions, type StopResult, stopNode } from './stop-node.js';
 
 export interface ControlOptions extends ProvisionOptions, StopOptions {
   readonly records: NodeRecords;
+  readonly events: EventSink;
   readonly dryRuns: DryRunOptions;
   /** Returns the current or last known state of a host, or undefined if it is unknown. */
   readonly getHost: (identity: Identity) => HostSummary | undefined;
 }
+
+/** An operator's command for one node. */
+export type NodeCommand = Pick<ProvisionRequest, 'identity' | 'by' | 'address'>;
 
 /** Methods throw a ControlError if the request is rejected or fails. */
 export class OperatorControl {
@@ -35,79 +43,57 @@ export class OperatorControl {
    * @throws ControlError, or the signal's reason
    */
   async provision(request: ProvisionRequest, signal: AbortSignal): Promise<HostSummary | undefined> {
+    const { records, hostReader, getHost } = this.#options;
     await provision(this.#options, request, signal);
-    return this.#options.getHost(request.identity);
+    // The node may never be sighted, and events lack its certificate.
+    const host = hostReader.get(request.identity);
+    if (host !== undefined) records.update(request.identity, (record) => sighted(record, host.node));
+    return getHost(request.identity);
   }
 
   /**
-   * Puts a configured node back into provisioning mode.
+   * Reprovisions, restarts or shuts down a node, and emits OPERATOR_COMMAND unless the call certainly had no effect.
    *
-   * @param address host and port; empty to use the recorded address
    * @throws ControlError, or the signal's reason
    */
-  async reprovision(identity: Identity, address: string, signal: AbortSignal): Promise<StopResult> {
-    const { records, operatorRequests } = this.#options;
-    const location = this.#locate(
-      identity,
-      address,
-      'is already in provisioning mode, and a run is in progress',
-    );
-    const before = records.get(identity);
-    // Register first, because the node may be sighted before its reply arrives.
-    operatorRequests.expectReturn(identity);
-    records.update(identity, () => ({ returnRequested: true }));
+  async stop(
+    action: StopAction,
+    { identity, by, address }: NodeCommand,
+    signal: AbortSignal,
+  ): Promise<StopResult> {
+    const { records } = this.#options;
+    const location = this.#locate(action, identity, address);
+    const runId = newRunId();
+    let call: OperatorCall | undefined;
+    const beforeCall = ({ address, bootId }: ContactedBoot) => {
+      call = { action, by: storableText(by, 255), runId, address, bootId };
+      records.update(identity, () => ({ callInFlight: call }));
+      return records.flushBriefly();
+    };
     try {
-      const result = await stopNode(this.#options, 'REPROVISION', identity, location, signal);
-      records.upsert(identity, (record) => reprovisioned(record, before, result.boot));
+      const result = await stopNode(this.#options, { action, identity, runId, location, beforeCall }, signal);
+      this.#publish(identity, call, false);
+      if (action === 'SHUTDOWN') records.update(identity, () => result.boot);
+      if (action === 'RESTART') this.#followRestart(identity, result.boot);
       return result;
     } catch (error) {
       const wasRefused = error instanceof ControlError && error.reason !== 'UNSETTLED';
-      if (wasRefused) records.update(identity, () => ({ returnRequested: before?.returnRequested }));
+      if (wasRefused) records.update(identity, (record) => callEnded(record, runId));
+      else this.#publish(identity, call, true);
       throw error;
     } finally {
-      // The request is in no event, so only the stored record keeps it across a crash.
       await records.flushBriefly();
     }
   }
 
-  /** Restarts a node's agent. Otherwise like {@link reprovision}. */
-  async restart(identity: Identity, address: string, signal: AbortSignal): Promise<StopResult> {
-    const { records } = this.#options;
-    const result = await stopNode(
-      this.#options,
-      'RESTART',
-      identity,
-      this.#locate(identity, address),
-      signal,
-    );
-    const record = records.get(identity);
-    if (record !== undefined && record.source !== 'REPORTED' && !isCallHome(result.boot.address)) {
-      const store = (boot: ContactedBoot | undefined) =>
-        records.update(identity, ({ run }) => (run?.runId === record.run?.runId ? boot : undefined));
-      // If polling fails, the record keeps the old boot, and the operator sees that the node did not return.
-      nextBoot(this.#options, identity, result.boot).then(store, () => {});
-    }
-    return result;
-  }
-
-  /** Stops a node's agent. Otherwise like {@link reprovision}. */
-  async shutdown(identity: Identity, address: string, signal: AbortSignal): Promise<StopResult> {
-    const { records } = this.#options;
-    const result = await stopNode(
-      this.#options,
-      'SHUTDOWN',
-      identity,
-      this.#locate(identity, address),
-      signal,
-    );
-    records.upsert(identity, () => shutDown(result.boot));
-    await records.flushBriefly();
-    return result;
+  /** Emits the event for a call that a previous process was making when it stopped. */
+  recover({ identity, callInFlight }: NodeRecord): void {
+    this.#publish(identity, callInFlight, true);
   }
 
   /** Releases a host, at the end of its run if one is in progress. @throws ControlError if the host is unknown */
-  release(identity: Identity): ReleaseResult {
-    const released = this.#options.operatorRequests.release(identity);
+  release(identity: Identity, by: string): ReleaseResult {
+    const released = this.#options.operatorRequests.release(identity, by);
     if (released !== undefined) return released;
     throw new ControlError(
       'UNKNOWN_HOST',
@@ -125,15 +111,31 @@ export class OperatorControl {
     return dryRun(this.#options.dryRuns, input, signal);
   }
 
+  #publish(identity: Identity, call: OperatorCall | undefined, unsettled: boolean): void {
+    if (call !== undefined)
+      this.#options.events.publish({ type: 'OPERATOR_COMMAND', identity, ...call, unsettled });
+  }
+
+  /** Records the next boot of a node that does not report to discovery. */
+  #followRestart(identity: Identity, boot: ContactedBoot): void {
+    const { records } = this.#options;
+    const record = records.get(identity);
+    if (record === undefined || record.source === 'REPORTED' || isCallHome(boot.address)) return;
+    const store = (next: ContactedBoot | undefined) =>
+      records.update(identity, ({ run }) => (run?.runId === record.run?.runId ? next : undefined));
+    // If polling fails, the record keeps the old boot, and the operator sees that the node did not return.
+    nextBoot(this.#options, identity, boot).then(store, () => {});
+  }
+
   /** @throws ControlError if a run is in progress or the address is unknown */
-  #locate(
-    identity: Identity,
-    address: string,
-    ifRunning = 'has a run in progress; retry when it has ended',
-  ): NodeLocation {
+  #locate(action: StopAction, identity: Identity, address: string): NodeLocation {
     const { hostReader, records } = this.#options;
     if (hostReader.get(identity)?.state === 'RUNNING') {
-      throw new ControlError('NOT_NOW', 'PROVISIONING', `${identity} ${ifRunning}`);
+      const problem =
+        action === 'REPROVISION'
+          ? 'is already in provisioning mode, and a run is in progress'
+          : 'has a run in progress; retry when it has ended';
+      throw new ControlError('NOT_NOW', 'PROVISIONING', `${identity} ${problem}`);
     }
     const location = locationOf(records.get(identity), address);
     if (location !== undefined) return location;

@@ -20,7 +20,7 @@ class Harness extends FleetHarness {
       identifyTimeoutMs: 2_000,
       clock: this.clock,
     };
-    const request = { identity: this.node.identity, address: '', force: false, ...overrides };
+    const request = { identity: this.node.identity, by: 'ops', address: '', force: false, ...overrides };
     return provision(options, request, new AbortController().signal);
   }
 

@@ -17,6 +17,8 @@ export interface ProvisionOptions extends IdentifyOptions {
 
 export interface ProvisionRequest {
   readonly identity: Identity;
+  /** Identifies the operator. */
+  readonly by: string;
   /** An operator-supplied host and port; empty if none was given. */
   readonly address: string;
   readonly force: boolean;
@@ -33,7 +35,7 @@ export async function provision(
   signal: AbortSignal,
 ): Promise<void> {
   const { operatorRequests, hostReader } = options;
-  const { identity, address, force } = request;
+  const { identity, by, address, force } = request;
   throwIfRejected(operatorRequests.rejectReason(identity), identity);
   const host = hostReader.get(identity);
   if (host?.state === 'RUNNING') return;
@@ -46,12 +48,12 @@ export async function provision(
       (found) => toSighting(found, host?.node),
     );
     throwIfRejected(
-      operatorRequests.provision({ identity, force, identified, addressOverridden: true }),
+      operatorRequests.provision({ identity, by, force, identified, addressOverridden: true }),
       identity,
     );
     return;
   }
-  if (operatorRequests.provision({ identity, force }) === 'DONE') return;
+  if (operatorRequests.provision({ identity, by, force }) === 'DONE') return;
   if (host === undefined) {
     const record = options.records?.get(identity);
     const location = recordedLocation(record);
@@ -62,7 +64,7 @@ export async function provision(
     const identified = await withIdentifiedNode(options, identity, location, signal, (found) =>
       toSighting(found, record),
     );
-    throwIfRejected(operatorRequests.provision({ identity, force, identified }), identity);
+    throwIfRejected(operatorRequests.provision({ identity, by, force, identified }), identity);
     return;
   }
   const identified = await withIdentifiedNode(
@@ -75,7 +77,7 @@ export async function provision(
       return { ...host.node, bootId: found.bootId };
     },
   );
-  throwIfRejected(operatorRequests.provision({ identity, force, identified }), identity);
+  throwIfRejected(operatorRequests.provision({ identity, by, force, identified }), identity);
 }
 
 /** @param known the node's previous sighting or its record, if any */

@@ -4,13 +4,14 @@ import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
 import { isCallHome } from '../../../shared/model/route.js';
+import type { StopAction } from '../model/event.js';
 import { type CallFailure, type CallLimits, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import { describe, isTransient, showsAnotherCertificate } from '../run/retry/retry-policy.js';
 import { getRunStatus } from '../run/retry/run-status.js';
 import type { Session } from '../run/session.js';
 import { ControlError } from './control-error.js';
 import type { IdentifiedNode, IdentifyOptions } from './identify-node.js';
-import { type StopAction, stopCalls } from './stop-calls.js';
+import { stopCalls } from './stop-calls.js';
 
 export interface LostReply {
   readonly options: IdentifyOptions & { readonly rpcTimeoutMs: number; readonly random: Random };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Identity } from '../../../shared/model/identity.js';
+import { type Identity, newRunId } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import {
@@ -10,10 +10,10 @@ import {
   status,
   timedOut,
 } from '../../../test/support/fakes/fake-node-agent.js';
+import type { StopAction } from '../model/event.js';
 import { Fences } from '../run/fences.js';
 import { ControlError } from './control-error.js';
 import type { NodeLocation } from './identify-node.js';
-import type { StopAction } from './stop-calls.js';
 import { type StopResult, stopNode } from './stop-node.js';
 
 const given: NodeLocation = { kind: 'GIVEN', address: '192.0.2.1:7430' };
@@ -43,9 +43,13 @@ class Harness {
         fences: new Fences(clock),
         tokens: () => this.tokens.map((token) => new Secret(token)),
       },
-      this.action,
-      identity as Identity,
-      location,
+      {
+        action: this.action,
+        identity: identity as Identity,
+        runId: newRunId(),
+        location,
+        beforeCall: async () => {},
+      },
       new AbortController().signal,
     );
     let over = false;

@@ -3,10 +3,10 @@
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
 import type { Random } from '../../../shared/async/random.js';
-import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.js';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { Secret } from '../../../shared/trust/secret.js';
+import type { StopAction } from '../model/event.js';
 import { type CallFailure, NodeCallError } from '../model/node-agent.js';
-import type { ContactedBoot } from '../records/changes.js';
 import type { Fences } from '../run/fences.js';
 import { classifyFailure, mayHaveHadEffect } from '../run/retry/retry-policy.js';
 import { Session } from '../run/session.js';
@@ -19,7 +19,7 @@ import {
 } from './identify-node.js';
 import { toControlError } from './node-refusal.js';
 import { type LostReply, reconcileStop } from './reconcile-stop.js';
-import { type Accepted, type StopAction, stopCalls } from './stop-calls.js';
+import { type Accepted, stopCalls } from './stop-calls.js';
 
 export interface StopOptions extends IdentifyOptions {
   readonly tokens: () => readonly Secret[];
@@ -27,6 +27,22 @@ export interface StopOptions extends IdentifyOptions {
   readonly random: Random;
   /** The timeout for each attempt. */
   readonly rpcTimeoutMs: number;
+}
+
+/** The boot that an operator's call is sent to. */
+export interface ContactedBoot {
+  readonly address: string;
+  readonly bootId: BootId;
+  readonly certificateSha256: string;
+}
+
+export interface StopRequest {
+  readonly action: StopAction;
+  readonly identity: Identity;
+  readonly runId: RunId;
+  readonly location: NodeLocation;
+  /** Awaited when the node is identified, before the call is sent. */
+  readonly beforeCall: (boot: ContactedBoot) => Promise<void>;
 }
 
 /** The result of a request that the node accepted. */
@@ -48,24 +64,23 @@ const rebooted = Symbol('rebooted');
  */
 export async function stopNode(
   options: StopOptions,
-  action: StopAction,
-  identity: Identity,
-  location: NodeLocation,
+  { action, identity, runId, location, beforeCall }: StopRequest,
   signal: AbortSignal,
 ): Promise<StopResult> {
   const { fences, tokens } = options;
-  const session = new Session(newRunId(), fences.next(), tokens());
+  const session = new Session(runId, fences.next(), tokens());
   const identifyAndCall = () =>
     withIdentifiedNode(options, identity, location, signal, async (identified) => {
       if (action === 'REPROVISION' && identified.found.provisioning) {
         const message = `${identity} is already in provisioning mode`;
         throw new ControlError('NOT_NOW', 'PROVISIONING', message);
       }
-      session.setNode(identified.found);
-      const accepted = await callWithRetries(options, action, session, identified, signal);
-      if (accepted === rebooted) return rebooted;
       const { address, certificateSha256, found } = identified;
-      return { ...accepted, boot: { address, certificateSha256, bootId: found.bootId } };
+      const boot = { address, certificateSha256, bootId: found.bootId };
+      session.setNode(found);
+      await beforeCall(boot);
+      const accepted = await callWithRetries(options, action, session, identified, signal);
+      return accepted === rebooted ? rebooted : { ...accepted, boot };
     });
   let answer = await identifyAndCall();
   if (answer === rebooted) answer = await identifyAndCall();
@@ -76,7 +91,7 @@ export async function stopNode(
       `${identity} rebooted twice during the request; retry when it is stable`,
     );
   }
-  return { runId: session.runId, ...answer };
+  return { runId, ...answer };
 }
 
 async function callWithRetries(

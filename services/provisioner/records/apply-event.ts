@@ -2,32 +2,53 @@
 // record's latest events again gives the same record, which makes replay safe.
 
 import type { Identity, RunId } from '../../../shared/model/identity.js';
-import type { ProvisioningEvent } from '../model/event.js';
-import { lastFinishedRun, type NodeRecord, type NodeState, type RecordedRun } from '../model/node-record.js';
+import type { EventOf, ProvisioningEvent } from '../model/event.js';
+import {
+  isLoopReturn,
+  isWithin,
+  lastUnconfirmedRun,
+  maxConsecutiveUpgrades,
+  recentReturns,
+  recentUpgrades,
+  upgradedBootMs,
+} from '../model/node-past.js';
+import {
+  findRun,
+  lastFinishedRun,
+  type NodeRecord,
+  type NodeState,
+  type RecordedRun,
+} from '../model/node-record.js';
+import { applyToRun, maxMessageLength, startedRun } from './apply-to-run.js';
 import { storableText } from './storable-text.js';
 
-export const recordedTypes = [
+const recordedTypes = [
   'HOST_QUEUED',
   'HOST_RELEASED',
   'RUN_STARTED',
   'RUN_FINISHED',
   'NODE_CONFIRMED',
+  'NODE_RECONFIRMED',
   'CONFIRMATION_MISSED',
   'ACTIVATION_FAILED',
   'PROVISION_LOOP',
   'NODE_CONFLICT',
+  'OPERATOR_COMMAND',
 ] as const;
 
-type OfType<T extends ProvisioningEvent['type']> = Extract<ProvisioningEvent, { readonly type: T }>;
-
 /** An event that can change a record. */
-export type RecordedEvent = OfType<(typeof recordedTypes)[number]>;
+export type RecordedEvent = EventOf<(typeof recordedTypes)[number]>;
+
+/** Accepts an event or its header. */
+export function isRecorded<T extends Pick<ProvisioningEvent, 'type'>>(
+  event: T,
+): event is T & Pick<RecordedEvent, 'type'> {
+  return (recordedTypes as readonly string[]).includes(event.type);
+}
 
 /** The properties to replace, or undefined to leave the record as it is. */
 export type Change = Partial<NodeRecord> | undefined;
 
-const maxMessageLength = 1_000;
-const maxActivationMessageLength = 4_096;
 const noLabels = {};
 /** How long after a confirmation a sighting of the boot that was configured can still be in transit. */
 const lateSightingMs = 10 * 60_000;
@@ -44,12 +65,19 @@ export function newRecord(identity: Identity, at: number): NodeRecord {
     message: '',
     run: undefined,
     previousRun: undefined,
+    unconfirmedRun: undefined,
     confirmed: undefined,
+    configuredBoot: undefined,
     expectConfigured: false,
     returnRequested: undefined,
+    reprovisionedBy: undefined,
+    callInFlight: undefined,
     unexpectedReturnAt: undefined,
     failures: 0,
     rollbacks: undefined,
+    provisioned: undefined,
+    returns: undefined,
+    upgrades: undefined,
     nextRetryAt: undefined,
     address: '',
     bootId: '',
@@ -80,14 +108,18 @@ export function applyEvent(
   event: RecordedEvent,
   at: number,
 ): NodeRecord | undefined {
-  if (before === undefined && (event.type === 'HOST_RELEASED' || event.type === 'NODE_CONFLICT'))
-    return undefined;
+  if (before === undefined && !createsRecord(event)) return undefined;
   const record = before ?? newRecord(event.identity, at);
   return withChange(record, changeOf(record, event, at), at);
 }
 
+function createsRecord(event: RecordedEvent): boolean {
+  if (event.type === 'OPERATOR_COMMAND') return event.action !== 'RESTART' && event.unsettled !== true;
+  return event.type !== 'HOST_RELEASED' && event.type !== 'NODE_CONFLICT';
+}
+
 /** Returns true if the event queues a confirmed node that nobody asked to return to provisioning mode. */
-export function isUnexpectedReturn(record: NodeRecord, event: OfType<'HOST_QUEUED'>, at: number): boolean {
+export function isUnexpectedReturn(record: NodeRecord, event: EventOf<'HOST_QUEUED'>, at: number): boolean {
   return isReturn(record, event, at) && record.returnRequested !== true && event.cause !== 'OPERATOR';
 }
 
@@ -103,7 +135,7 @@ export function idleState({ expectConfigured, reason }: NodeRecord): NodeState {
  */
 function isReturn(
   { expectConfigured, confirmed }: NodeRecord,
-  { bootId }: OfType<'HOST_QUEUED'>,
+  { bootId }: EventOf<'HOST_QUEUED'>,
   at: number,
 ): boolean {
   const isLateSighting = confirmed?.bootId === bootId && at - confirmed.at < lateSightingMs;
@@ -122,15 +154,20 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
       return finished(record, event, at);
     case 'NODE_CONFIRMED':
       return confirmed(record, event, at);
+    case 'NODE_RECONFIRMED':
+      return { ...running(record, at), ...atBoot(record, event), configuredBoot: event.bootId };
     case 'CONFIRMATION_MISSED':
-      return missed(record, event.runId, at);
+      return missed(record, event, at);
+    case 'OPERATOR_COMMAND':
+      return { ...commanded(record, event, at), ...callEnded(record, event.runId) };
     case 'ACTIVATION_FAILED':
       return rolledBack(record, event, at);
     case 'PROVISION_LOOP': {
       const loop = { times: event.times, withinMs: event.withinMs };
       const message = `the node returned to provisioning mode ${event.times} times in a short time`;
-      const nextRetryAt = at + Math.round(event.backoffMs);
-      const change = { loop, nextRetryAt, expectConfigured: false, released: undefined };
+      const nextRetryAt = at + Math.floor(event.backoffMs);
+      const returns = returned(record, record.provisioned?.runId, at);
+      const change = { ...returns, loop, nextRetryAt, expectConfigured: false, released: undefined };
       return record.state === 'FAILED' ? change : { ...change, state: 'WAITING', message };
     }
     case 'NODE_CONFLICT':
@@ -140,23 +177,93 @@ function changeOf(record: NodeRecord, event: RecordedEvent, at: number): Change 
   }
 }
 
-function queued(record: NodeRecord, event: OfType<'HOST_QUEUED'>, at: number): Change {
-  const { cause, address, bootId } = event;
+function queued(record: NodeRecord, event: EventOf<'HOST_QUEUED'>, at: number): Change {
+  const { cause, bootId, requestedBy } = event;
+  const isSighted = cause === 'ADMITTED' || cause === 'NEW_BOOT';
   return {
+    // A node that left without a run starts afresh.
+    ...(record.run === undefined && record.state === 'FAILED' && { reason: '', message: '' }),
+    ...(isSighted &&
+      requestedBy === undefined &&
+      isLoopReturn(record, bootId) &&
+      returned(record, record.provisioned?.runId, at)),
+    ...(requestedBy !== undefined && returnRequested(requestedBy)),
+    ...atBoot(record, event),
     state: 'WAITING',
-    address,
-    bootId,
-    certificateSha256: bootId === record.bootId ? record.certificateSha256 : '',
     expectConfigured: record.expectConfigured && !isReturn(record, event, at),
     unexpectedReturnAt: event.unexpectedReturn === true ? at : record.unexpectedReturnAt,
     nextRetryAt: undefined,
     released: undefined,
     admittedAt: cause === 'ADMITTED' ? at : record.admittedAt,
-    lastSightedAt: cause === 'ADMITTED' || cause === 'NEW_BOOT' ? at : record.lastSightedAt,
+    lastSightedAt: isSighted ? at : record.lastSightedAt,
   };
 }
 
-function released(record: NodeRecord, { cause }: OfType<'HOST_RELEASED'>, at: number): Change {
+/** Events lack the certificate, so that of another boot is dropped. */
+function atBoot(record: NodeRecord, { address, bootId }: Pick<NodeRecord, 'address' | 'bootId'>): Change {
+  return { address, bootId, certificateSha256: bootId === record.bootId ? record.certificateSha256 : '' };
+}
+
+/** Counts a return to provisioning mode, at most once for the run that it follows. */
+function returned(record: NodeRecord, runId: RunId | undefined, at: number): Change {
+  if (runId === undefined) return undefined;
+  const others = recentReturns(record, at).filter((each) => each.runId !== runId);
+  return { provisioned: undefined, returns: [...others, { runId, at }] };
+}
+
+/** Exempts the node's next boot from loop detection and from the warning about an unexpected return. */
+function returnRequested(by: string): Change {
+  return { returnRequested: true, reprovisionedBy: storableText(by, 255), provisioned: undefined };
+}
+
+/** Ends a series of upgrades. The latest boots are kept, because sightings of them may still arrive. */
+function upgradesEnded({ upgrades }: NodeRecord, now: number): Change {
+  const kept = upgrades?.flatMap(({ bootId, at }) =>
+    isWithin(upgradedBootMs, at, now) ? { bootId, at } : [],
+  );
+  return { upgrades: kept?.length ? kept : undefined };
+}
+
+export function callEnded({ callInFlight }: NodeRecord, runId: RunId | undefined): Change {
+  return callInFlight?.runId === runId ? { callInFlight: undefined } : undefined;
+}
+
+function commanded(record: NodeRecord, event: EventOf<'OPERATOR_COMMAND'>, at: number): Change {
+  const { action, runId = '', bootId, unsettled = false } = event;
+  const by = storableText(event.by, 255);
+  switch (action) {
+    case 'PROVISION':
+      return {
+        ...upgradesEnded(record, at),
+        provisioned: undefined,
+        returnRequested: record.confirmed === undefined ? record.returnRequested : true,
+      };
+    case 'REPROVISION': {
+      // The node can return, and even be provisioned, before its reply arrives.
+      if ((record.run?.runId ?? '') > runId) return { unexpectedReturnAt: undefined };
+      const requested = { ...returnRequested(by), configuredBoot: bootId };
+      if (unsettled) return requested;
+      const message = `an operator returned the node to provisioning mode (${by})`;
+      const waiting = { state: 'WAITING', reason: '', message, expectConfigured: false } as const;
+      return { ...requested, ...waiting, address: event.address, unexpectedReturnAt: undefined };
+    }
+    case 'SHUTDOWN':
+      if (unsettled) return undefined;
+      return {
+        ...atBoot(record, event),
+        state: 'SHUT_DOWN',
+        reason: '',
+        message: `an operator shut the node down (${by})`,
+        configuredBoot: record.expectConfigured ? bootId : record.configuredBoot,
+        nextRetryAt: undefined,
+      };
+    case 'RESTART':
+    case 'RELEASE':
+      return undefined;
+  }
+}
+
+function released(record: NodeRecord, { cause }: EventOf<'HOST_RELEASED'>, at: number): Change {
   // The backoff after an activation failure outlasts a release, unless an operator ends it.
   const hasLeft =
     cause === 'GONE' || cause === 'CONFIGURED' || cause === 'NOT_SIGHTED' || cause === 'QUEUE_FULL';
@@ -185,37 +292,38 @@ export const configuredElsewhere: Partial<NodeRecord> = failed(
   'the node started with a configuration from elsewhere',
 );
 
-function started(record: NodeRecord, event: OfType<'RUN_STARTED'>, at: number): Change {
-  const { runId, bootId, address } = event;
+function started(record: NodeRecord, event: EventOf<'RUN_STARTED'>, at: number): Change {
+  const { runId, address, failuresInRow: failures } = event;
   const change = { state: 'RUNNING', address, loop: undefined, released: undefined } as const;
   if (record.run?.runId === runId) return change;
-  const run = { runId, fence: event.fence.toString(), bootId, startedAt: at };
-  return { ...change, run, previousRun: lastFinishedRun(record), failures: event.failuresInRow };
+  const { rollbacks } = record;
+  return {
+    ...change,
+    run: startedRun(event, at),
+    previousRun: lastFinishedRun(record),
+    unconfirmedRun: lastUnconfirmedRun(record),
+    reprovisionedBy: undefined,
+    failures,
+    // Rollbacks expire together with the other failures.
+    rollbacks: rollbacks && { ...rollbacks, count: Math.min(rollbacks.count, failures) },
+  };
 }
 
-function finished(record: NodeRecord, event: OfType<'RUN_FINISHED'>, at: number): Change {
-  const { runId, outcome, reason, lastStep, unsettled, configurationDigest } = event;
+function finished(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, at: number): Change {
+  const { runId, outcome, configurationDigest } = event;
   // Run IDs are ordered by time. A former owner of the node can log the end of its run after a newer run began.
-  if (record.run !== undefined && record.run.runId > runId) return undefined;
-  const durationMs = Math.round(event.durationMs);
-  const message = storableText(event.message, maxMessageLength);
-  const start: RecordedRun =
-    record.run?.runId === runId
-      ? record.run
-      : { runId, fence: '0', bootId: record.bootId as RecordedRun['bootId'], startedAt: at - durationMs };
-  const ended = {
-    outcome,
-    endedAt: at,
-    durationMs,
-    reason,
-    message,
-    lastStep,
-    unsettled,
-    configurationDigest,
+  if (record.run !== undefined && record.run.runId > runId) return withRuns(record, event, at);
+  const startedAt = at - Math.round(event.durationMs);
+  const start = findRun(record, runId) ?? {
+    runId,
+    fence: '0',
+    bootId: record.bootId as RecordedRun['bootId'],
+    startedAt,
   };
-  const run = { ...start, ...ended };
-  const backoffEnd = event.nextState === 'BACKING_OFF' ? at + Math.round(event.nextStateMs ?? 0) : undefined;
+  const run = applyToRun(start, event, at);
+  const backoffEnd = event.nextState === 'BACKING_OFF' ? at + Math.floor(event.nextStateMs ?? 0) : undefined;
   const change = {
+    ...countsAfter(record, run, event, at),
     run,
     previousRun: undefined,
     credentialExpiresAt:
@@ -228,13 +336,32 @@ function finished(record: NodeRecord, event: OfType<'RUN_FINISHED'>, at: number)
   if (run.confirmation === 'CONFIRMED' || record.expectConfigured) return { ...change, state: 'CONFIRMED' };
   return {
     ...change,
-    failures: event.failuresInRow,
+    // A run that ends well does not reset the rollbacks; only a confirmation does.
+    failures: Math.max(event.failuresInRow, record.rollbacks?.count ?? 0),
     nextRetryAt: backoffEnd,
-    ...resultOf(record, event, message),
+    ...resultOf(record, event, run.message ?? ''),
   };
 }
 
-function resultOf(record: NodeRecord, event: OfType<'RUN_FINISHED'>, message: string): Partial<NodeRecord> {
+/** Updates the counts that detect provisioning loops and upgrade loops. */
+function countsAfter(
+  record: NodeRecord,
+  run: RecordedRun,
+  event: EventOf<'RUN_FINISHED'>,
+  at: number,
+): Change {
+  const { runId, bootId } = run;
+  if (event.reason === 'PROVISIONING_ENABLED') return returned(record, runId, at);
+  if (event.outcome === 'PROVISIONED' && run.confirmation !== 'ACTIVATION_FAILED')
+    return { ...upgradesEnded(record, at), provisioned: { runId, bootId } };
+  if (event.upgradedFrom === undefined || record.run?.outcome !== undefined) return undefined;
+  const from = storableText(event.upgradedFrom, 255);
+  return {
+    upgrades: [...recentUpgrades(record, at).slice(1 - maxConsecutiveUpgrades), { bootId, at, from }],
+  };
+}
+
+function resultOf(record: NodeRecord, event: EventOf<'RUN_FINISHED'>, message: string): Partial<NodeRecord> {
   switch (event.outcome) {
     case 'PROVISIONED':
       // A run that skips a boot that is already provisioned has no confirmation of its own to wait for.
@@ -256,66 +383,86 @@ function resultOf(record: NodeRecord, event: OfType<'RUN_FINISHED'>, message: st
   }
 }
 
-function confirmed(
-  record: NodeRecord,
-  { runId, onItsOwnWord }: OfType<'NODE_CONFIRMED'>,
-  at: number,
-): Change {
-  const isLatest = record.run?.runId === runId;
+/** Returns false if a self-reported confirmation must not change the record. */
+export function isOpenToReport({ expectConfigured, returnRequested }: NodeRecord): boolean {
   // A configured node's identity is free, so any machine with a token can report an invented run under it.
-  if (onItsOwnWord && !isLatest && record.expectConfigured && record.returnRequested !== true)
-    return undefined;
+  return !expectConfigured || returnRequested === true;
+}
+
+function confirmed(record: NodeRecord, event: EventOf<'NODE_CONFIRMED'>, at: number): Change {
+  const { runId, onItsOwnWord, configurationDigest } = event;
+  const isLatest = record.run?.runId === runId;
+  if (onItsOwnWord && !isLatest && !isOpenToReport(record)) return undefined;
+  const runs = withRuns(record, event, at);
   // Discovery repeats a report for some time, even after the node has returned to provisioning mode.
-  if (record.confirmed !== undefined && !isLatest && record.confirmed.runId >= runId) return undefined;
-  const runs = withRunResult(record, runId, { confirmation: 'CONFIRMED', confirmationAt: at });
-  const bootId = [record.run, record.previousRun].find((run) => run?.runId === runId)?.bootId;
-  const change = { ...runs, confirmed: { at, runId, bootId }, rollbacks: undefined };
-  const isOvertaken =
-    record.run !== undefined && record.run.runId > runId && record.state === 'AWAITING_CONFIRMATION';
-  if (isOvertaken) return change;
+  if (record.confirmed !== undefined && !isLatest && record.confirmed.runId >= runId) return runs;
+  const bootId = findRun(record, runId)?.bootId;
+  const change = {
+    ...runs,
+    confirmed: { at, runId, bootId, configurationDigest },
+    unconfirmedRun: undefined,
+    rollbacks: undefined,
+  };
+  const hasNewerRun = (record.run?.runId ?? '') > runId && record.state === 'AWAITING_CONFIRMATION';
+  const wasReprovisioned = isLatest && record.reprovisionedBy !== undefined && record.state === 'WAITING';
+  if (hasNewerRun || wasReprovisioned) return change;
   return {
     ...change,
-    state: 'CONFIRMED',
-    reason: '',
-    message: '',
-    expectConfigured: true,
-    returnRequested: undefined,
-    failures: 0,
-    nextRetryAt: undefined,
+    ...running(record, at),
     // The node has restarted, so the certificate of the configured boot is obsolete.
     certificateSha256: bootId === undefined || record.bootId === bootId ? '' : record.certificateSha256,
   };
 }
 
-function missed(record: NodeRecord, runId: RunId, at: number): Change {
-  if (record.confirmed?.runId === runId) return undefined;
-  const runs = withRunResult(record, runId, { confirmation: 'MISSED', confirmationAt: at });
-  if (record.run?.runId !== runId || record.state !== 'AWAITING_CONFIRMATION') return runs;
+/** The node runs its confirmed configuration. */
+function running(record: NodeRecord, at: number): Change {
+  return {
+    ...upgradesEnded(record, at),
+    state: 'CONFIRMED',
+    reason: '',
+    message: '',
+    expectConfigured: true,
+    returnRequested: undefined,
+    reprovisionedBy: undefined,
+    failures: 0,
+    rollbacks: undefined,
+    nextRetryAt: undefined,
+  };
+}
+
+function missed(record: NodeRecord, event: EventOf<'CONFIRMATION_MISSED'>, at: number): Change {
+  if (record.confirmed?.runId === event.runId) return undefined;
+  const runs = withRuns(record, event, at);
+  if (record.run?.runId !== event.runId || record.state !== 'AWAITING_CONFIRMATION') return runs;
   return { ...runs, ...failed('CONFIRMATION_MISSED', 'the node did not confirm its configuration in time') };
 }
 
-function rolledBack(record: NodeRecord, event: OfType<'ACTIVATION_FAILED'>, at: number): Change {
+function rolledBack(record: NodeRecord, event: EventOf<'ACTIVATION_FAILED'>, at: number): Change {
   const { runId, backoffMs, failuresInRow } = event;
-  const activationMessage = storableText(event.message, maxActivationMessageLength);
-  const result = { confirmation: 'ACTIVATION_FAILED', confirmationAt: at, activationMessage } as const;
   const change = {
-    ...withRunResult(record, runId, result),
+    ...withRuns(record, event, at),
     rollbacks: { count: failuresInRow, runId },
     failures: Math.max(record.failures, failuresInRow),
+    // The return to provisioning mode is explained, so it does not count towards a loop.
+    provisioned: undefined,
   };
   if (backoffMs === undefined) return change;
   return {
     ...change,
-    ...failed('ACTIVATION_FAILED', storableText(activationMessage, maxMessageLength)),
+    ...failed('ACTIVATION_FAILED', storableText(event.message, maxMessageLength)),
     expectConfigured: false,
-    nextRetryAt: at + Math.round(backoffMs),
+    nextRetryAt: at + Math.floor(backoffMs),
     released: undefined,
   };
 }
 
-function withRunResult({ run, previousRun }: NodeRecord, runId: RunId, result: Partial<RecordedRun>): Change {
-  if (run?.runId === runId) return { run: { ...run, ...result } };
-  return previousRun?.runId === runId ? { previousRun: { ...previousRun, ...result } } : undefined;
+/** Applies an event to its run, if the record has that run. */
+function withRuns(record: NodeRecord, event: RecordedEvent & { readonly runId: RunId }, at: number): Change {
+  if (findRun(record, event.runId) === undefined) return undefined;
+  const [run, previousRun, unconfirmedRun] = [record.run, record.previousRun, record.unconfirmedRun].map(
+    (each) => each && applyToRun(each, event, at),
+  );
+  return { run, previousRun, unconfirmedRun };
 }
 
 function failed(reason: string, message: string): Pick<NodeRecord, 'state' | 'reason' | 'message'> {

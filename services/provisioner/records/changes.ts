@@ -1,7 +1,6 @@
-// Computes the changes to a record that no provisioning event describes: sightings, operator actions and restarts
-// of the provisioner. All functions are pure.
+// Computes the changes to a record that no provisioning event describes: sightings and restarts of the
+// provisioner. All functions are pure.
 
-import type { BootId } from '../../../shared/model/identity.js';
 import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../model/node-event.js';
 import type { NodeRecord } from '../model/node-record.js';
 import { type Change, configuredElsewhere, gone, idleState, withChange } from './apply-event.js';
@@ -63,39 +62,24 @@ function haveSameEntries(a: NodeRecord['labels'], b: NodeRecord['labels']): bool
 export function reportedConfigured(record: NodeRecord, { node, runId }: ProvisionedEvent): Change {
   if (!record.expectConfigured || record.confirmed?.runId !== runId) return undefined;
   const change = sighted(record, node);
-  const hasStartedAgain = record.state === 'SHUT_DOWN' && record.bootId !== node.bootId;
-  return hasStartedAgain ? { ...change, state: 'CONFIRMED', message: '' } : change;
+  return record.configuredBoot === node.bootId ? change : { ...change, configuredBoot: node.bootId };
 }
 
-/** The boot that accepted an operator's call. */
-export interface ContactedBoot {
-  readonly address: string;
-  readonly bootId: BootId;
-  readonly certificateSha256: string;
-}
-
-/** @param before the record when the call began, because the node may be sighted before its reply arrives */
-export function reprovisioned(
+/** Stores the details of a host that the fleet is about to release. */
+export function leftFleet(
   record: NodeRecord,
-  before: NodeRecord | undefined,
-  { address }: ContactedBoot,
+  host: { readonly version: string; readonly admittedAt: number; readonly lastSightedAt: number },
 ): Change {
-  const change = { unexpectedReturnAt: undefined };
-  if (record.run?.runId !== before?.run?.runId) return change;
-  const message = 'an operator returned the node to provisioning mode';
-  return { ...change, address, state: 'WAITING', reason: '', message, expectConfigured: false };
-}
-
-export function shutDown(boot: ContactedBoot): Change {
-  const message = 'an operator shut the node down';
-  return { ...boot, state: 'SHUT_DOWN', reason: '', message, nextRetryAt: undefined };
+  return {
+    version: record.version || storableText(host.version, limits.version),
+    admittedAt: Math.round(host.admittedAt),
+    lastSightedAt: Math.round(host.lastSightedAt),
+  };
 }
 
 /** Returns a record that another process wrote, as this process takes it over. Its run cannot be in progress. */
 export function takenOver(record: NodeRecord, at: number): NodeRecord {
   if (record.state !== 'RUNNING' && record.state !== 'WAITING') return record;
   const state = idleState(record);
-  if (state === record.state) return record;
-  const message = state === 'WAITING' ? 'the provisioner stopped during the last run' : record.message;
-  return withChange(record, { state, message }, at);
+  return state === record.state ? record : withChange(record, { state }, at);
 }

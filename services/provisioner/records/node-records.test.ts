@@ -14,9 +14,14 @@ const a = sampleEvents('a');
 function setUp() {
   const clock = new FakeClock();
   const store = new MemoryRecordStore();
-  const logged: { event: RecordedEvent; at: number }[] = [];
+  const logged: { event: RecordedEvent; at: number; provisioner: string }[] = [];
+  const log = { id: 'log', onCommitted: () => {} };
   const events: RecordedEventSource = {
-    position: () => ({ logId: 'log', sequence: logged.length }),
+    position: () => ({ logId: log.id, sequence: logged.length }),
+    findRun: async () => undefined,
+    onCommitted: (listener) => {
+      log.onCommitted = listener;
+    },
     committed: async () => {},
     async *after(sequence, isWanted) {
       yield logged.slice(sequence).filter(({ event }) => isWanted(event.identity));
@@ -38,12 +43,12 @@ function setUp() {
       for (const event of published) {
         clock.jumpWall(1);
         records.publish(event);
-        logged.push({ event, at: clock.now() });
+        logged.push({ event, at: clock.now(), provisioner: '' });
       }
     };
     return { records, publish };
   };
-  return { clock, store, events, start };
+  return { clock, store, events, log, start };
 }
 
 it('writes the changes of a period in one batch', async () => {
@@ -83,6 +88,21 @@ it('does not replay events over a record that is ahead of its position', async (
   first.records.update(identity('a'), () => ({ state: 'SHUT_DOWN' }));
   await first.records.flush();
   expect((await start()).records.get(identity('a'))?.state).toBe('SHUT_DOWN');
+});
+
+it('writes every record again if the log is replaced, as after a restore of the database', async () => {
+  const { clock, store, log, start } = setUp();
+  const { publish } = await start({ clock });
+  publish(a.NODE_CONFIRMED);
+  await clock.advance(1_000);
+  await store.prune(allPartitions, 0);
+  log.onCommitted();
+  await clock.advance(1_000);
+  expect(await store.count({})).toEqual([]);
+  log.id = 'restored';
+  log.onCommitted();
+  await clock.advance(1_000);
+  expect(await store.list({}, '', 10)).toMatchObject([{ identity: 'a', state: 'CONFIRMED' }]);
 });
 
 it('retries a failed write', async () => {

@@ -1,23 +1,17 @@
 // Keeps the records of the nodes that this process owns in memory, updates them from events, and writes them to the
 // store in batches. Changes that a crash loses are recovered by replaying the event log.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
+import { type Clock, type Timer, waitAtMost } from '../../../shared/async/clock.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink, ProvisioningEvent } from '../model/event.js';
-import type { NodeFilter, NodeRecord } from '../model/node-record.js';
+import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../model/node-record.js';
 import { partitionCount, partitionOf } from '../model/partition.js';
 import { StoreError } from '../store/log-store.js';
 import type { LoadedRecords, LogPosition, NodeRecordStore, RecordCount } from '../store/node-record-store.js';
-import {
-  applyEvent,
-  type Change,
-  newRecord,
-  type RecordedEvent,
-  recordedTypes,
-  withChange,
-} from './apply-event.js';
+import { applyEvent, type Change, isRecorded, newRecord, withChange } from './apply-event.js';
 import { takenOver } from './changes.js';
+import type { HistoryEvent } from './history.js';
 
 /** The committed events that records are built from. */
 export interface RecordedEventSource {
@@ -26,10 +20,11 @@ export interface RecordedEventSource {
   /** Resolves when the events published so far are committed. Rejects if the log fails to write them. */
   committed(): Promise<void>;
   /** Yields batches of the events after a sequence number, oldest first. */
-  after(
-    sequence: number,
-    isWanted: (identity: string) => boolean,
-  ): AsyncIterable<readonly { readonly event: RecordedEvent; readonly at: number }[]>;
+  after(sequence: number, isWanted: (identity: string) => boolean): AsyncIterable<readonly HistoryEvent[]>;
+  /** Resolves to undefined if the log lacks the run or cannot be read. In a database outage, it waits. */
+  findRun(identity: Identity, runId: RunId): Promise<RecordedRun | undefined>;
+  /** The listener is also called when the log gets a new ID. */
+  onCommitted(listener: () => void): void;
 }
 
 export interface NodeRecordsOptions {
@@ -51,8 +46,6 @@ const maxFlushWaitMs = 1_000;
 /** Pruning sorts all records, so it removes more than the excess. */
 const prunedShare = 0.99;
 
-const isRecordedType: ReadonlySet<string> = new Set(recordedTypes);
-
 export class NodeRecords implements EventSink {
   readonly #options: NodeRecordsOptions;
   readonly #records = new Map<Identity, NodeRecord>();
@@ -60,17 +53,17 @@ export class NodeRecords implements EventSink {
   #unwritten = new Set<Identity>();
   #writing: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
+  #logId: string;
   #isFailing = false;
   #isClosed = false;
 
   constructor(options: NodeRecordsOptions) {
     this.#options = options;
+    this.#logId = options.events.position().logId;
+    options.events.onCommitted(() => this.#checkLog());
   }
 
-  /** Returns undefined if the node has no record or this process does not own it. */
-  get(identity: Identity): NodeRecord | undefined {
-    return this.#records.get(identity);
-  }
+  readonly get: RecordOf = (identity) => this.#records.get(identity);
 
   publish(event: ProvisioningEvent): void {
     if (!isRecorded(event)) return;
@@ -151,13 +144,8 @@ export class NodeRecords implements EventSink {
   }
 
   /** Like {@link flush}, but waits for at most a second. */
-  async flushBriefly(): Promise<void> {
-    let timer: Timer | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = this.#options.clock.setTimer(maxFlushWaitMs, resolve);
-    });
-    await Promise.race([this.flush(), late]);
-    timer?.cancel();
+  flushBriefly(): Promise<void> {
+    return waitAtMost(this.#options.clock, maxFlushWaitMs, this.flush());
   }
 
   /** Writes the remaining changes. The caller closes the store. */
@@ -165,6 +153,15 @@ export class NodeRecords implements EventSink {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.flush();
+  }
+
+  /** Writes all records again if the log has a new ID, because the store may have gone back in time with the log. */
+  #checkLog(): void {
+    const { logId } = this.#options.events.position();
+    if (logId === this.#logId) return;
+    this.#logId = logId;
+    for (const identity of this.#records.keys()) this.#unwritten.add(identity);
+    this.#schedule(0);
   }
 
   #owns(identity: Identity): boolean {
@@ -206,6 +203,7 @@ export class NodeRecords implements EventSink {
     try {
       for await (const batch of events.after(Math.min(...sequences), isWanted)) {
         for (const { event, at } of batch) {
+          if (!isRecorded(event)) continue;
           const base = stored.get(event.identity);
           // A record can be ahead of its position, which is the last commit before the record was written.
           if (base !== undefined && at < base.updatedAt) continue;
@@ -286,8 +284,4 @@ export class NodeRecords implements EventSink {
       'deleted the oldest node records because records.max_count was reached',
     );
   }
-}
-
-function isRecorded(event: ProvisioningEvent): event is RecordedEvent {
-  return isRecordedType.has(event.type);
 }

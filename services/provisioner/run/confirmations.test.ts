@@ -1,10 +1,9 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
 import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
 import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
 import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
 import type { NodeSource } from '../model/node-event.js';
-import type { PastRun } from '../model/past-run.js';
 import { Confirmations, confirmTimeoutMs } from './confirmations.js';
 
 const identity = parseIdentity('n1.example.net') as Identity;
@@ -78,20 +77,6 @@ describe('a node that starts with a configuration', () => {
     expect(sink.types).toEqual(['CONFIRMATION_MISSED']);
   });
 
-  it('is confirmed once, as self-reported, if the run is unknown', () => {
-    const { confirmations, sink } = harness();
-    const runId = newRunId();
-    confirmations.handleReport({ identity, runId, configurationDigest: digest });
-    confirmations.handleReport({ identity, runId, configurationDigest: digest });
-    expect(sink.events).toEqual([{ ...confirmed, runId, onItsOwnWord: true, afterMs: undefined }]);
-  });
-
-  it('is not confirmed if the run is unknown and acceptUnknownRun is false', () => {
-    const { confirmations, sink } = harness();
-    confirmations.handleReport({ identity, runId: newRunId(), configurationDigest: digest }, false);
-    expect(sink.events).toEqual([]);
-  });
-
   it('is confirmed even if its run failed', async () => {
     const { confirmations, sink, runId, clock } = harness();
     confirmations.runEnded(runId, { provisioned: false, fence: 7n });
@@ -119,16 +104,6 @@ describe('a node that does not confirm in time', () => {
     await clock.advance(timeoutMs);
     expect(sink.events).toEqual([]);
     expect(confirmations.pending).toBe(0);
-  });
-
-  it('is still verified and confirmed if it reports late', async () => {
-    const { confirmations, sink, runId, clock } = harness();
-    confirmations.runEnded(runId, provisioned);
-    await clock.advance(timeoutMs + 60_000);
-    confirmations.handleReport({ identity, runId, configurationDigest: 'cd'.repeat(32) });
-    confirmations.handleReport({ identity, runId, configurationDigest: digest });
-    expect(sink.events.at(-1)).toEqual({ ...confirmed, runId, afterMs: timeoutMs + 60_000 });
-    expect(sink.events).toHaveLength(2);
   });
 });
 
@@ -217,95 +192,4 @@ describe('confirmations', () => {
     expect(confirmTimeoutMs(45_000, 1_000)).toBe(90_000);
     expect(confirmTimeoutMs(60_000, 3_600_000)).toBe(3_660_000);
   });
-});
-
-describe('a node configured by a previous provisioner process', () => {
-  async function reportRepeatedly(past: PastRun | undefined) {
-    const clock = new FakeClock();
-    const sink = new RecordingSink();
-    const confirmations = new Confirmations({
-      clock,
-      events: sink,
-      timeoutMs: () => timeoutMs,
-      pollConfirmation: () => new Promise(() => {}),
-      pastRuns: { isUnsettled: async () => false, find: async () => past },
-    });
-    const runId = newRunId();
-    const report = { identity, runId, configurationDigest: digest };
-    confirmations.handleReport(report, false);
-    for (let time = 0; time < 3; time += 1) confirmations.handleReport(report);
-    await clock.advance(0);
-    return { sink, runId, now: clock.now() };
-  }
-
-  it('is verified and confirmed once if the event log has the run', async () => {
-    const endedAt = new FakeClock().now() - 5_000;
-    const { sink, runId } = await reportRepeatedly({
-      confirmed: false,
-      endedAt,
-      configurationDigest: digest,
-    });
-    expect(sink.events).toEqual([{ ...confirmed, runId, afterMs: 5_000 }]);
-  });
-
-  it.each(['cd'.repeat(32), ''])('is not confirmed if that run sent a different digest: %j', async (sent) => {
-    const { sink } = await reportRepeatedly({ confirmed: false, endedAt: 0, configurationDigest: sent });
-    expect(sink.events).toEqual([]);
-  });
-
-  it('is not confirmed twice', async () => {
-    expect((await reportRepeatedly({ confirmed: true })).sink.events).toEqual([]);
-  });
-
-  it('is confirmed as self-reported if the event log lacks the run', async () => {
-    const { sink, runId } = await reportRepeatedly(undefined);
-    expect(sink.events).toEqual([{ ...confirmed, runId, onItsOwnWord: true, afterMs: undefined }]);
-  });
-});
-
-describe('a rollback', () => {
-  it.each(['before', 'after'])('is accepted once %s the run ends, and ends the wait', async (order) => {
-    const { confirmations, sink, runId, clock } = harness();
-    if (order === 'after') confirmations.runEnded(runId, provisioned);
-    expect([1, 2].map(() => confirmations.rolledBack(identity, runId))).toEqual([true, false]);
-    if (order === 'before') confirmations.runEnded(runId, provisioned);
-    await clock.advance(2 * timeoutMs);
-    expect([confirmations.pending, sink.events]).toEqual([0, []]);
-  });
-
-  it('is accepted after the confirmation was missed', async () => {
-    const { confirmations, runId, clock } = harness();
-    confirmations.runEnded(runId, provisioned);
-    await clock.advance(timeoutMs);
-    expect(confirmations.rolledBack(identity, runId)).toBe(true);
-  });
-
-  it("is rejected for another node's run, an unknown run and a confirmed run", () => {
-    const { confirmations, runId } = harness();
-    expect(confirmations.rolledBack(other, runId)).toBe(false);
-    expect(confirmations.rolledBack(identity, newRunId())).toBe(false);
-    expect(confirmations.pending).toBe(1);
-    confirmations.handleReport({ identity, runId, configurationDigest: digest });
-    expect(confirmations.rolledBack(identity, runId)).toBe(false);
-  });
-
-  it.each([true, false])(
-    'reads the event log once for a repeated report (unsettled there: %s)',
-    async (unsettled) => {
-      const isUnsettled = vi.fn(async () => unsettled);
-      const confirmations = new Confirmations({
-        clock: new FakeClock(),
-        events: new RecordingSink(),
-        timeoutMs: () => timeoutMs,
-        pollConfirmation: async () => false,
-        pastRuns: { find: async () => undefined, isUnsettled },
-      });
-      const runId = newRunId();
-      for (const expected of [unsettled, false]) {
-        await confirmations.lookUpRollback(identity, runId);
-        expect(confirmations.rolledBack(identity, runId)).toBe(expected);
-      }
-      expect(isUnsettled).toHaveBeenCalledOnce();
-    },
-  );
 });

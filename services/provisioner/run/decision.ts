@@ -7,6 +7,7 @@ import { TrustError } from '../../../shared/trust/trust-error.js';
 import type { CertificateGuard } from '../enrolment/certificate-guard.js';
 import { type ExpiryRule, serverClaimsOf } from '../enrolment/server-claims.js';
 import type { HelperReply } from '../model/helper.js';
+import { maxConsecutiveUpgrades } from '../model/node-past.js';
 import type { Outcome } from '../model/outcome.js';
 import { isSameRelease, maxVersionLength } from '../model/release-version.js';
 import type { EncryptedKey } from './configuration.js';
@@ -188,12 +189,6 @@ const none: UpgradeDecision = { kind: 'NONE' };
 
 /** This many consecutive upgrades from the same version count as a loop. */
 const maxUpgradesFromSameVersion = 3;
-
-/**
- * This many consecutive upgrades count as a loop whatever their versions, so that upgrades cannot go on
- * forever.
- */
-export const maxConsecutiveUpgrades = 16;
 
 /**
  * Decides whether to call UpdateRelease. Downgrades are treated like upgrades.

@@ -1,6 +1,6 @@
 // Executes a run's steps in order and turns every result, including an exception, into one outcome.
 
-import { newRunId, type RunId } from '../../../shared/model/identity.js';
+import type { Identity, RunId } from '../../../shared/model/identity.js';
 import { annotateIncomplete, incompleteStateOf } from '../model/incomplete-run.js';
 import { type Dial, type NodeAgent, NodeCallError } from '../model/node-agent.js';
 import type { Outcome } from '../model/outcome.js';
@@ -25,14 +25,15 @@ import { recheckToken } from './token-check.js';
 export interface RunnerDependencies extends RunDependencies {
   readonly dial: Dial;
   readonly fences: Fences;
+  readonly newRunId: (identity: Identity) => RunId;
   readonly tracer?: Tracer | undefined;
 }
 
 /** Returns the function with which the fleet starts runs. */
 export function createRunner(dependencies: RunnerDependencies): StartRun {
-  const { clock, settings, fences, tokens } = dependencies;
+  const { clock, settings, fences, tokens, newRunId } = dependencies;
   return (task) => {
-    const session = new Session(newRunId(), fences.next(), tokens());
+    const session = new Session(newRunId(task.node.identity), fences.next(), tokens());
     const cancellation = new RunCancellation(clock, settings.runTimeoutMs);
     const progress = new Progress(clock);
     return new Run(

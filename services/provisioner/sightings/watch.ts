@@ -263,6 +263,7 @@ export class Watch {
       this.#skip(error.message);
       return;
     }
+    if (converted.type === 'PROVISIONED' && !this.#synced) converted = { ...converted, isReplayed: true };
     this.#options.listener.event(converted);
   }
 

@@ -1,16 +1,19 @@
-// Answers ListHosts and GetHost by combining the fleet's hosts with node records and the event log.
+// Answers ListHosts and GetHost. The node's record gives its state and past, the fleet's host its place in the
+// schedule, and the event log the runs that the record no longer has.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
 import type { HostState } from '../fleet/admission.js';
 import type { HostQuery, HostReader, HostView } from '../fleet/host-reader.js';
 import type { StepName } from '../model/event.js';
-import { lastFinishedRun, type NodeRecord } from '../model/node-record.js';
-import type { ConfirmationResult, HostHistory, RunRecord } from './host-history.js';
-import { mergeHistory } from './merge-history.js';
-import { historyOf, toRunRecord } from './record-history.js';
-import type { HostSituation, Wait, WaitContext } from './waits/wait.js';
+import { lastFinishedRun, type NodeRecord, type RecordedRun, type RecordOf } from '../model/node-record.js';
+import { newRecord } from '../records/apply-event.js';
+import type { History } from '../records/history.js';
+import type { ProvisionerInfo } from './status.js';
+import type { HostSituation, ShownRun, Wait, WaitContext } from './waits/wait.js';
 import { waitsOf } from './waits/waits.js';
+
+const maxRunsPerHost = 8;
 
 /** For a RELEASED host, the fields hold the last known values. Times are Unix milliseconds. */
 export interface HostSummary {
@@ -19,7 +22,7 @@ export interface HostSummary {
   readonly since: number | undefined;
   readonly until: number | undefined;
   readonly address: string;
-  readonly bootId: BootId | undefined;
+  readonly bootId: BootId | '';
   readonly version: string;
   /** Hex. Empty if the node has no certificate. */
   readonly certificateSha256: string;
@@ -32,43 +35,37 @@ export interface HostSummary {
   readonly step: StepName | undefined;
   readonly failuresInRow: number;
   /** The newest run that has an outcome. */
-  readonly lastRun: RunRecord | undefined;
+  readonly lastRun: RecordedRun | undefined;
 }
 
-/** `at` is the time of the result, or the deadline while the confirmation is pending. */
-export interface ConfirmationStatus {
-  readonly state: 'PENDING' | ConfirmationResult;
-  readonly at: number | undefined;
-}
-
-export interface RunDetails extends RunRecord {
-  /** The time elapsed so far if the run is active. Undefined if the run was interrupted. */
-  readonly durationMs: number | undefined;
-  /** Undefined if the run expects no confirmation. */
-  readonly confirmed: ConfirmationStatus | undefined;
+/** `durationMs` is the time elapsed so far if the run is active, and undefined if it was interrupted. */
+export interface RunDetails extends ShownRun {
+  /** Undefined if the run expects no confirmation. `at` is the time of the result, or else the deadline. */
+  readonly confirmed:
+    | {
+        readonly state: 'PENDING' | NonNullable<RecordedRun['confirmation']>;
+        readonly at: number | undefined;
+      }
+    | undefined;
 }
 
 export interface HostDetails {
   readonly host: HostSummary;
+  /** Undefined if the record was pruned. */
+  readonly record: NodeRecord | undefined;
   /** The most important wait comes first. */
   readonly waits: readonly Wait[];
   /** Newest first. */
   readonly runs: readonly RunDetails[];
 }
 
-export interface PendingConfirmation {
-  /** The deadline. Undefined until the run ends. */
-  readonly until: number | undefined;
-}
-
 export interface HostQueriesOptions {
   readonly clock: Clock;
-  /** When this process started, in Unix milliseconds. */
-  readonly startedAt: number;
+  readonly about: ProvisionerInfo;
   readonly hostReader: HostReader;
-  readonly recordOf: (identity: Identity) => NodeRecord | undefined;
-  /** Returns the run's confirmation if it is still pending. */
-  readonly pendingConfirmation: (runId: RunId) => PendingConfirmation | undefined;
+  readonly recordOf: RecordOf;
+  /** Returns the run's confirmation if it is still pending. `until` is its deadline, once the run has ended. */
+  readonly pendingConfirmation: (runId: RunId) => { readonly until: number | undefined } | undefined;
   readonly waitContext: () => WaitContext;
 }
 
@@ -81,118 +78,66 @@ export class HostQueries {
 
   /** Returns one page of the hosts in the fleet, ordered by identity. */
   page(query: HostQuery): { readonly hosts: readonly HostSummary[]; readonly more: boolean } {
-    const hostReader = this.#options.hostReader;
+    const { hostReader, recordOf } = this.#options;
     const { hosts, more } = hostReader.page(query);
     const queued = hosts.filter(({ state }) => state === 'QUEUED').map(({ identity }) => identity);
     const positions = hostReader.queuePositions(new Set(queued));
-    const summaries = hosts.map((view) =>
-      this.#summary(view, this.#lastRun(view.identity), positions.get(view.identity) ?? 0),
-    );
-    return { hosts: summaries, more };
-  }
-
-  /**
-   * Returns the details of a host, or undefined if there is no record or history of it.
-   *
-   * @param loadFromLog returns the node's history in the event log, which has the runs before the latest
-   */
-  of(
-    identity: Identity,
-    loadFromLog: (identity: Identity) => HostHistory | undefined = () => undefined,
-  ): HostDetails | undefined {
-    const hostReader = this.#options.hostReader;
-    const view = hostReader.get(identity);
-    const record = this.#options.recordOf(identity);
-    const recorded =
-      record && historyOf(record, view !== undefined, this.#options.clock.now(), this.#options.startedAt);
-    const past = mergeHistory(recorded, loadFromLog(identity), view !== undefined);
-    if (view === undefined) return past && this.#releasedDetails(past);
-    const position =
-      view.state === 'QUEUED' ? (hostReader.queuePositions(new Set([identity])).get(identity) ?? 0) : 0;
-    const host = this.#summary(view, lastEnded(past), position);
-    const known = past ?? { identity, runs: [], released: undefined, loop: undefined, conflict: undefined };
-    return this.#details(host, situationOf(view, position), known, view);
-  }
-
-  #lastRun(identity: Identity): RunRecord | undefined {
-    const record = this.#options.recordOf(identity);
-    const run = record && lastFinishedRun(record);
-    return run && toRunRecord(run, this.#options.startedAt);
-  }
-
-  #summary(view: HostView, lastRun: RunRecord | undefined, queuePlace: number): HostSummary {
-    const { identity, state, since, until, node, version, admittedAt, lastSightedAt, run } = view;
-    const { address, bootId, certificateSha256, discovery } = node;
     return {
-      identity,
-      state,
-      since,
-      until,
-      address,
-      bootId,
-      version,
-      certificateSha256,
-      discovery,
-      admittedAt,
-      lastSightedAt,
-      queuePlace,
-      runId: run?.runId,
-      step: run?.progress.step,
-      failuresInRow: this.#options.hostReader.failuresInRow(identity),
-      lastRun,
+      hosts: hosts.map((view) => trackedHost(view, recordOf(view.identity), positions.get(view.identity))),
+      more,
     };
   }
 
-  #releasedDetails(past: HostHistory): HostDetails {
-    const { identity, released } = past;
-    const lastRun = lastEnded(past);
-    const host: HostSummary = {
-      ...(released ?? unknownRecord),
-      identity,
-      state: 'RELEASED',
-      since: released?.at,
-      until: undefined,
-      bootId: released?.bootId ?? lastRun?.bootId,
-      queuePlace: 0,
-      runId: undefined,
-      step: undefined,
-      failuresInRow: this.#options.hostReader.failuresInRow(identity),
-      lastRun,
-    };
-    return this.#details(host, { state: 'RELEASED' }, past, undefined);
-  }
-
-  #details(
-    host: HostSummary,
-    situation: HostSituation,
-    past: HostHistory,
-    view: HostView | undefined,
-  ): HostDetails {
-    const { waitContext } = this.#options;
-    const runs = past.runs.map((run) => this.#runDetails(run, view));
+  /** Returns the details of a host, or undefined if the node is unknown. */
+  of(identity: Identity, history?: History): HostDetails | undefined {
+    const { hostReader, recordOf, waitContext, clock } = this.#options;
+    const view = hostReader.get(identity);
+    const stored = recordOf(identity);
+    const record = stored ?? history?.record ?? (view && newRecord(identity, clock.now()));
+    if (record === undefined) return undefined;
+    const position = hostReader
+      .queuePositions(new Set(view?.state === 'QUEUED' ? [identity] : []))
+      .get(identity);
+    const host = view === undefined ? releasedHost(record) : trackedHost(view, record, position);
+    const runs = this.#runs(record, history).map((run) => this.#runDetails(run, view));
     const waiting = runs.find(({ outcome, confirmed }) => outcome && confirmed?.state === 'PENDING');
-    const waits = waitsOf(
-      {
-        situation,
-        lastSightedAt: host.lastSightedAt,
-        isStale: view?.isStale ?? false,
-        failuresInRow: host.failuresInRow,
-        past,
-        pending: waiting && { run: waiting, until: waiting.confirmed?.at },
-      },
-      waitContext(),
-    );
-    return { host, waits, runs };
+    const facts = {
+      situation: situationOf(host, view),
+      lastSightedAt: host.lastSightedAt,
+      isStale: view?.isStale ?? false,
+      record,
+      runs,
+      pending: waiting && { run: waiting, until: waiting.confirmed?.at },
+    };
+    return { host, record: stored, waits: waitsOf(facts, waitContext()), runs };
   }
 
-  #runDetails(run: RunRecord, view: HostView | undefined): RunDetails {
+  /** The record's runs take precedence, because their events may be uncommitted, lost or expired. */
+  #runs({ run, previousRun }: NodeRecord, history: History | undefined): ShownRun[] {
+    const { startedAt, provisioner } = this.#options.about;
+    const recorded = [run, previousRun].filter((each) => each !== undefined);
+    const logged = [...(history?.runs.values() ?? [])].reverse();
+    const older = logged.filter(({ runId }) => !recorded.some((each) => each.runId === runId));
+    return [...recorded, ...older].slice(0, maxRunsPerHost).map((each) => {
+      // Only the log has the last step of an interrupted run, and shows that another member started a run.
+      const fromLog = history?.runs.get(each.runId);
+      const earlier =
+        fromLog === undefined ? each.startedAt < startedAt : fromLog.provisioner !== provisioner;
+      return { ...each, lastStep: each.lastStep ?? fromLog?.lastStep, earlier };
+    });
+  }
+
+  #runDetails(run: ShownRun, view: HostView | undefined): RunDetails {
     const { clock, pendingConfirmation } = this.#options;
-    const now = view?.run?.runId === run.runId ? view.run : undefined;
-    const pending = run.confirmation === undefined ? pendingConfirmation(run.runId) : undefined;
+    const active = view?.run?.runId === run.runId ? view.run : undefined;
+    const pending = pendingConfirmation(run.runId);
     return {
       ...run,
-      ...(now && { fence: now.fence, lastStep: now.progress.step }),
-      durationMs: run.durationMs ?? (run.earlier ? undefined : clock.now() - run.startedAt),
+      ...(active && {
+        fence: active.fence.toString(),
+        lastStep: active.progress.step,
+        durationMs: clock.now() - run.startedAt,
+      }),
       confirmed:
         run.confirmation !== undefined
           ? { state: run.confirmation, at: run.confirmationAt }
@@ -201,31 +146,48 @@ export class HostQueries {
   }
 }
 
-function lastEnded(past: HostHistory | undefined): RunRecord | undefined {
-  return past?.runs.find(({ outcome }) => outcome !== undefined);
+function trackedHost(view: HostView, record: NodeRecord | undefined, queuePlace = 0): HostSummary {
+  const { node, run } = view;
+  return {
+    ...node,
+    ...view,
+    queuePlace,
+    runId: run?.runId,
+    step: run?.progress.step,
+    failuresInRow: record?.failures ?? 0,
+    lastRun: record && lastFinishedRun(record),
+  };
 }
 
-/** Defaults for a node whose host record was not kept. */
-const unknownRecord = {
-  address: '',
-  version: '',
-  certificateSha256: '',
-  discovery: '',
-  admittedAt: undefined,
-  lastSightedAt: undefined,
-};
+function releasedHost(record: NodeRecord): HostSummary {
+  const { identity, address, version, certificateSha256, discovery = '', admittedAt, lastSightedAt } = record;
+  return {
+    ...{ identity, address, version, certificateSha256, discovery, admittedAt, lastSightedAt },
+    state: 'RELEASED',
+    since: record.released?.at,
+    until: undefined,
+    bootId: record.bootId || (record.run?.bootId ?? ''),
+    queuePlace: 0,
+    runId: undefined,
+    step: undefined,
+    failuresInRow: record.failures,
+    lastRun: lastFinishedRun(record),
+  };
+}
 
-function situationOf({ state, until, run, since }: HostView, position: number): HostSituation {
+function situationOf({ state, until, queuePlace }: HostSummary, view: HostView | undefined): HostSituation {
   switch (state) {
     case 'QUEUED':
-      return { state, position };
+      return { state, position: queuePlace };
     case 'RUNNING':
       return {
         state,
-        progress: run?.progress ?? { step: undefined, wait: undefined, lastError: undefined },
+        progress: view?.run?.progress ?? { step: undefined, wait: undefined, lastError: undefined },
       };
     case 'HELD':
     case 'BACKING_OFF':
-      return { state, until: until ?? since };
+      return { state, until: until ?? 0 };
+    case 'RELEASED':
+      return { state };
   }
 }

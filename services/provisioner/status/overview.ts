@@ -57,8 +57,8 @@ export class Overview implements EventSink {
     this.hosts = new HostQueries({
       clock,
       hostReader,
-      startedAt: options.about.startedAt,
-      recordOf: (identity) => options.records.get(identity),
+      about: options.about,
+      recordOf: options.records.get,
       pendingConfirmation: (runId) => confirmations.waitsFor(runId),
       waitContext: () => this.#waitContext(),
     });

@@ -4,6 +4,7 @@ import type { Fault } from '../simulation/faults.js';
 import type { SimulatedNode } from '../simulation/node.js';
 import type { SimulatedProvisioner } from '../simulation/provisioner.js';
 import { Simulation } from '../simulation/simulation.js';
+import type { SimulatedStorage } from '../simulation/storage.js';
 import type { Action, Incident, PlannedFault, SiteParameters } from './action.js';
 import { HelperScenarios } from './helper-scenarios.js';
 import { ModelChecker } from './model-checker.js';
@@ -47,7 +48,7 @@ export class ModelRunner {
     ];
   }
 
-  static async open(parameters: SiteParameters): Promise<ModelRunner> {
+  static async open(parameters: SiteParameters, storage?: SimulatedStorage): Promise<ModelRunner> {
     const scenarios = new HelperScenarios();
     const simulation = await Simulation.open({
       features: parameters.features,
@@ -61,6 +62,7 @@ export class ModelRunner {
         helper_breaker: parameters.helperBreaker,
       },
       decide: scenarios.decide,
+      storage,
     });
     scenarios.defaultReply = simulation.site.defaultReply;
     return new ModelRunner(simulation, scenarios, parameters);
@@ -68,9 +70,14 @@ export class ModelRunner {
 
   /** Executes the action, processes its immediate effects and checks the invariants. */
   async apply(action: Action): Promise<void> {
+    await this.execute(action);
+    await this.checker.check();
+  }
+
+  /** Like {@link apply}, without the checks. */
+  async execute(action: Action): Promise<void> {
     this.#execute(action);
     await this.simulation.advance(action.do === 'WAIT' ? action.ms : 0);
-    await this.checker.check();
   }
 
   /** Stops all faults and leaves at most one provisioner, and one live machine per identity. */

@@ -7,6 +7,7 @@ import {
   type CallFailure,
   type CallLimits,
   type Dial,
+  type FirstContact,
   type NodeAddress,
   NodeCallError,
 } from '../../../services/provisioner/model/node-agent.js';
@@ -50,6 +51,16 @@ export class Network {
       createNodeAgent((rpc, caller, limits, invoke) =>
         this.#call(dialler, target, { rpc, caller, invoke }, limits),
       );
+  }
+
+  /** Returns the function that connects to an address and accepts any certificate. */
+  firstContactFrom(dialler: Dialler): FirstContact {
+    return (address) => {
+      const node = this.#options.nodeAt(address);
+      const certificateSha256 = node?.boot?.certificateSha256 ?? '';
+      const target = { identity: node?.identity, address, certificateSha256 } as NodeAddress;
+      return { agent: this.dialFrom(dialler)(target), certificateSha256: () => certificateSha256 };
+    };
   }
 
   /** Makes one attempt with a deadline. The promise never settles if the calling process exits. */

@@ -24,6 +24,7 @@ import type { Network } from './network.js';
 import { ProcessInstance, type RealWork } from './process-instance.js';
 import { simulatedSigning } from './signing.js';
 import type { Decide, Site } from './site.js';
+import type { SimulatedStorage } from './storage.js';
 
 /** The production defaults, plus the settings that have none. */
 export const defaultSettings = provisionerSchema.parse({
@@ -46,6 +47,8 @@ export interface SimulatedProvisionerOptions {
   readonly work: RealWork;
   readonly discovery: () => SimulatedDiscovery | undefined;
   readonly pauseStore: PauseStore;
+  /** Without it, a restarted provisioner knows no earlier run. */
+  readonly storage: SimulatedStorage | undefined;
   readonly events: EventSink;
   readonly log: Logger;
 }
@@ -54,13 +57,18 @@ export class SimulatedProvisioner {
   readonly proc = new ProcessInstance();
   readonly pause: OperatorPause;
   readonly overview: Overview;
+  readonly control: Provisioner['control'];
+  readonly records: Provisioner['records'];
+  /** False until the records are restored. A real provisioner serves its API from then on. */
+  isServing = false;
   readonly #provisioner: Provisioner;
 
   constructor(options: SimulatedProvisionerOptions) {
-    const { config, random, site, decide, network, faults, work, pauseStore, log } = options;
+    const { config, random, site, decide, network, faults, work, pauseStore, storage, log } = options;
     const { proc } = this;
     const clock = proc.clock(options.clock);
     const instance = randomUUID();
+    const dialler = { proc, site: config.site, provisioner: instance };
     const verifier = site.keys.verifier();
     const trust: Trust = {
       tls: undefined,
@@ -83,24 +91,25 @@ export class SimulatedProvisioner {
         log,
         metrics: new Metrics({ site: config.site, service: 'provisioner', processMetrics: false }),
         trust,
-        // Events go to the test and are not stored, so a restarted provisioner knows no earlier run.
         eventLog: {
           publish: (event) => {
-            if (!proc.hasExited) options.events.publish(event);
+            if (proc.hasExited) return;
+            options.events.publish(event);
+            storage?.append(event, instance, clock.now());
           },
           status: { logId: '', first: 0, last: 0, uncommittedBytes: 0, failing: false, error: '', lost: 0 },
-          newest: async () => [],
         },
         pauseStore,
-        recordStore: new MemoryRecordStore(),
-        recordedEvents: noRecordedEvents,
+        recordStore: storage?.records ?? new MemoryRecordStore(),
+        recordedEvents: storage?.events ?? noRecordedEvents,
         subscribers: () => 0,
         onReadinessChange: () => {},
       },
       {
         clock,
         random,
-        dial: network.dialFrom({ proc, site: config.site, provisioner: instance }),
+        dial: network.dialFrom(dialler),
+        firstContact: network.firstContactFrom(dialler),
         helperRunner: simulatedHelper({
           clock,
           proc,
@@ -114,17 +123,21 @@ export class SimulatedProvisioner {
     );
     this.pause = this.#provisioner.pause;
     this.overview = this.#provisioner.overview;
+    this.control = this.#provisioner.control;
+    this.records = this.#provisioner.records;
   }
 
   async start(): Promise<void> {
     await this.pause.restore();
     await this.#provisioner.restore(allPartitions);
     this.#provisioner.start();
+    this.isServing = true;
   }
 
   /** Simulates SIGTERM: gives active runs `graceMs` to finish, then exits. */
   async stop(graceMs: number): Promise<void> {
     await this.#provisioner.stopRuns(graceMs);
+    this.isServing = false;
     await this.#provisioner.close();
     await this.#provisioner.records.close();
     this.proc.end();

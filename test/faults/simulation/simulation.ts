@@ -19,6 +19,7 @@ import { RealWork } from './process-instance.js';
 import { defaultSettings, SimulatedProvisioner } from './provisioner.js';
 import { sendReport } from './reporting.js';
 import { type Decide, Site } from './site.js';
+import type { SimulatedStorage } from './storage.js';
 
 export interface SimulationOptions {
   /** Default: jwt and ed25519. */
@@ -27,6 +28,8 @@ export interface SimulationOptions {
   readonly settings?: Partial<ProvisionerConfig>;
   /** Returns the helper's reply. The default configuration turns provisioning mode off. */
   readonly decide?: Decide;
+  /** Keeps events and records across restarts. A second provisioner does not share it. */
+  readonly storage?: SimulatedStorage | undefined;
 }
 
 /** The default downtime of a crashed service. */
@@ -151,7 +154,7 @@ export class Simulation {
 
   startProvisioner(): void {
     if (this.#provisioner !== undefined) return;
-    this.#provisioner = this.#startProvisioner(this.#pauseStore);
+    this.#provisioner = this.#startProvisioner(this.#pauseStore, this.#options.storage);
   }
 
   /** Starts another provisioner for the same site, with its own pause state. The caller must stop it. */
@@ -159,7 +162,7 @@ export class Simulation {
     return this.#startProvisioner(new MemoryPauseStore());
   }
 
-  #startProvisioner(pauseStore: PauseStore): SimulatedProvisioner {
+  #startProvisioner(pauseStore: PauseStore, storage?: SimulatedStorage): SimulatedProvisioner {
     const instance = this.provisioners.length + 1;
     const { decide = this.#site.defaultReply } = this.#options;
     const provisioner = new SimulatedProvisioner({
@@ -173,6 +176,7 @@ export class Simulation {
       work: this.#work,
       discovery: () => this.#discovery,
       pauseStore,
+      storage,
       events: this.history.sink(instance),
       log: loggerTo(
         { write: (line) => this.#onLogLine(line) },

@@ -48,7 +48,16 @@ export class FakeRun implements RunInProgress {
   end(outcome: Outcome, fetched?: Fetched, incomplete?: IncompleteState): void {
     this.ended = true;
     const lastStep = this.progress.step;
-    this.#end({ runId: this.runId, outcome, fetched, incomplete, durationMs: 5, lastStep });
+    const configurationDigest = outcome.kind === 'PROVISIONED' || incomplete !== undefined ? 'd1' : undefined;
+    this.#end({
+      runId: this.runId,
+      outcome,
+      fetched,
+      incomplete,
+      configurationDigest,
+      durationMs: 5,
+      lastStep,
+    });
   }
 }
 

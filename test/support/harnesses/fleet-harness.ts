@@ -1,13 +1,18 @@
-// A test fixture that builds a Fleet with a fake clock, fake runs and scripted liveness probes.
+// A test fixture that builds a Fleet and its intake with a fake clock, fake runs and scripted liveness probes.
 
 import { Breaker } from '../../../services/provisioner/fleet/breaker.js';
 import { Fleet, type FleetOptions } from '../../../services/provisioner/fleet/fleet.js';
 import { StalenessPolicy } from '../../../services/provisioner/fleet/staleness.js';
+import { Intake, type IntakeOptions } from '../../../services/provisioner/intake/intake.js';
+import { Reports, type ReportsOptions } from '../../../services/provisioner/intake/reports.js';
+import type { EventSink } from '../../../services/provisioner/model/event.js';
 import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
 import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
 import type { FailureReason, Outcome } from '../../../services/provisioner/model/outcome.js';
+import { Confirmations } from '../../../services/provisioner/run/confirmations.js';
 import type { Fetched } from '../../../services/provisioner/run/run.js';
 import { FakeClock, settle } from '../fakes/fake-clock.js';
+import { FakeRecords } from '../fakes/fake-records.js';
 import { FakeRuns } from '../fakes/fake-runs.js';
 import { RecordingSink } from '../fakes/recording-sink.js';
 
@@ -20,16 +25,30 @@ export class FleetHarness {
   readonly staleness = new StalenessPolicy(this.clock, intervalMs);
   /** The incumbents that respond to a liveness probe. */
   readonly stillThere: SightedNode[] = [];
+  readonly records = new FakeRecords(this.clock);
+  /** Publishes to the records and to `sink`. */
+  readonly events: EventSink = {
+    publish: (event) => {
+      this.records.publish(event);
+      this.sink.publish(event);
+    },
+  };
+  readonly warnings: unknown[] = [];
   readonly breaker: Breaker;
+  readonly confirmations: Confirmations;
+  readonly intake: Intake;
   readonly fleet: Fleet;
 
   /** @param breakerLimit the number of consecutive helper failures that opens the breaker */
-  constructor(over: Partial<FleetOptions> = {}, breakerLimit = 20) {
-    const { clock, sink } = this;
+  constructor(
+    over: Partial<FleetOptions & Pick<IntakeOptions, 'isStillThere'> & ReportsOptions> = {},
+    breakerLimit = 20,
+  ) {
+    const { clock, records, events } = this;
     this.staleness.synced('discovery-1:7412', intervalMs);
     // 0.5 is the midpoint, so there is no jitter.
     const random = () => 0.5;
-    this.breaker = new Breaker({ limit: breakerLimit, clock, random, sink });
+    this.breaker = new Breaker({ limit: breakerLimit, clock, random, sink: events });
     this.fleet = new Fleet({
       workers: 1,
       queueLimit: 100,
@@ -40,11 +59,39 @@ export class FleetHarness {
       staleness: this.staleness,
       breaker: this.breaker,
       startRun: this.runs.start,
-      isStillThere: (incumbent) => Promise.resolve(this.stillThere.includes(incumbent)),
-      onProvisioned: () => {},
-      rolledBack: () => false,
-      sink,
+      recordOf: records.get,
+      sink: events,
       ...over,
+    });
+    const { owns = () => true } = over;
+    const pollConfirmation = async () => false;
+    this.confirmations = new Confirmations({
+      clock,
+      events,
+      pollConfirmation,
+      timeoutMs: () => 60_000,
+      owns,
+    });
+    const reports = new Reports({
+      confirmations: this.confirmations,
+      recordOf: records.get,
+      findLoggedRun: async () => undefined,
+      isOwnRun: () => false,
+      owns,
+      events,
+      clock,
+      log: { warn: (fields: unknown) => this.warnings.push(fields) },
+      ...over,
+    });
+    this.intake = new Intake({
+      fleet: this.fleet,
+      reports,
+      records,
+      idleStreams: { sighted: () => {} },
+      isStillThere: over.isStillThere ?? (async (incumbent) => this.stillThere.includes(incumbent)),
+      events,
+      clock,
+      log: { error: (fields: unknown) => this.warnings.push(fields) },
     });
   }
 

@@ -14,6 +14,7 @@ import type {
   UpgradeSettings,
 } from '../../../services/provisioner/run/run-context.js';
 import { createRunner } from '../../../services/provisioner/run/runner.js';
+import { newRunId } from '../../../shared/model/identity.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { FakeClock, settle } from '../fakes/fake-clock.js';
 import { FakeHelper } from '../fakes/fake-helper.js';
@@ -81,6 +82,7 @@ export class RunHarness {
       intervalMs: () => intervalMs,
       hasLease: options.hasLease ?? (() => true),
       fences: new Fences(this.clock),
+      newRunId,
       confirmations: this.confirmations,
       tokens: () => (options.tokens ?? ['s3cret']).map((token) => new Secret(token)),
       settings: {

@@ -1,24 +1,23 @@
 // Test data and a builder for the explanations of why a host is waiting.
 
-import type {
-  HostHistory,
-  ReleasedHost,
-  RunRecord,
-} from '../../../services/provisioner/status/host-history.js';
+import type { ReleaseCause } from '../../../services/provisioner/model/event.js';
+import type { NodeRecord, NodeState } from '../../../services/provisioner/model/node-record.js';
 import type {
   HostFacts,
   HostSituation,
+  ShownRun,
   Wait,
   WaitContext,
 } from '../../../services/provisioner/status/waits/wait.js';
 import { waitsOf } from '../../../services/provisioner/status/waits/waits.js';
 import { newRunId } from '../../../shared/model/identity.js';
-import { boot, identity } from '../node-events.js';
+import { boot } from '../node-events.js';
+import { nodeRecord } from '../node-records.js';
 
 export const now = Date.UTC(2030, 0, 1);
 export const until = now + 240_000;
 
-const defaultContext: WaitContext = {
+export const defaultContext: WaitContext = {
   now,
   pause: undefined,
   breaker: { failuresInRow: 0, reason: '', message: '', open: undefined },
@@ -40,10 +39,11 @@ export const breaker: WaitContext['breaker'] = {
 export const pause = { since: now - 60_000, by: 'ops', message: 'new switch' };
 export const noDiscovery = 'no discovery service is watched (d:1: connect ECONNREFUSED)';
 
-export function run(over: Partial<RunRecord> = {}): RunRecord {
+export function run(over: Partial<ShownRun> = {}): ShownRun {
   return {
     runId: newRunId(),
-    fence: 1n,
+    fence: '1',
+    earlier: false,
     bootId: boot(1),
     startedAt: now - 2_000,
     durationMs: 1_000,
@@ -58,44 +58,33 @@ export function run(over: Partial<RunRecord> = {}): RunRecord {
   };
 }
 
-export function released(cause: ReleasedHost['cause']): ReleasedHost {
-  return {
-    cause,
-    at: now - 1_000,
-    address: '192.0.2.1:7430',
-    bootId: boot(1),
-    version: '',
-    certificateSha256: '',
-    discovery: 'd:1',
-    admittedAt: now - 9_000,
-    lastSightedAt: now - 5_000,
-  };
+export function released(cause: ReleaseCause | undefined): NodeRecord['released'] {
+  return cause && { cause, at: now - 1_000 };
+}
+
+function stateAfter(last: ShownRun | undefined): NodeState {
+  if (last?.confirmation !== undefined) return last.confirmation === 'CONFIRMED' ? 'CONFIRMED' : 'FAILED';
+  if (last?.outcome === 'PROVISIONED') return 'AWAITING_CONFIRMATION';
+  if (last?.outcome === 'SHUT_DOWN' || last?.outcome === 'DEFERRED') return last.outcome;
+  return last?.reason ? 'FAILED' : 'WAITING';
 }
 
 export interface Case {
   readonly situation: HostSituation;
-  readonly runs?: readonly RunRecord[];
-  readonly past?: Partial<HostHistory>;
+  readonly runs?: readonly ShownRun[];
+  readonly past?: Partial<NodeRecord>;
   readonly subject?: Partial<HostFacts>;
   readonly under?: Partial<WaitContext>;
 }
 
 export function waits({ situation, runs = [], past, subject, under }: Case): Wait[] {
-  const history: HostHistory = {
-    identity: identity('a.example.net'),
-    runs,
-    released: undefined,
-    loop: undefined,
-    conflict: undefined,
-    ...past,
-  };
   return waitsOf(
     {
       situation,
       lastSightedAt: now - 5_000,
       isStale: false,
-      failuresInRow: 0,
-      past: history,
+      record: nodeRecord('a.example.net', { state: stateAfter(runs[0]), admittedAt: now - 9_000, ...past }),
+      runs,
       pending: undefined,
       ...subject,
     },

@@ -1,11 +1,11 @@
-// Makes this member's services answer for the whole cluster, according to the table in routes.ts.
+// Makes this member's services answer for the whole cluster, according to the table in ../rpcs.ts.
 
 import type { handleUnaryCall } from '@grpc/grpc-js';
 import { unary } from '../../../../shared/grpc/server/handler.js';
-import { serviceName } from '../../../../shared/grpc/server/reflection.js';
 import type { ServedService } from '../../../../shared/grpc/server/server.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { OperatorPause } from '../../fleet/pause.js';
+import { type Route, rpcs } from '../rpcs.js';
 import { listClusterHosts } from './cluster-hosts.js';
 import { changeClusterPause, pauseFollower } from './cluster-pause.js';
 import { getClusterStatus } from './cluster-status.js';
@@ -13,7 +13,6 @@ import type { LocalMethod } from './local-method.js';
 import { callOwner } from './owner-call.js';
 import { peerService } from './peer-service.js';
 import { type Cluster, RoutedCall } from './routed-call.js';
-import { type Route, routes } from './routes.js';
 
 const mergers = { STATUS: getClusterStatus, HOSTS: listClusterHosts, PAUSE: changeClusterPause } as const;
 
@@ -28,7 +27,7 @@ export function clusterApi(
   const routed = services.map((service) => {
     const implementation = { ...service.implementation };
     for (const [name, definition] of Object.entries(service.definition)) {
-      const route = routes[serviceName(service.definition)]?.[name] as Route<unknown> | undefined;
+      const route = rpcs.get(definition.path)?.route as Route<unknown> | undefined;
       if (route === undefined || route.to === 'ANY') continue;
       const method = { definition, route, handler: implementation[name] as LocalMethod['handler'] };
       const isPause = route.to === 'ALL' && route.merge === 'PAUSE';

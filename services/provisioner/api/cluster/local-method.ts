@@ -3,7 +3,7 @@
 import type { handleUnaryCall, MethodDefinition, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
 import { fromStatus } from '../../../../shared/grpc/errors.js';
 import type { ServedCall } from '../../../../shared/grpc/server/context.js';
-import type { Route } from './routes.js';
+import type { Route } from '../rpcs.js';
 
 /** An RPC that members forward to each other. */
 export interface LocalMethod {

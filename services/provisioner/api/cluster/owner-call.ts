@@ -5,10 +5,10 @@ import { RpcError } from '../../../../shared/grpc/errors.js';
 import type { Membership } from '../../cluster/membership.js';
 import { partitionOf } from '../../model/partition.js';
 import { webhookNamePattern } from '../../model/webhook.js';
-import { identityArgument } from '../identity-argument.js';
+import { identityArgument } from '../arguments.js';
+import type { Route } from '../rpcs.js';
 import { PeerError } from './peers.js';
 import type { RoutedCall } from './routed-call.js';
-import type { Route } from './routes.js';
 
 type OwnerRoute = Extract<Route<unknown>, { to: 'OWNER' }>;
 

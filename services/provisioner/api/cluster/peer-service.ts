@@ -17,9 +17,8 @@ import type { Logger } from '../../../../shared/telemetry/logger.js';
 import { printable } from '../../../../shared/telemetry/printable.js';
 import { clip } from '../../../../shared/text.js';
 import type { Membership } from '../../cluster/membership.js';
-import { peerAccess } from '../access.js';
 import { invalid } from '../arguments.js';
-import { peerLimits } from '../limits.js';
+import { served } from '../rpcs.js';
 import { callLocally, type LocalMethod } from './local-method.js';
 import { isExecutableHere, keyOf } from './owner-call.js';
 
@@ -61,7 +60,7 @@ export function peerService(
     forward: (call, callback) =>
       unary(log, (request: ForwardRequest) => execute(request, call))(call, callback),
   };
-  return { definition: PeerServiceService, implementation, access: peerAccess, limits: peerLimits };
+  return served(PeerServiceService, implementation);
 }
 
 function decode({ definition }: LocalMethod, bytes: Uint8Array): unknown {

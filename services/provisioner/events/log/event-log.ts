@@ -5,10 +5,10 @@ import { randomUUID } from 'node:crypto';
 import type { Clock, Timer } from '../../../../shared/async/clock.js';
 import type { Logger } from '../../../../shared/telemetry/logger.js';
 import type { ProvisioningEvent } from '../../model/event.js';
-import type { LogItem, ReadRange } from '../../model/log-reader.js';
+import type { LogEvent, LogItem, ReadRange } from '../../model/log-reader.js';
 import { type LogStore, StoreError } from '../../store/log-store.js';
 import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.js';
-import type { EventStore, TimedHeader } from './event-store.js';
+import type { EventStore } from './event-store.js';
 import { FlushWaiters } from './flush-waiters.js';
 import { headerOf } from './header.js';
 import { type Moment, PendingEvents } from './pending.js';
@@ -156,11 +156,11 @@ export class EventLog implements EventStore {
     return Math.max(this.#first, oldest === undefined ? 0 : firstOf(oldest.item));
   }
 
-  async newest(identity: string, max: number): Promise<TimedHeader[]> {
+  async newest(identity: string, max: number): Promise<LogEvent[]> {
     const span = { order: 'NEWEST_FIRST', from: Number.MAX_SAFE_INTEGER, max } as const;
     return [...this.#store.numbers(identity, span)].flatMap((number) => {
       const record = this.#store.record(number);
-      return record?.item.kind === 'EVENT' ? { at: record.at, header: record.item.header } : [];
+      return record?.item.kind === 'EVENT' ? record.item : [];
     });
   }
 

@@ -1,20 +1,14 @@
 // The interface of the event log, which the embedded and the shared implementation both provide.
 
 import type { EventSink } from '../../model/event.js';
-import type { EventHeader, EventLogReader } from '../../model/log-reader.js';
+import type { EventLogReader, LogEvent } from '../../model/log-reader.js';
 import type { EventLogStatus } from './status.js';
-
-export interface TimedHeader {
-  /** Unix milliseconds. */
-  readonly at: number;
-  readonly header: EventHeader;
-}
 
 /** `publish` never blocks. Readers see an event once it is durable. */
 export interface EventStore extends EventSink, EventLogReader {
   readonly status: EventLogStatus;
-  /** Returns the headers of a node's latest events, newest first. In a database outage, it waits for the database. */
-  newest(identity: string, max: number): Promise<readonly TimedHeader[]>;
+  /** Returns a node's latest events, newest first. In a database outage, it waits for the database. */
+  newest(identity: string, max: number): Promise<readonly LogEvent[]>;
   /**
    * Resolves when every event published so far is committed, as itself or as a gap, and `last` includes it.
    *

@@ -7,7 +7,7 @@ export function headerOf(event: ProvisioningEvent): EventHeader {
   return {
     type: event.type,
     identity: 'identity' in event ? event.identity : '',
-    runId: 'runId' in event ? event.runId : '',
+    runId: ('runId' in event && event.runId) || '',
     ...(event.type === 'RUN_FINISHED'
       ? { outcome: event.outcome, configurationDigest: event.configurationDigest }
       : { outcome: '' }),

@@ -3,11 +3,11 @@
 import { sleep } from '../../../../shared/async/clock.js';
 import { Semaphore } from '../../../../shared/async/semaphore.js';
 import type { ProvisioningEvent } from '../../model/event.js';
-import type { LogItem, ReadRange } from '../../model/log-reader.js';
+import type { LogEvent, LogItem, ReadRange } from '../../model/log-reader.js';
 import { StoreError } from '../../store/log-store.js';
 import { firstOf, type StoredRecord } from '../../store/record.js';
 import type { LogHead, SharedLogStore } from '../../store/shared-log-store.js';
-import type { EventStore, TimedHeader } from './event-store.js';
+import type { EventStore } from './event-store.js';
 import { OutageTracker } from './outage.js';
 import { RetentionClock } from './retention-clock.js';
 import { type SharedLogOptions, SharedWriter } from './shared-writer.js';
@@ -112,7 +112,7 @@ export class SharedEventLog implements EventStore {
     return [retentionGap(at + 1, removed), ...items].slice(0, max);
   }
 
-  async newest(identity: string, max: number): Promise<TimedHeader[]> {
+  async newest(identity: string, max: number): Promise<LogEvent[]> {
     const range = { order: 'NEWEST_FIRST', at: Number.MAX_SAFE_INTEGER, max } as const;
     const records = await this.#lookups.use(async () => {
       for (;;) {
@@ -123,7 +123,7 @@ export class SharedEventLog implements EventStore {
         }
       }
     });
-    return records.flatMap(({ at, item }) => (item.kind === 'EVENT' ? { at, header: item.header } : []));
+    return records.flatMap(({ item }) => (item.kind === 'EVENT' ? item : []));
   }
 
   onCommitted(listener: () => void): () => void {

@@ -29,12 +29,12 @@ export function formatAdvice(advice: string | undefined): string {
 }
 
 /** Returns the advice for a failure reason, or undefined for an unknown reason. */
-export function adviceFor(reason: string): string | undefined {
+export function adviceFor(reason = ''): string | undefined {
   return Object.hasOwn(adviceByReason, reason) ? adviceByReason[reason as Reason] : undefined;
 }
 
 /** Prefixes non-empty text with a colon. */
-export function colon(text: string): string {
+export function colon(text = ''): string {
   return text === '' ? '' : `: ${text}`;
 }
 

@@ -12,16 +12,16 @@ import {
   until,
   waits,
 } from '../../../../test/support/harnesses/waits-harness.js';
+import type { ReleaseCause } from '../../model/event.js';
 import type { OutcomeKind } from '../../model/outcome.js';
-import type { ReleasedHost, RunRecord } from '../host-history.js';
 import { adviceByReason } from './remediation.js';
-import type { HostSituation } from './wait.js';
+import type { HostSituation, ShownRun } from './wait.js';
 
 describe('a held host', () => {
   const held: HostSituation = { state: 'HELD', until };
   const heldAfter = (
     outcome: OutcomeKind,
-    over: Partial<RunRecord> = {},
+    over: Partial<ShownRun> = {},
     more: Omit<Case, 'situation'> = {},
   ) => waits({ situation: held, runs: [run({ outcome, reason: '', message: '', ...over })], ...more });
 
@@ -70,7 +70,7 @@ describe('a host that is backing off', () => {
   const backingOff: HostSituation = { state: 'BACKING_OFF', until };
 
   it('reports the failure count, the last failure and the advice', () => {
-    const [wait, ...others] = waits({ situation: backingOff, runs: [run()], subject: { failuresInRow: 4 } });
+    const [wait, ...others] = waits({ situation: backingOff, runs: [run()], past: { failures: 4 } });
     expect(others).toEqual([]);
     expect(wait).toMatchObject({ cause: 'BACKOFF', until });
     expect(wait?.message).toBe(
@@ -80,7 +80,7 @@ describe('a host that is backing off', () => {
   });
 
   it('reports whether the helper or the node deferred it', () => {
-    const deferred = (lastStep: RunRecord['lastStep']) =>
+    const deferred = (lastStep: ShownRun['lastStep']) =>
       waits({
         situation: backingOff,
         runs: [run({ outcome: 'DEFERRED', reason: '', message: 'rack is not wired', lastStep })],
@@ -119,8 +119,8 @@ describe('a host that is backing off', () => {
 describe('a released host', () => {
   const afterRelease: HostSituation = { state: 'RELEASED' };
   const releasedBy = (
-    cause: ReleasedHost['cause'],
-    over: Partial<RunRecord> = {},
+    cause: ReleaseCause | undefined,
+    over: Partial<ShownRun> = {},
     more: Omit<Case, 'situation' | 'runs' | 'past'> = {},
   ) => waits({ situation: afterRelease, runs: [run(over)], past: { released: released(cause) }, ...more });
 
@@ -233,24 +233,32 @@ describe('a released host', () => {
   });
 
   it('waits for nothing if confirmed before a provisioner restart, unless sighted since', () => {
-    const [confirmationAt, sightedBefore, sightedAfter] = [now - 4_000, now - 5_000, now - 3_000];
-    const up = { outcome: 'PROVISIONED', reason: '', confirmation: 'CONFIRMED', confirmationAt } as const;
-    expect(releasedBy(undefined, up, { subject: { lastSightedAt: sightedBefore } })).toEqual([]);
-    const again = releasedBy(undefined, up, { subject: { lastSightedAt: sightedAfter } });
+    const up = { outcome: 'PROVISIONED', reason: '', confirmation: 'CONFIRMED' } as const;
+    expect(releasedBy(undefined, up)).toEqual([]);
+    const again = waits({ situation: afterRelease, runs: [run(up)], past: { state: 'WAITING' } });
     expect(causes(again)).toEqual(['SIGHTING']);
   });
 
   it('waits for nothing if it confirmed a run that a crash interrupted', () => {
     const confirmed = { confirmation: 'CONFIRMED', confirmationAt: now - 4_000 } as const;
     const runs = [run({ outcome: undefined, reason: '', message: '', earlier: true, ...confirmed }), run()];
-    const past = { released: released(undefined) };
-    const sightedAt = (lastSightedAt: number) =>
-      waits({ situation: afterRelease, runs, past, subject: { lastSightedAt } });
-    expect(sightedAt(now - 5_000)).toEqual([]);
-    expect(causes(sightedAt(now - 3_000))).toEqual(['SIGHTING']);
+    expect(waits({ situation: afterRelease, runs })).toEqual([]);
+    expect(causes(waits({ situation: afterRelease, runs, past: { state: 'WAITING' } }))).toEqual([
+      'SIGHTING',
+    ]);
     const held = waits({ situation: { state: 'HELD', until }, runs, under: { pause } });
     expect(causes(held)).toEqual(['HOLD']);
     expect(messages(held)).toMatch(/^The last run was confirmed/);
+  });
+
+  it("follows an operator's shutdown or reprovisioning instead of its confirmed run", () => {
+    const runs = [run({ outcome: 'PROVISIONED', reason: '', confirmation: 'CONFIRMED' })];
+    const waitsIn = (past: Case['past']) =>
+      waits({ situation: afterRelease, runs, past: { released: released('CONFIGURED'), ...past } });
+    expect(waitsIn({ state: 'SHUT_DOWN' })).toEqual([]);
+    expect(messages(waitsIn({ state: 'WAITING', reprovisionedBy: 'ops' }))).toMatch(
+      /^An operator returned the node/,
+    );
   });
 
   it('waits for a pause first, and reports that no discovery service is connected', () => {

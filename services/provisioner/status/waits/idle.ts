@@ -1,7 +1,7 @@
 // Computes the waits of a host that is held, backing off or released.
 
 import { staleAfterIntervals } from '../../fleet/staleness.js';
-import type { ReleasedHost, RunRecord } from '../host-history.js';
+import type { RecordedRun } from '../../model/node-record.js';
 import {
   breakerWait,
   checkReportingAdvice,
@@ -25,11 +25,11 @@ export function heldWaits(subject: HostFacts, until: number, context: WaitContex
   return [{ cause: 'HOLD', until, message }, ...confirmationWait(subject), ...stopped];
 }
 
-function needsNoFurtherRun(run: RunRecord | undefined): boolean {
+function needsNoFurtherRun(run: RecordedRun | undefined): boolean {
   return run?.outcome === 'PROVISIONED' || run?.outcome === 'SHUT_DOWN' || run?.confirmation === 'CONFIRMED';
 }
 
-function describeHoldCause(run: RunRecord | undefined): ReturnType<typeof describeLastRun> {
+function describeHoldCause(run: RecordedRun | undefined): ReturnType<typeof describeLastRun> {
   // A superseded run only leads to a hold if another provisioner superseded it.
   if (run?.outcome !== 'SUPERSEDED') return describeLastRun(run);
   return {
@@ -38,7 +38,7 @@ function describeHoldCause(run: RunRecord | undefined): ReturnType<typeof descri
   };
 }
 
-function describeHoldEffect(run: RunRecord | undefined): string {
+function describeHoldEffect(run: RecordedRun | undefined): string {
   return needsNoFurtherRun(run)
     ? 'The hold keeps late sightings from starting another run. A new boot in provisioning ' +
         'mode is queued immediately'
@@ -47,7 +47,7 @@ function describeHoldEffect(run: RunRecord | undefined): string {
 
 export function backingOffWaits(subject: HostFacts, until: number, context: WaitContext): Wait[] {
   const run = lastEnded(subject);
-  const isDeferred = subject.past.loop === undefined && run?.outcome === 'DEFERRED';
+  const isDeferred = subject.record.loop === undefined && run?.outcome === 'DEFERRED';
   const first: Wait = {
     cause: isDeferred ? 'DEFERRED' : 'BACKOFF',
     until,
@@ -72,7 +72,10 @@ function discoveryMissingWait(context: WaitContext): Wait[] {
   return [sightingWait(context, 'The host will still be run when the backoff ends')];
 }
 
-function describeBackoff({ past: { loop }, failuresInRow }: HostFacts, run: RunRecord | undefined): string {
+function describeBackoff(
+  { record: { loop, failures: failuresInRow } }: HostFacts,
+  run: RecordedRun | undefined,
+): string {
   const { summary, advice } = describeLastRun(run);
   const next = 'After this delay, the host is queued if it was sighted recently, and otherwise released';
   if (loop !== undefined) {
@@ -91,43 +94,24 @@ function describeBackoff({ past: { loop }, failuresInRow }: HostFacts, run: RunR
   );
 }
 
-function isHelperDeferral(run: RunRecord): boolean {
+function isHelperDeferral(run: RecordedRun): boolean {
   return run.outcome === 'DEFERRED' && deferredByHelper(run);
 }
 
 export function releasedWaits(subject: HostFacts, context: WaitContext): Wait[] {
   const run = lastEnded(subject);
-  const { released } = subject.past;
-  const isReleasedAfterRun = released?.cause === 'HOLD_OVER' || released?.cause === 'RUN_FINISHED';
-  const isRunLatest =
-    isReleasedAfterRun || (isFromPreviousProcess(released) && !wasSightedAfter(run, subject));
-  if (released?.cause === 'CONFIGURED' || (isRunLatest && run?.confirmation === 'CONFIRMED')) return [];
+  const { state, released } = subject.record;
+  const isStoppedByOperator = state === 'SHUT_DOWN' && run?.outcome !== 'SHUT_DOWN';
+  const hasConfiguration = state !== 'WAITING' && released?.cause === 'CONFIGURED';
+  if (state === 'CONFIRMED' || isStoppedByOperator || hasConfiguration) return [];
   const confirmation = confirmationWait(subject);
-  if (isReleasedAfterRun && run?.outcome === 'PROVISIONED' && confirmation.length > 0) return confirmation;
+  if (state === 'AWAITING_CONFIRMATION' && confirmation.length > 0) return confirmation;
   const sighting = sightingWait(context, describeRelease(subject, run, context));
   return [...pauseWait(context), sighting, ...breakerWait(context), ...confirmation];
 }
 
-/** Whether a previous provisioner process exited while it had a record of the host. */
-function isFromPreviousProcess(released: ReleasedHost | undefined): boolean {
-  return released !== undefined && released.cause === undefined;
-}
-
-function wasNeverQueued({ past: { released, runs } }: HostFacts): boolean {
-  return (
-    isFromPreviousProcess(released) &&
-    runs.length === 0 &&
-    released?.admittedAt === undefined &&
-    released?.bootId !== undefined
-  );
-}
-
-function wasSightedAfter(run: RunRecord | undefined, { past, lastSightedAt = 0 }: HostFacts): boolean {
-  return run !== past.runs[0] || lastSightedAt > (run?.confirmationAt ?? 0);
-}
-
 /** Explains why the host was released and how it will be admitted again. */
-function describeRelease(subject: HostFacts, run: RunRecord | undefined, context: WaitContext): string {
+function describeRelease(subject: HostFacts, run: RecordedRun | undefined, context: WaitContext): string {
   const { queueLimit, intervalMs } = context;
   const { summary, advice } = describeLastRun(run);
   const next = `The next sighting queues the host again; live nodes are sighted every ${formatSpan(intervalMs)}`;
@@ -135,13 +119,17 @@ function describeRelease(subject: HostFacts, run: RunRecord | undefined, context
   // A node that was shut down is not expected to report.
   const sightingAdvice = run?.outcome === 'SHUT_DOWN' ? undefined : sightingInfo.advice;
   const allAdvice = formatAdvice([sightingAdvice, advice].filter((text) => text !== undefined).join('. '));
-  if (wasNeverQueued(subject)) {
+  const { released, state } = subject.record;
+  if (state === 'WAITING' && subject.record.reprovisionedBy !== undefined)
+    return joinSentences('An operator returned the node to provisioning mode', next);
+  if (released === undefined && subject.runs.length === 0 && subject.record.admittedAt === undefined) {
     const why = 'The node was sighted during a pause or while the queue was full, and has not been queued';
     return joinSentences(why, next, formatAdvice(context.queueIsFull ? queueFullAdvice : ''));
   }
-  if (isFromPreviousProcess(subject.past.released))
+  // A previous process exited while it had the host.
+  if (released === undefined)
     return joinSentences(describeRestart(subject), summary, next, sightingInfo.summary, allAdvice);
-  switch (subject.past.released?.cause) {
+  switch (released.cause) {
     case 'GONE': {
       const gone = 'The node shut down or its lease expired';
       return joinSentences(gone, summary, next, sightingInfo.summary, allAdvice);
@@ -166,7 +154,7 @@ function describeRelease(subject: HostFacts, run: RunRecord | undefined, context
   }
 }
 
-function describeRestart({ past: { runs } }: HostFacts): string {
+function describeRestart({ runs }: HostFacts): string {
   const [newest] = runs;
   const during = newest?.earlier && newest.outcome === undefined ? ' during its last run' : '';
   return `The node has not been sighted since the provisioner was restarted${during}`;
@@ -191,9 +179,9 @@ function describeSighting(
 
 const queueFullAdvice = 'Increase queue_limit or workers if the delay is too long';
 
-function lastEnded({ past }: HostFacts): RunRecord | undefined {
+function lastEnded({ runs }: HostFacts): RecordedRun | undefined {
   // A run that was interrupted by a crash has no outcome, but its node can still confirm it or report a rollback.
-  return past.runs.find(
+  return runs.find(
     ({ outcome, confirmation }) =>
       outcome !== undefined || confirmation === 'CONFIRMED' || confirmation === 'ACTIVATION_FAILED',
   );

@@ -1,8 +1,8 @@
 // Describes the outcome of a host's last run, with advice for the operator.
 
 import { staleAfterIntervals } from '../../fleet/staleness.js';
+import type { RecordedRun } from '../../model/node-record.js';
 import type { OutcomeKind } from '../../model/outcome.js';
-import type { RunRecord } from '../host-history.js';
 import { adviceFor, colon, joinSentences } from './format.js';
 
 export interface RunDescription {
@@ -11,7 +11,7 @@ export interface RunDescription {
 }
 
 /** The summary is empty if there is no run or it has not ended. */
-export function describeLastRun(run: RunRecord | undefined): RunDescription {
+export function describeLastRun(run: RecordedRun | undefined): RunDescription {
   if (run?.confirmation === 'ACTIVATION_FAILED') return activationFailed;
   if (run?.outcome !== undefined) return byOutcome[run.outcome](run);
   return run?.confirmation === 'CONFIRMED' ? confirmed : { summary: '' };
@@ -24,7 +24,7 @@ const activationFailed: RunDescription = {
   advice: "Fix the helper's reply or the node's hooks, then run slipway provision to retry at once",
 };
 
-const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => RunDescription>> = {
+const byOutcome: Readonly<Record<OutcomeKind, (run: RecordedRun) => RunDescription>> = {
   PROVISIONED: ({ confirmation }) => {
     switch (confirmation) {
       case 'CONFIRMED':
@@ -73,7 +73,7 @@ const byOutcome: Readonly<Record<OutcomeKind, (run: RunRecord) => RunDescription
   }),
 };
 
-function failed({ outcome, lastStep, reason, message }: RunRecord): RunDescription {
+function failed({ outcome, lastStep, reason, message }: RecordedRun): RunDescription {
   const verb = outcome === 'UPGRADE_FAILED' ? 'failed to upgrade the node' : 'failed';
   const where = lastStep === undefined ? '' : ` at ${lastStep}`;
   return {
@@ -83,6 +83,6 @@ function failed({ outcome, lastStep, reason, message }: RunRecord): RunDescripti
 }
 
 /** The helper can only defer in the HELPER step. A deferral in any other step comes from the node. */
-export function deferredByHelper({ lastStep }: RunRecord): boolean {
+export function deferredByHelper({ lastStep }: RecordedRun): boolean {
   return lastStep === 'HELPER';
 }

@@ -50,7 +50,7 @@ export const adviceByReason: Readonly<Record<Reason, string>> = {
   UPGRADE_RPC_FAILED:
     "Check the agent's log, that upgrades_repository has the release, and that the node can reach it",
   UPGRADE_LOOP:
-    'Check which release the repository serves for that version, and which version the helper requests. After the fix, restart the provisioner to reset the upgrade count, or wait two hours for it to expire',
+    'Check which release the repository serves for that version, and which version the helper requests. After the fix, run slipway provision to reset the upgrade count, or wait two hours for it to expire',
   HELPER_TIMEOUT:
     'Make the helper faster, or increase helper_timeout. Check that no child process keeps its output open',
   HELPER_EXIT: 'Fix the helper. The message includes its standard error',

@@ -1,8 +1,8 @@
 // Types for a host's waits and the inputs from which they are computed. Times are Unix milliseconds.
 
 import type { BreakerStatus } from '../../fleet/breaker.js';
+import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
 import type { RunProgress } from '../../run/progress.js';
-import type { HostHistory, RunRecord } from '../host-history.js';
 
 export type WaitCause =
   /** A free worker; the host is queued. */
@@ -41,6 +41,11 @@ export type HostSituation =
   | { readonly state: 'HELD' | 'BACKING_OFF'; readonly until: number }
   | { readonly state: 'RELEASED' };
 
+export interface ShownRun extends RecordedRun {
+  /** True if another provisioner process started the run. If `outcome` is unset, that process exited mid-run. */
+  readonly earlier: boolean;
+}
+
 /** The inputs that concern one host. */
 export interface HostFacts {
   readonly situation: HostSituation;
@@ -48,10 +53,11 @@ export interface HostFacts {
   readonly lastSightedAt: number | undefined;
   /** True if the last sighting is too old for a run to start. */
   readonly isStale: boolean;
-  readonly failuresInRow: number;
-  readonly past: HostHistory;
+  readonly record: NodeRecord;
+  /** Newest first. */
+  readonly runs: readonly ShownRun[];
   /** The newest run whose confirmation is pending. */
-  readonly pending: { readonly run: RunRecord; readonly until: number | undefined } | undefined;
+  readonly pending: { readonly run: RecordedRun; readonly until: number | undefined } | undefined;
 }
 
 /** The inputs that concern the whole provisioner. */

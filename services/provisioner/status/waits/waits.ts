@@ -8,7 +8,7 @@ import type { HostFacts, Wait, WaitContext } from './wait.js';
 
 /** Returns the host's waits, the most important first. Empty if the host is not waiting. */
 export function waitsOf(subject: HostFacts, context: WaitContext): Wait[] {
-  return withConflict(waitsIn(subject, context), subject);
+  return withConflict(waitsIn(subject, context), subject, context);
 }
 
 function waitsIn(subject: HostFacts, context: WaitContext): Wait[] {
@@ -57,10 +57,13 @@ function queueWait(position: number, context: WaitContext): Wait {
 const skippedConsequence =
   'the host will be skipped and released unless it is sighted before its run starts (SKIPPED_STALE)';
 
+/** How long an identity conflict is shown after it was last reported. */
+const conflictTtlMs = 2 * 3_600_000;
+
 /** Puts an identity conflict at the start of the first message, because the operator must see it first. */
-function withConflict(waits: Wait[], { past: { conflict } }: HostFacts): Wait[] {
+function withConflict(waits: Wait[], { record: { conflict } }: HostFacts, { now }: WaitContext): Wait[] {
   const [first, ...others] = waits;
-  if (conflict === undefined || first === undefined) return waits;
+  if (conflict === undefined || now - conflict.at >= conflictTtlMs || first === undefined) return waits;
   const machines = `${conflict.address} and ${conflict.newcomerAddress}`;
   const situation = `Two machines report this identity: ${machines}, most recently at ${formatTimestamp(conflict.at)}. The first keeps the identity while it responds; check which one is correct`;
   return [{ ...first, message: joinSentences(situation, first.message) }, ...others];

@@ -96,6 +96,12 @@ export const EventType = {
   BREAKER_CLOSED: 17,
   /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
   ACTIVATION_FAILED: 18,
+  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node. */
+  OPERATOR_COMMAND: 19,
+  /** NODE_RECONFIRMED - A node that was no longer listed as confirmed reported its confirmed run again. */
+  NODE_RECONFIRMED: 20,
+  /** WEBHOOK_SKIPPED - An operator skipped an event that a webhook could not deliver. */
+  WEBHOOK_SKIPPED: 21,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -121,6 +127,9 @@ export namespace EventType {
   export type BREAKER_OPENED = typeof EventType.BREAKER_OPENED;
   export type BREAKER_CLOSED = typeof EventType.BREAKER_CLOSED;
   export type ACTIVATION_FAILED = typeof EventType.ACTIVATION_FAILED;
+  export type OPERATOR_COMMAND = typeof EventType.OPERATOR_COMMAND;
+  export type NODE_RECONFIRMED = typeof EventType.NODE_RECONFIRMED;
+  export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -192,6 +201,55 @@ export namespace ReleaseCause {
   export type OPERATOR = typeof ReleaseCause.OPERATOR;
   export type LEADERSHIP_LOST = typeof ReleaseCause.LEADERSHIP_LOST;
   export type UNRECOGNIZED = typeof ReleaseCause.UNRECOGNIZED;
+}
+
+/** The state of a node whose run ended after Configure and without an acknowledged restart. */
+export const IncompleteState = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: 0,
+  /** CONFIGURED - The node committed the configuration. */
+  CONFIGURED: 1,
+  /** PERHAPS_CONFIGURED - The result of Configure is unknown. */
+  PERHAPS_CONFIGURED: 2,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type IncompleteState = typeof IncompleteState[keyof typeof IncompleteState];
+
+export namespace IncompleteState {
+  export type UNSPECIFIED = typeof IncompleteState.UNSPECIFIED;
+  export type CONFIGURED = typeof IncompleteState.CONFIGURED;
+  export type PERHAPS_CONFIGURED = typeof IncompleteState.PERHAPS_CONFIGURED;
+  export type UNRECOGNIZED = typeof IncompleteState.UNRECOGNIZED;
+}
+
+/** A command for one node. */
+export const OperatorAction = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: 0,
+  /** PROVISION - ProvisionHost. */
+  PROVISION: 1,
+  /** REPROVISION - ReprovisionHost. */
+  REPROVISION: 2,
+  /** RESTART - RestartNode. */
+  RESTART: 3,
+  /** SHUTDOWN - ShutdownNode. */
+  SHUTDOWN: 4,
+  /** RELEASE - ReleaseHost. */
+  RELEASE: 5,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type OperatorAction = typeof OperatorAction[keyof typeof OperatorAction];
+
+export namespace OperatorAction {
+  export type UNSPECIFIED = typeof OperatorAction.UNSPECIFIED;
+  export type PROVISION = typeof OperatorAction.PROVISION;
+  export type REPROVISION = typeof OperatorAction.REPROVISION;
+  export type RESTART = typeof OperatorAction.RESTART;
+  export type SHUTDOWN = typeof OperatorAction.SHUTDOWN;
+  export type RELEASE = typeof OperatorAction.RELEASE;
+  export type UNRECOGNIZED = typeof OperatorAction.UNRECOGNIZED;
 }
 
 /** A cursor into a log. It points just after the given sequence number. */
@@ -402,6 +460,15 @@ export interface Event {
     | //
     /** For ACTIVATION_FAILED. */
     { $case: "activationFailed"; value: ActivationFailed }
+    | //
+    /** For OPERATOR_COMMAND. */
+    { $case: "operatorCommand"; value: OperatorCommand }
+    | //
+    /** For NODE_RECONFIRMED. */
+    { $case: "nodeReconfirmed"; value: NodeReconfirmed }
+    | //
+    /** For WEBHOOK_SKIPPED. */
+    { $case: "webhookSkipped"; value: WebhookSkipped }
     | undefined;
 }
 
@@ -417,7 +484,11 @@ export interface HostQueued {
    * True if the node was confirmed and has returned to provisioning mode without an operator's request. It may
    * have been wiped, or another machine may be using its identity.
    */
-  unexpectedReturn?: boolean | undefined;
+  unexpectedReturn?:
+    | boolean
+    | undefined;
+  /** The name of the operator who reprovisioned the node. Set until the first run after the request. */
+  requestedBy?: string | undefined;
 }
 
 /** Sighted hosts were dropped because the queue was full. A later sighting admits them if there is room. */
@@ -514,7 +585,23 @@ export interface RunFinished {
    * When the first of the server token and the certificate in the configuration expires. Not set if the run
    * sent neither.
    */
-  credentialExpiresAt?: Date | undefined;
+  credentialExpiresAt?:
+    | Date
+    | undefined;
+  /** The last step that the run started. Not set if it started none. */
+  lastStep?:
+    | Step
+    | undefined;
+  /** The ID of the boot that answered the run (UUID). Set only if it differs from the boot in RunStarted. */
+  bootId?:
+    | string
+    | undefined;
+  /** For UPGRADED: the node's version before the upgrade. */
+  upgradedFrom?:
+    | string
+    | undefined;
+  /** Set if the run may have configured the node and did not see it restart. */
+  incomplete?: IncompleteState | undefined;
 }
 
 /** A node reported that it started with the configuration of a run. Emitted once per run. */
@@ -531,6 +618,17 @@ export interface NodeConfirmed {
    * the run is unknown.
    */
   after: Duration | undefined;
+}
+
+/**
+ * A node reported its confirmed run after it was shut down, or after another machine used its identity. The
+ * run's NODE_CONFIRMED is not repeated.
+ */
+export interface NodeReconfirmed {
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
+  address: string;
+  /** The ID of the boot that reported (UUID). */
+  bootId: string;
 }
 
 /** A node was not confirmed within the timeout. This does not change the run's outcome. */
@@ -593,6 +691,35 @@ export interface Resumed {
   by: string;
   /** The operator's comment. May be empty. */
   message: string;
+}
+
+/**
+ * An operator's command took effect, or may have. A command that is refused emits no event. For REPROVISION,
+ * RESTART and SHUTDOWN, the event's run_id is that of the call to the node.
+ */
+export interface OperatorCommand {
+  /** The command. */
+  action: OperatorAction;
+  /** The common name in the caller's certificate or, if there is none, the caller's address. */
+  by: string;
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
+  address: string;
+  /** The ID of the boot that the command applied to (UUID). */
+  bootId: string;
+  /** True if the call was sent to the node and its result is unknown. */
+  unsettled: boolean;
+  /** For PROVISION: true if the operator overrode the node's fence. */
+  force: boolean;
+}
+
+/** An operator skipped an event that a webhook could not deliver. */
+export interface WebhookSkipped {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The webhook's name. */
+  webhook: string;
+  /** The ID of the skipped CloudEvent. */
+  eventId: string;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */
@@ -1624,6 +1751,15 @@ export const Event: MessageFns<Event> = {
       case "activationFailed":
         ActivationFailed.encode(message.details.value, writer.uint32(266).fork()).join();
         break;
+      case "operatorCommand":
+        OperatorCommand.encode(message.details.value, writer.uint32(274).fork()).join();
+        break;
+      case "nodeReconfirmed":
+        NodeReconfirmed.encode(message.details.value, writer.uint32(282).fork()).join();
+        break;
+      case "webhookSkipped":
+        WebhookSkipped.encode(message.details.value, writer.uint32(290).fork()).join();
+        break;
     }
     return writer;
   },
@@ -1852,6 +1988,30 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "activationFailed", value: ActivationFailed.decode(reader, reader.uint32()) };
             continue;
           }
+          case 34: {
+            if (tag !== 274) {
+              break;
+            }
+
+            message.details = { $case: "operatorCommand", value: OperatorCommand.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 35: {
+            if (tag !== 282) {
+              break;
+            }
+
+            message.details = { $case: "nodeReconfirmed", value: NodeReconfirmed.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 36: {
+            if (tag !== 290) {
+              break;
+            }
+
+            message.details = { $case: "webhookSkipped", value: WebhookSkipped.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1989,13 +2149,31 @@ export const Event: MessageFns<Event> = {
         }
         break;
       }
+      case "operatorCommand": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "operatorCommand", value: OperatorCommand.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "nodeReconfirmed": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "nodeReconfirmed", value: NodeReconfirmed.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "webhookSkipped": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "webhookSkipped", value: WebhookSkipped.fromPartial(object.details.value) };
+        }
+        break;
+      }
     }
     return message;
   },
 };
 
 function createBaseHostQueued(): HostQueued {
-  return { cause: 0, address: "", bootId: "", unexpectedReturn: undefined };
+  return { cause: 0, address: "", bootId: "", unexpectedReturn: undefined, requestedBy: undefined };
 }
 
 export const HostQueued: MessageFns<HostQueued> = {
@@ -2011,6 +2189,9 @@ export const HostQueued: MessageFns<HostQueued> = {
     }
     if (message.unexpectedReturn !== undefined) {
       writer.uint32(32).bool(message.unexpectedReturn);
+    }
+    if (message.requestedBy !== undefined) {
+      writer.uint32(42).string(message.requestedBy);
     }
     return writer;
   },
@@ -2060,6 +2241,14 @@ export const HostQueued: MessageFns<HostQueued> = {
             message.unexpectedReturn = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.requestedBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2081,6 +2270,7 @@ export const HostQueued: MessageFns<HostQueued> = {
     message.address = object.address ?? "";
     message.bootId = object.bootId ?? "";
     message.unexpectedReturn = object.unexpectedReturn ?? undefined;
+    message.requestedBy = object.requestedBy ?? undefined;
     return message;
   },
 };
@@ -2537,6 +2727,10 @@ function createBaseRunFinished(): RunFinished {
     unsettled: false,
     failuresInARow: 0,
     credentialExpiresAt: undefined,
+    lastStep: undefined,
+    bootId: undefined,
+    upgradedFrom: undefined,
+    incomplete: undefined,
   };
 }
 
@@ -2568,6 +2762,18 @@ export const RunFinished: MessageFns<RunFinished> = {
     }
     if (message.credentialExpiresAt !== undefined) {
       Timestamp.encode(toTimestamp(message.credentialExpiresAt), writer.uint32(74).fork()).join();
+    }
+    if (message.lastStep !== undefined) {
+      writer.uint32(80).int32(message.lastStep);
+    }
+    if (message.bootId !== undefined) {
+      writer.uint32(90).string(message.bootId);
+    }
+    if (message.upgradedFrom !== undefined) {
+      writer.uint32(98).string(message.upgradedFrom);
+    }
+    if (message.incomplete !== undefined) {
+      writer.uint32(104).int32(message.incomplete);
     }
     return writer;
   },
@@ -2657,6 +2863,38 @@ export const RunFinished: MessageFns<RunFinished> = {
             message.credentialExpiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.lastStep = reader.int32() as any;
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.bootId = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.upgradedFrom = reader.string();
+            continue;
+          }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.incomplete = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2685,6 +2923,10 @@ export const RunFinished: MessageFns<RunFinished> = {
     message.unsettled = object.unsettled ?? false;
     message.failuresInARow = object.failuresInARow ?? 0;
     message.credentialExpiresAt = object.credentialExpiresAt ?? undefined;
+    message.lastStep = object.lastStep ?? undefined;
+    message.bootId = object.bootId ?? undefined;
+    message.upgradedFrom = object.upgradedFrom ?? undefined;
+    message.incomplete = object.incomplete ?? undefined;
     return message;
   },
 };
@@ -2766,6 +3008,73 @@ export const NodeConfirmed: MessageFns<NodeConfirmed> = {
     message.after = (object.after !== undefined && object.after !== null)
       ? Duration.fromPartial(object.after)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseNodeReconfirmed(): NodeReconfirmed {
+  return { address: "", bootId: "" };
+}
+
+export const NodeReconfirmed: MessageFns<NodeReconfirmed> = {
+  encode(message: NodeReconfirmed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.bootId !== "") {
+      writer.uint32(18).string(message.bootId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NodeReconfirmed {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNodeReconfirmed();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.bootId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<NodeReconfirmed>): NodeReconfirmed {
+    return NodeReconfirmed.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<NodeReconfirmed>): NodeReconfirmed {
+    const message = createBaseNodeReconfirmed();
+    message.address = object.address ?? "";
+    message.bootId = object.bootId ?? "";
     return message;
   },
 };
@@ -3208,6 +3517,200 @@ export const Resumed: MessageFns<Resumed> = {
     const message = createBaseResumed();
     message.by = object.by ?? "";
     message.message = object.message ?? "";
+    return message;
+  },
+};
+
+function createBaseOperatorCommand(): OperatorCommand {
+  return { action: 0, by: "", address: "", bootId: "", unsettled: false, force: false };
+}
+
+export const OperatorCommand: MessageFns<OperatorCommand> = {
+  encode(message: OperatorCommand, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.action !== 0) {
+      writer.uint32(8).int32(message.action);
+    }
+    if (message.by !== "") {
+      writer.uint32(18).string(message.by);
+    }
+    if (message.address !== "") {
+      writer.uint32(26).string(message.address);
+    }
+    if (message.bootId !== "") {
+      writer.uint32(34).string(message.bootId);
+    }
+    if (message.unsettled !== false) {
+      writer.uint32(40).bool(message.unsettled);
+    }
+    if (message.force !== false) {
+      writer.uint32(48).bool(message.force);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OperatorCommand {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOperatorCommand();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.action = reader.int32() as any;
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.bootId = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.unsettled = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<OperatorCommand>): OperatorCommand {
+    return OperatorCommand.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<OperatorCommand>): OperatorCommand {
+    const message = createBaseOperatorCommand();
+    message.action = object.action ?? 0;
+    message.by = object.by ?? "";
+    message.address = object.address ?? "";
+    message.bootId = object.bootId ?? "";
+    message.unsettled = object.unsettled ?? false;
+    message.force = object.force ?? false;
+    return message;
+  },
+};
+
+function createBaseWebhookSkipped(): WebhookSkipped {
+  return { by: "", webhook: "", eventId: "" };
+}
+
+export const WebhookSkipped: MessageFns<WebhookSkipped> = {
+  encode(message: WebhookSkipped, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.webhook !== "") {
+      writer.uint32(18).string(message.webhook);
+    }
+    if (message.eventId !== "") {
+      writer.uint32(26).string(message.eventId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WebhookSkipped {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWebhookSkipped();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.webhook = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.eventId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<WebhookSkipped>): WebhookSkipped {
+    return WebhookSkipped.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WebhookSkipped>): WebhookSkipped {
+    const message = createBaseWebhookSkipped();
+    message.by = object.by ?? "";
+    message.webhook = object.webhook ?? "";
+    message.eventId = object.eventId ?? "";
     return message;
   },
 };

@@ -18,6 +18,7 @@ import {
 import { Duration } from "../../../google/protobuf/duration.js";
 import { Timestamp } from "../../../google/protobuf/timestamp.js";
 import { ClusterStatus } from "./cluster.js";
+import { NodeRecord } from "./fleet.js";
 import { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
 
 export const protobufPackage = "slipway.provisioner.v1";
@@ -384,7 +385,7 @@ export interface ListHostsResponse {
   nextPageToken: string;
 }
 
-/** A host: the provisioner's record of one node. */
+/** A host: the provisioner's scheduling state for one node. */
 export interface Host {
   /** The node's identity. */
   identity: string;
@@ -469,13 +470,20 @@ export interface GetHostResponse {
    */
   waits: Wait[];
   /**
-   * The most recent runs, newest first, at most 8. Includes a run in progress. Runs that are no longer in
-   * memory are read from the event log.
+   * The most recent runs, newest first, at most 8. Includes a run in progress. Runs that the node's record
+   * lacks are read from the event log.
    */
   runs: Run[];
   /** When this provisioner started. */
   provisionerStartedAt:
     | Date
+    | undefined;
+  /**
+   * The node's record, as ListNodeRecords returns it. Its state is the node's; the host's state describes only
+   * scheduling. Not set by older provisioners, or if the record was pruned.
+   */
+  record?:
+    | NodeRecord
     | undefined;
   /** The latest refusals of this identity in the last hour. Not set if there are none. */
   refusals?: HostRefusals | undefined;
@@ -2899,7 +2907,14 @@ export const GetHostRequest: MessageFns<GetHostRequest> = {
 };
 
 function createBaseGetHostResponse(): GetHostResponse {
-  return { host: undefined, waits: [], runs: [], provisionerStartedAt: undefined, refusals: undefined };
+  return {
+    host: undefined,
+    waits: [],
+    runs: [],
+    provisionerStartedAt: undefined,
+    record: undefined,
+    refusals: undefined,
+  };
 }
 
 export const GetHostResponse: MessageFns<GetHostResponse> = {
@@ -2915,6 +2930,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     }
     if (message.provisionerStartedAt !== undefined) {
       Timestamp.encode(toTimestamp(message.provisionerStartedAt), writer.uint32(34).fork()).join();
+    }
+    if (message.record !== undefined) {
+      NodeRecord.encode(message.record, writer.uint32(42).fork()).join();
     }
     if (message.refusals !== undefined) {
       HostRefusals.encode(message.refusals, writer.uint32(242).fork()).join();
@@ -2967,6 +2985,14 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
             message.provisionerStartedAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.record = NodeRecord.decode(reader, reader.uint32());
+            continue;
+          }
           case 30: {
             if (tag !== 242) {
               break;
@@ -2996,6 +3022,9 @@ export const GetHostResponse: MessageFns<GetHostResponse> = {
     message.waits = object.waits?.map((e) => Wait.fromPartial(e)) || [];
     message.runs = object.runs?.map((e) => Run.fromPartial(e)) || [];
     message.provisionerStartedAt = object.provisionerStartedAt ?? undefined;
+    message.record = (object.record !== undefined && object.record !== null)
+      ? NodeRecord.fromPartial(object.record)
+      : undefined;
     message.refusals = (object.refusals !== undefined && object.refusals !== null)
       ? HostRefusals.fromPartial(object.refusals)
       : undefined;

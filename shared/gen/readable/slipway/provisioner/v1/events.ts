@@ -76,6 +76,12 @@ export const EventType = {
   BREAKER_CLOSED: "BREAKER_CLOSED",
   /** ACTIVATION_FAILED - A node could not activate the configuration of a run, and rolled it back. */
   ACTIVATION_FAILED: "ACTIVATION_FAILED",
+  /** OPERATOR_COMMAND - An operator provisioned, reprovisioned, restarted, shut down or released a node. */
+  OPERATOR_COMMAND: "OPERATOR_COMMAND",
+  /** NODE_RECONFIRMED - A node that was no longer listed as confirmed reported its confirmed run again. */
+  NODE_RECONFIRMED: "NODE_RECONFIRMED",
+  /** WEBHOOK_SKIPPED - An operator skipped an event that a webhook could not deliver. */
+  WEBHOOK_SKIPPED: "WEBHOOK_SKIPPED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -101,6 +107,9 @@ export namespace EventType {
   export type BREAKER_OPENED = typeof EventType.BREAKER_OPENED;
   export type BREAKER_CLOSED = typeof EventType.BREAKER_CLOSED;
   export type ACTIVATION_FAILED = typeof EventType.ACTIVATION_FAILED;
+  export type OPERATOR_COMMAND = typeof EventType.OPERATOR_COMMAND;
+  export type NODE_RECONFIRMED = typeof EventType.NODE_RECONFIRMED;
+  export type WEBHOOK_SKIPPED = typeof EventType.WEBHOOK_SKIPPED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -172,6 +181,55 @@ export namespace ReleaseCause {
   export type OPERATOR = typeof ReleaseCause.OPERATOR;
   export type LEADERSHIP_LOST = typeof ReleaseCause.LEADERSHIP_LOST;
   export type UNRECOGNIZED = typeof ReleaseCause.UNRECOGNIZED;
+}
+
+/** The state of a node whose run ended after Configure and without an acknowledged restart. */
+export const IncompleteState = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** CONFIGURED - The node committed the configuration. */
+  CONFIGURED: "CONFIGURED",
+  /** PERHAPS_CONFIGURED - The result of Configure is unknown. */
+  PERHAPS_CONFIGURED: "PERHAPS_CONFIGURED",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type IncompleteState = typeof IncompleteState[keyof typeof IncompleteState];
+
+export namespace IncompleteState {
+  export type UNSPECIFIED = typeof IncompleteState.UNSPECIFIED;
+  export type CONFIGURED = typeof IncompleteState.CONFIGURED;
+  export type PERHAPS_CONFIGURED = typeof IncompleteState.PERHAPS_CONFIGURED;
+  export type UNRECOGNIZED = typeof IncompleteState.UNRECOGNIZED;
+}
+
+/** A command for one node. */
+export const OperatorAction = {
+  /** UNSPECIFIED - Never sent by the provisioner. */
+  UNSPECIFIED: "UNSPECIFIED",
+  /** PROVISION - ProvisionHost. */
+  PROVISION: "PROVISION",
+  /** REPROVISION - ReprovisionHost. */
+  REPROVISION: "REPROVISION",
+  /** RESTART - RestartNode. */
+  RESTART: "RESTART",
+  /** SHUTDOWN - ShutdownNode. */
+  SHUTDOWN: "SHUTDOWN",
+  /** RELEASE - ReleaseHost. */
+  RELEASE: "RELEASE",
+  UNRECOGNIZED: "UNRECOGNIZED",
+} as const;
+
+export type OperatorAction = typeof OperatorAction[keyof typeof OperatorAction];
+
+export namespace OperatorAction {
+  export type UNSPECIFIED = typeof OperatorAction.UNSPECIFIED;
+  export type PROVISION = typeof OperatorAction.PROVISION;
+  export type REPROVISION = typeof OperatorAction.REPROVISION;
+  export type RESTART = typeof OperatorAction.RESTART;
+  export type SHUTDOWN = typeof OperatorAction.SHUTDOWN;
+  export type RELEASE = typeof OperatorAction.RELEASE;
+  export type UNRECOGNIZED = typeof OperatorAction.UNRECOGNIZED;
 }
 
 /** A cursor into a log. It points just after the given sequence number. */
@@ -393,7 +451,19 @@ export interface Event {
     | BreakerClosed
     | undefined;
   /** For ACTIVATION_FAILED. */
-  activationFailed?: ActivationFailed | undefined;
+  activationFailed?:
+    | ActivationFailed
+    | undefined;
+  /** For OPERATOR_COMMAND. */
+  operatorCommand?:
+    | OperatorCommand
+    | undefined;
+  /** For NODE_RECONFIRMED. */
+  nodeReconfirmed?:
+    | NodeReconfirmed
+    | undefined;
+  /** For WEBHOOK_SKIPPED. */
+  webhookSkipped?: WebhookSkipped | undefined;
 }
 
 /** A host was added to the queue. */
@@ -408,7 +478,11 @@ export interface HostQueued {
    * True if the node was confirmed and has returned to provisioning mode without an operator's request. It may
    * have been wiped, or another machine may be using its identity.
    */
-  unexpectedReturn?: boolean | undefined;
+  unexpectedReturn?:
+    | boolean
+    | undefined;
+  /** The name of the operator who reprovisioned the node. Set until the first run after the request. */
+  requestedBy?: string | undefined;
 }
 
 /** Sighted hosts were dropped because the queue was full. A later sighting admits them if there is room. */
@@ -505,7 +579,23 @@ export interface RunFinished {
    * When the first of the server token and the certificate in the configuration expires. Not set if the run
    * sent neither.
    */
-  credentialExpiresAt?: Date | undefined;
+  credentialExpiresAt?:
+    | Date
+    | undefined;
+  /** The last step that the run started. Not set if it started none. */
+  lastStep?:
+    | Step
+    | undefined;
+  /** The ID of the boot that answered the run (UUID). Set only if it differs from the boot in RunStarted. */
+  bootId?:
+    | string
+    | undefined;
+  /** For UPGRADED: the node's version before the upgrade. */
+  upgradedFrom?:
+    | string
+    | undefined;
+  /** Set if the run may have configured the node and did not see it restart. */
+  incomplete?: IncompleteState | undefined;
 }
 
 /** A node reported that it started with the configuration of a run. Emitted once per run. */
@@ -522,6 +612,17 @@ export interface NodeConfirmed {
    * the run is unknown.
    */
   after?: Duration | undefined;
+}
+
+/**
+ * A node reported its confirmed run after it was shut down, or after another machine used its identity. The
+ * run's NODE_CONFIRMED is not repeated.
+ */
+export interface NodeReconfirmed {
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
+  address: string;
+  /** The ID of the boot that reported (UUID). */
+  bootId: string;
 }
 
 /** A node was not confirmed within the timeout. This does not change the run's outcome. */
@@ -584,6 +685,35 @@ export interface Resumed {
   by: string;
   /** The operator's comment. May be empty. */
   message: string;
+}
+
+/**
+ * An operator's command took effect, or may have. A command that is refused emits no event. For REPROVISION,
+ * RESTART and SHUTDOWN, the event's run_id is that of the call to the node.
+ */
+export interface OperatorCommand {
+  /** The command. */
+  action: OperatorAction;
+  /** The common name in the caller's certificate or, if there is none, the caller's address. */
+  by: string;
+  /** The agent's IP address and port. An IPv6 address is in brackets. */
+  address: string;
+  /** The ID of the boot that the command applied to (UUID). */
+  bootId: string;
+  /** True if the call was sent to the node and its result is unknown. */
+  unsettled: boolean;
+  /** For PROVISION: true if the operator overrode the node's fence. */
+  force: boolean;
+}
+
+/** An operator skipped an event that a webhook could not deliver. */
+export interface WebhookSkipped {
+  /** The caller's name, as in OperatorCommand. */
+  by: string;
+  /** The webhook's name. */
+  webhook: string;
+  /** The ID of the skipped CloudEvent. */
+  eventId: string;
 }
 
 /** This provisioner became the leader. Never emitted by this version, which has no leader election. */

@@ -4,6 +4,7 @@
 /* eslint-disable */
 import type { Duration } from "../../../../../grpc/duration-ms.js";
 import type { ClusterStatus } from "./cluster.js";
+import type { NodeRecord } from "./fleet.js";
 import type { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
 
 /** The provisioner's status and control API for operators. */
@@ -366,7 +367,7 @@ export interface ListHostsResponse {
   nextPageToken: string;
 }
 
-/** A host: the provisioner's record of one node. */
+/** A host: the provisioner's scheduling state for one node. */
 export interface Host {
   /** The node's identity. */
   identity: string;
@@ -451,13 +452,20 @@ export interface GetHostResponse {
    */
   waits: Wait[];
   /**
-   * The most recent runs, newest first, at most 8. Includes a run in progress. Runs that are no longer in
-   * memory are read from the event log.
+   * The most recent runs, newest first, at most 8. Includes a run in progress. Runs that the node's record
+   * lacks are read from the event log.
    */
   runs: Run[];
   /** When this provisioner started. */
   provisionerStartedAt?:
     | Date
+    | undefined;
+  /**
+   * The node's record, as ListNodeRecords returns it. Its state is the node's; the host's state describes only
+   * scheduling. Not set by older provisioners, or if the record was pruned.
+   */
+  record?:
+    | NodeRecord
     | undefined;
   /** The latest refusals of this identity in the last hour. Not set if there are none. */
   refusals?: HostRefusals | undefined;

@@ -3,8 +3,8 @@
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import type { Identity } from '../../../shared/model/identity.js';
+import { LinkedList } from '../fleet/linked-list.js';
 import type { SightedNode } from '../model/node-event.js';
-import { LinkedList } from './linked-list.js';
 
 /** Resolves to true if the node still answers with the same boot and its pinned certificate. */
 export type LivenessCheck = (node: SightedNode) => Promise<boolean>;

@@ -1,13 +1,14 @@
-// Detects confirmed nodes that return to provisioning mode without an operator's request.
+// Marks a node's return to provisioning mode as requested by an operator, or as unexpected.
 
 import type { Clock } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
 import type { EventSink } from '../model/event.js';
+import { returnRequester } from '../model/node-past.js';
 import { isUnexpectedReturn } from './apply-event.js';
 import type { NodeRecords } from './node-records.js';
 
-/** Returns a sink that marks and logs the HOST_QUEUED event of such a node, and passes all events on to `next`. */
-export function markUnexpectedReturns(
+/** Returns a sink that marks HOST_QUEUED events, logs unexpected returns, and passes all events on to `next`. */
+export function markReturns(
   next: EventSink,
   records: Pick<NodeRecords, 'get'>,
   log: Pick<Logger, 'warn'>,
@@ -15,15 +16,12 @@ export function markUnexpectedReturns(
 ): EventSink {
   return {
     publish: (event) => {
-      const record = event.type === 'HOST_QUEUED' ? records.get(event.identity) : undefined;
-      if (
-        event.type !== 'HOST_QUEUED' ||
-        record?.confirmed === undefined ||
-        !isUnexpectedReturn(record, event, clock.now())
-      ) {
-        next.publish(event);
-        return;
-      }
+      if (event.type !== 'HOST_QUEUED') return next.publish(event);
+      const record = records.get(event.identity);
+      const requestedBy = returnRequester(record);
+      if (requestedBy !== undefined) return next.publish({ ...event, requestedBy });
+      if (record?.confirmed === undefined || !isUnexpectedReturn(record, event, clock.now()))
+        return next.publish(event);
       log.warn(
         {
           event: 'unexpected_return',

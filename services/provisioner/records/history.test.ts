@@ -3,21 +3,17 @@ import { newRunId } from '../../../shared/model/identity.js';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
 import { boot, identity } from '../../../test/support/node-events.js';
 import { event } from '../../../test/support/provisioning-events.js';
+import { eventEncoder } from '../api/convert-event.js';
+import { createHistoryLoader } from '../api/recorded-events.js';
 import { headerOf } from '../events/log/header.js';
 import type { ProvisioningEvent } from '../model/event.js';
 import type { LogItem, ReadRange } from '../model/log-reader.js';
-import type { HostHistory } from '../status/host-history.js';
-import { eventEncoder } from './convert-event.js';
-import { createHistoryLoader } from './load-history.js';
 
 const node = identity('a.example.net');
 const [first, second] = [newRunId(), newRunId()];
 
 /** Loads a history from events that are one second apart, starting at 1 s. */
-function historyOf(
-  events: readonly ProvisioningEvent[],
-  instance = 'this',
-): Promise<HostHistory | undefined> {
+async function historyOf(events: readonly ProvisioningEvent[]) {
   const encode = eventEncoder({ site: 'lab', provisioner: 'that' });
   const items = events.map((each, index): LogItem => {
     const sequence = index + 1;
@@ -25,12 +21,10 @@ function historyOf(
     return { kind: 'EVENT', sequence, bytes, header: headerOf(each) };
   });
   const readOf = async (_: string, { max }: ReadRange) => items.toReversed().slice(0, max);
-  return createHistoryLoader({
-    events: { readOf, flush: async () => {} },
-    clock: new FakeClock(),
-    instance,
-    log: { warn: () => {} },
+  const history = await createHistoryLoader({ readOf, flush: async () => {} }, new FakeClock(), {
+    warn: () => {},
   })(node);
+  return { record: history?.record, runs: [...(history?.runs.values() ?? [])].reverse() };
 }
 
 const started = (runId = first) => event('RUN_STARTED', { runId, bootId: boot(2), fence: 7n });
@@ -41,6 +35,8 @@ const finished = (runId = first) =>
     reason: 'UNREACHABLE',
     message: 'refused',
     durationMs: 1_500,
+    // Release 0.2.0 did not log it.
+    lastStep: undefined,
   });
 
 describe('a history loaded from the event log', () => {
@@ -54,41 +50,30 @@ describe('a history loaded from the event log', () => {
       event('RUN_FINISHED', { runId: second, outcome: 'PROVISIONED', reason: '', unsettled: true }),
       event('NODE_CONFIRMED', { runId: second }),
     ]);
-    expect(past?.runs).toMatchObject([
+    expect(past.runs).toMatchObject([
       { runId: second, outcome: 'PROVISIONED', unsettled: true, lastStep: 'RESTART', startedAt: 4_000 },
-      { runId: first, fence: 7n, bootId: boot(2), startedAt: 1_000, durationMs: 1_500, outcome: 'FAILED' },
+      { runId: first, fence: '7', bootId: boot(2), startedAt: 1_000, durationMs: 1_500, outcome: 'FAILED' },
     ]);
-    expect(past?.runs[0]).toMatchObject({ confirmation: 'CONFIRMED', confirmationAt: 7_000 });
-    expect(past?.runs[1]).toMatchObject({ reason: 'UNREACHABLE', message: 'refused', lastStep: 'IDENTIFY' });
-    expect(past?.runs[1]?.confirmation).toBeUndefined();
+    expect(past.runs[0]).toMatchObject({ confirmation: 'CONFIRMED', confirmationAt: 7_000 });
+    expect(past.runs[1]).toMatchObject({ reason: 'UNREACHABLE', message: 'refused', lastStep: 'IDENTIFY' });
+    expect(past.runs[1]?.confirmation).toBeUndefined();
   });
 
   it('records a missed confirmation', async () => {
     const past = await historyOf([started(), finished(), event('CONFIRMATION_MISSED', { runId: first })]);
-    expect(past?.runs[0]).toMatchObject({ confirmation: 'MISSED', confirmationAt: 3_000 });
+    expect(past.runs[0]).toMatchObject({ confirmation: 'MISSED', confirmationAt: 3_000 });
   });
 
   it('records the last step of an unfinished run', async () => {
     const past = await historyOf([started(), event('STEP_COMPLETED', { runId: first, step: 'GET_JWT' })]);
-    expect(past?.runs).toMatchObject([{ earlier: true, outcome: undefined, lastStep: 'GET_JWT' }]);
-    expect(past?.runs[0]?.durationMs).toBeUndefined();
-  });
-
-  it('marks runs of other provisioner instances as earlier', async () => {
-    expect((await historyOf([started(), finished()], 'that'))?.runs[0]?.earlier).toBeUndefined();
-    expect((await historyOf([started(), finished()], 'this'))?.runs[0]?.earlier).toBe(true);
+    expect(past.runs).toMatchObject([{ provisioner: 'that', lastStep: 'GET_JWT' }]);
+    expect(past.runs[0]?.outcome).toBeUndefined();
   });
 
   it('omits a run whose start event has expired', async () => {
     expect((await historyOf([finished(), started(second)]))?.runs.map(({ runId }) => runId)).toEqual([
       second,
     ]);
-  });
-
-  it('keeps only the eight newest runs', async () => {
-    const ids = Array.from({ length: 20 }, () => newRunId());
-    const past = await historyOf(ids.flatMap((runId) => [started(runId), finished(runId)]));
-    expect(past?.runs.map(({ runId }) => runId)).toEqual(ids.reverse().slice(0, 8));
   });
 
   it('records the time and cause of the release, and the last address', async () => {
@@ -99,8 +84,12 @@ describe('a history loaded from the event log', () => {
       event('HOST_QUEUED', { ...location, cause: 'CANCELLED' }),
       event('HOST_RELEASED', { cause: 'GONE' }),
     ]);
-    expect(past?.released).toMatchObject({ ...location, cause: 'GONE', at: 4_000, admittedAt: 1_000 });
-    expect(past?.released?.lastSightedAt).toBe(1_000);
+    expect(past.record).toMatchObject({
+      ...location,
+      released: { cause: 'GONE', at: 4_000 },
+      admittedAt: 1_000,
+      lastSightedAt: 1_000,
+    });
   });
 
   it('has no release if the host was queued again afterwards', async () => {
@@ -108,12 +97,12 @@ describe('a history loaded from the event log', () => {
       event('HOST_RELEASED', { cause: 'GONE' }),
       event('HOST_QUEUED', { cause: 'ADMITTED' }),
     ]);
-    expect(past?.released).toMatchObject({ address: '192.0.2.1:7430', cause: undefined, at: undefined });
+    expect(past.record).toMatchObject({ address: '192.0.2.1:7430', released: undefined });
   });
 
-  it('is undefined for a node without runs or host events', async () => {
-    expect(await historyOf([])).toBeUndefined();
-    expect(await historyOf([event('NODE_CONFLICT')])).toBeUndefined();
+  it('has no record for a node without runs or host events', async () => {
+    expect((await historyOf([])).record).toBeUndefined();
+    expect((await historyOf([event('NODE_CONFLICT')])).record).toBeUndefined();
   });
 
   it.each([
@@ -132,9 +121,7 @@ describe('a history loaded from the event log', () => {
       reads.push(clock.monotonic());
       return [];
     };
-    void createHistoryLoader({ events: { readOf, flush }, clock, instance: 'this', log: { warn: () => {} } })(
-      node,
-    );
+    void createHistoryLoader({ readOf, flush }, clock, { warn: () => {} })(node);
     await clock.advance(2_000);
     expect(reads).toEqual([readAt]);
   });
@@ -146,12 +133,7 @@ describe('a history loaded from the event log', () => {
       throw error;
     };
     const warn = (fields: unknown) => warnings.push(fields);
-    const loadHistory = createHistoryLoader({
-      events: { readOf, flush: async () => {} },
-      clock: new FakeClock(),
-      instance: 'this',
-      log: { warn },
-    });
+    const loadHistory = createHistoryLoader({ readOf, flush: async () => {} }, new FakeClock(), { warn });
     expect(await loadHistory(node)).toBeUndefined();
     expect(warnings).toEqual([{ event: 'history_load_failed', err: error, identity: node }]);
   });
