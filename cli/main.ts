@@ -4,6 +4,7 @@
 import { isatty } from 'node:tty';
 import { readTextStream } from '../shared/files/text-file.js';
 import { disableDebuggerSignal, exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
+import { standardOutput } from './output.js';
 import { serviceNames } from './terminal.js';
 
 disableDebuggerSignal(process);
@@ -17,17 +18,11 @@ if (serviceNames.some((name) => name === args[0])) exitOnSignals(process);
 const { INIT_CWD: calledFrom, npm_lifecycle_event: script } = process.env;
 if (script === 'slipway' && calledFrom !== undefined) process.chdir(calledFrom);
 
-// Exit quietly if the reader of standard output has closed the pipe.
-process.stdout.on('error', () => process.exit());
+const output = standardOutput(process);
 
 const { runSlipway } = await import('./slipway.js');
 process.exitCode = await runSlipway(args, {
-  out: (text) => void process.stdout.write(text),
-  drained: () => {
-    if (!process.stdout.writableNeedDrain) return undefined;
-    return new Promise((resolve) => process.stdout.once('drain', resolve));
-  },
-  err: (text) => void process.stderr.write(text),
+  ...output,
   readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
   ask: isatty(0) ? async (question) => (await import('./ask.js')).ask(question, process) : undefined,
   now: () => new Date(),

@@ -5,7 +5,10 @@ import type { TextOptions } from '../shared/files/text-file.js';
 export interface Terminal {
   /** Writes results to standard output. */
   out(text: string): void;
-  /** Resolves when standard output has drained. Undefined if it is not full. Writes that do not wait are buffered. */
+  /**
+   * Resolves when standard output has drained. Undefined if it is not full. Writes that do not wait are buffered.
+   * A command that has called this exits if standard output is closed, so it must not be changing anything.
+   */
   drained(): Promise<void> | undefined;
   /** Writes notices and errors to standard error. */
   err(text: string): void;

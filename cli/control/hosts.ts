@@ -14,6 +14,7 @@ import { addConnectionOptions, type ConnectionOptions } from '../connection/opti
 import { printJson } from '../json/print.js';
 import { addRolloutOptions, hasRolloutFlags, type RolloutFlags, runRollout } from '../rollout/command.js';
 import type { OperationName } from '../rollout/operations.js';
+import { warnAboutObstacle } from '../status/obstacle.js';
 import type { Terminal } from '../terminal.js';
 import { provisionLine, releaseLine, reprovisionLine, stopLine } from './lines.js';
 
@@ -36,9 +37,11 @@ export function defineProvision(command: Command, terminal: Terminal, args: read
     );
   defineOperation('provision', command, terminal, args, async (identity, options) => {
     const { address = '', force = false } = options;
-    const response = await withProvisioner(options, terminal, ({ client, call }) =>
-      call(client.provisionHost, { identity, address, force }),
-    );
+    const response = await withProvisioner(options, terminal, async (connection) => {
+      const accepted = await connection.call(connection.client.provisionHost, { identity, address, force });
+      await warnAboutObstacle(connection, terminal);
+      return accepted;
+    });
     if (options.json === undefined) return terminal.out(`${provisionLine(identity, response)}\n`);
     await printJson(
       'slipway.provisioner.v1.ProvisionHostResponse',
@@ -51,9 +54,14 @@ export function defineProvision(command: Command, terminal: Terminal, args: read
 
 export function defineReprovision(command: Command, terminal: Terminal, args: readonly string[]): void {
   defineOperation('reprovision', command, terminal, args, async (identity, options) => {
-    const response = await withProvisioner(options, terminal, ({ client, call }) =>
-      call(client.reprovisionHost, { identity, address: options.address ?? '' }),
-    );
+    const response = await withProvisioner(options, terminal, async (connection) => {
+      const accepted = await connection.call(connection.client.reprovisionHost, {
+        identity,
+        address: options.address ?? '',
+      });
+      await warnAboutObstacle(connection, terminal);
+      return accepted;
+    });
     if (options.json === undefined) return terminal.out(`${reprovisionLine(identity, response)}\n`);
     await printJson(
       'slipway.provisioner.v1.ReprovisionHostResponse',

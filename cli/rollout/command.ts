@@ -13,6 +13,7 @@ import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../fl
 import { RecordTable, totalsLine } from '../fleet/lines.js';
 import { allRecords } from '../fleet/records.js';
 import { jsonDocument } from '../json/print.js';
+import { obstacleOf, warnAboutObstacle } from '../status/obstacle.js';
 import type { Terminal } from '../terminal.js';
 import { count } from '../text/count.js';
 import { parseTimeout, wholeNumberParser } from '../text/option-parsers.js';
@@ -120,6 +121,7 @@ async function selectAndRoll(
   const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')} in ${count(Math.ceil(selected.length / batchSize), 'batch', 'batches')}`;
   if (flags.dryRun) {
     write(`Dry run: the command would ${plan}.\n`);
+    if (operations[name].needsRuns) await warnAboutObstacle(connections.provisioner, terminal);
     if (flags.json)
       terminal.out(
         jsonDocument({
@@ -206,22 +208,7 @@ function rolloutApi(name: OperationName, connections: Connections, force: boolea
   return {
     records: (identities) => allRecords(fleet, filterOf({}, identities)),
     start: (before) => operations[name].start(connections, before, force),
-    async obstacle() {
-      const { pause, breaker, ready, notReadyBecause } = await provisioner.call(
-        provisioner.client.getStatus,
-        {},
-      );
-      if (pause?.paused) return { message: 'the provisioner is paused; run slipway resume', isBrief: false };
-      if (breaker?.open) {
-        return {
-          message: `the helper fails for every node (${breaker.reason}); see slipway status`,
-          isBrief: false,
-        };
-      }
-      return ready
-        ? undefined
-        : { message: `the provisioner is not ready: ${notReadyBecause}`, isBrief: true };
-    },
+    obstacle: async () => obstacleOf(await provisioner.call(provisioner.client.getStatus, {})),
   };
 }
 

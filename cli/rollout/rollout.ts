@@ -5,6 +5,7 @@ import type { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.j
 import { RpcError } from '../../shared/grpc/errors.js';
 import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
 import { nodeStateName } from '../fleet/lines.js';
+import type { Obstacle } from '../status/obstacle.js';
 import { count } from '../text/count.js';
 import { formatSpan } from '../text/time.js';
 import { failed, type NodeResult, type Operation, type ResultCheck, succeeded } from './operations.js';
@@ -13,8 +14,8 @@ import { failed, type NodeResult, type Operation, type ResultCheck, succeeded } 
 export interface RolloutApi {
   records(identities: readonly string[]): Promise<readonly NodeRecord[]>;
   start(before: NodeRecord): Promise<ResultCheck | undefined>;
-  /** Returns why the provisioner cannot run nodes, if it cannot. `isBrief` is set if that may end without help. */
-  obstacle(): Promise<{ readonly message: string; readonly isBrief: boolean } | undefined>;
+  /** Returns why the provisioner cannot run nodes, if it cannot. */
+  obstacle(): Promise<Obstacle | undefined>;
 }
 
 export interface RolloutOptions {

@@ -6,15 +6,23 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import {
   Event,
   type WatchEventsRequest,
   type WatchEventsResponse,
 } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import {
+  ListNodeRecordsResponse,
+  NodeState,
+  type ShutdownNodeRequest,
+  ShutdownNodeResponse,
+} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { RpcError } from '../../shared/grpc/errors.js';
 import { serverStream } from '../../shared/grpc/server/handler.js';
 import { silentLogger } from '../../shared/telemetry/logger.js';
-import { startFakeServices } from '../support/fakes/fake-provisioner.js';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -107,6 +115,28 @@ test('events --follow exits with 0 when stdout is closed', async () => {
   await untilPrinted(child.stdout, 'n1');
   child.stdout?.destroy();
   expect(await exited).toEqual([0, null]);
+});
+
+test('a rolling operation reaches every node and keeps its exit code if stdout is closed', async () => {
+  const records = ['n1', 'n2', 'n3'].map((identity) => ({ identity, state: NodeState.CONFIRMED }));
+  const shutdown = answering(({ identity }: ShutdownNodeRequest) => {
+    if (identity === 'n3') throw new RpcError(status.UNAVAILABLE, 'no answer', { reason: 'UNREACHABLE' });
+    return ShutdownNodeResponse.create();
+  });
+  const listNodeRecords = answering(() => ListNodeRecordsResponse.create({ records })).handler;
+  const { address } = await startFakeServices({ fleet: { listNodeRecords, shutdownNode: shutdown.handler } });
+  const child = start(['shutdown', '--all', '--yes', '--batch', '1', '--insecure', '--provisioner', address]);
+  child.stdout?.destroy();
+  expect(await once(child, 'exit')).toEqual([1, null]);
+  expect(shutdown.requests.map(({ identity }) => identity)).toEqual(['n1', 'n2', 'n3']);
+});
+
+test('a command fails if the disk that receives its output is full', () => {
+  const args = ['-c', '"$@" >/dev/full', 'sh', process.execPath, ...command, 'completion', 'bash'];
+  expect(spawnSync('sh', args, { encoding: 'utf8' })).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('cannot write to standard output: ENOSPC'),
+  });
 });
 
 test('service subcommands keep their own flags and exit codes', () => {

@@ -390,3 +390,20 @@ describe('with TLS', () => {
     for (const option of ['--tls-cert: ', '--tls-key: ', '--tls-ca: ']) expect(err).toContain(option);
   });
 });
+
+test.each([
+  ['reprovision', { ready: true, pause: { paused: true } }, /^warning: .* is paused; run slipway resume\n$/],
+  ['reprovision', { notReadyBecause: 'no discovery' }, /^warning: .* not ready: no discovery\n$/],
+  ['provision', { breaker: { open: true, reason: 'HELPER_EXIT' } }, /^warning: .*HELPER_EXIT/],
+  ['reprovision', { ready: true }, /^$/],
+])('%s ID succeeds, and warns only if no run can start: %j', async (command, state, warning) => {
+  const provisioner = {
+    getStatus: answering(() => GetStatusResponse.create(state)).handler,
+    provisionHost: answering(() => ProvisionHostResponse.create()).handler,
+    reprovisionHost: answering(() => ReprovisionHostResponse.create({ runId: 'r1' })).handler,
+  };
+  const { code, out, err } = await runWithFakes({ provisioner }, [command, 'n1', '--json']);
+  expect(code).toBe(0);
+  expect(JSON.parse(out)).toBeTypeOf('object');
+  expect(err).toMatch(warning);
+});

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { provisionLine, reprovisionLine } from '../../control/lines.js';
+import { obstacleWarning } from '../../status/obstacle.js';
 import type { ActionRequest, Notice } from '../protocol.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { HttpError } from './http.js';
@@ -25,13 +26,22 @@ export async function perform(api: ProvisionerApi, body: unknown): Promise<Notic
     }
     case 'retry': {
       const { identity } = request;
-      return {
-        message: provisionLine(identity, await api.provisionHost({ identity, address: '', force: false })),
-      };
+      return withWarning(
+        api,
+        provisionLine(identity, await api.provisionHost({ identity, address: '', force: false })),
+      );
     }
     case 'reprovision': {
       const { identity } = request;
-      return { message: reprovisionLine(identity, await api.reprovisionHost({ identity, address: '' })) };
+      return withWarning(
+        api,
+        reprovisionLine(identity, await api.reprovisionHost({ identity, address: '' })),
+      );
     }
   }
+}
+
+async function withWarning(api: ProvisionerApi, result: string): Promise<Notice> {
+  const warning = await obstacleWarning(api.getStatus({}));
+  return { message: warning === undefined ? result : `${result}. Warning: ${warning}` };
 }

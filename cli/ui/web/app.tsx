@@ -81,7 +81,12 @@ export function App(): JSX.Element {
         </div>
       </main>
       {pending !== undefined && (
-        <ActionDialog pending={pending} onDone={setNotice} onClose={() => setPending(undefined)} />
+        <ActionDialog
+          pending={pending}
+          paused={overview?.paused ?? false}
+          onDone={setNotice}
+          onClose={() => setPending(undefined)}
+        />
       )}
       <div role="status">{notice !== '' && <p class="toast">{notice}</p>}</div>
     </>

@@ -11,6 +11,10 @@ import {
   ProvisioningEventServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/events.js';
 import {
+  type FleetServiceServer,
+  FleetServiceService,
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import {
   type ProvisionerServiceServer,
   ProvisionerServiceService,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
@@ -20,19 +24,21 @@ import { silentLogger } from '../../../shared/telemetry/logger.js';
 
 export interface FakeServices {
   readonly provisioner?: Partial<ProvisionerServiceServer>;
+  readonly fleet?: Partial<FleetServiceServer>;
   readonly events?: Partial<ProvisioningEventServiceServer>;
   readonly discovery?: Partial<NodeDiscoveryServiceServer>;
   readonly listen?: string;
   readonly credentials?: ServerCredentials;
 }
 
-/** Serves all three services on one port until the test ends. Methods without a handler return UNIMPLEMENTED. */
+/** Serves the services on one port until the test ends. Methods without a handler return UNIMPLEMENTED. */
 export async function startFakeServices(given: FakeServices): Promise<RunningServer> {
   const server = await startServer({
     listen: given.listen ?? '127.0.0.1:0',
     log: silentLogger(),
     services: [
       openService(ProvisionerServiceService, given.provisioner ?? {}),
+      openService(FleetServiceService, given.fleet ?? {}),
       openService(ProvisioningEventServiceService, given.events ?? {}),
       openService(NodeDiscoveryServiceService, given.discovery ?? {}),
     ],

@@ -41,12 +41,13 @@ function describe(pending: PendingAction): readonly [question: string, effect: s
 
 interface ActionDialogProps {
   readonly pending: PendingAction;
+  readonly paused: boolean;
   /** Receives the result of a successful action, or a refusal that arrives after the dialog was closed. */
   readonly onDone: (message: string) => void;
   readonly onClose: () => void;
 }
 
-export function ActionDialog({ pending, onDone, onClose }: ActionDialogProps): JSX.Element {
+export function ActionDialog({ pending, paused, onDone, onClose }: ActionDialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [message, setMessage] = useState('');
   const [error, setError] = useState('');
@@ -78,6 +79,11 @@ export function ActionDialog({ pending, onDone, onClose }: ActionDialogProps): J
       >
         <h2 id="question">{question}</h2>
         <p class="muted">{effect}</p>
+        {paused && pending.action === 'reprovision' && (
+          <p class="banner warning">
+            Provisioning is paused, so the node stays unconfigured until it resumes.
+          </p>
+        )}
         {!('identity' in pending) && (
           <label class="field">
             Message for other operators (optional)

@@ -1,0 +1,49 @@
+// Finds out why the provisioner cannot start runs, for the commands that depend on one.
+
+import type {
+  GetStatusResponse,
+  ProvisionerServiceService,
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { CommandError } from '../command-error.js';
+import type { Connection } from '../connection/connect.js';
+import type { Terminal } from '../terminal.js';
+
+export interface Obstacle {
+  readonly message: string;
+  /** True if it may end without an operator. */
+  readonly isBrief: boolean;
+}
+
+/** Returns undefined if runs can start. */
+export function obstacleOf(status: GetStatusResponse): Obstacle | undefined {
+  const { pause, breaker, ready, notReadyBecause } = status;
+  if (pause?.paused) return { message: 'the provisioner is paused; run slipway resume', isBrief: false };
+  if (breaker?.open) {
+    return {
+      message: `the helper fails for every node (${breaker.reason}); see slipway status`,
+      isBrief: false,
+    };
+  }
+  return ready ? undefined : { message: `the provisioner is not ready: ${notReadyBecause}`, isBrief: true };
+}
+
+/** Returns a warning for a request that has succeeded but needs a run. A failed status call gives none. */
+export async function obstacleWarning(status: Promise<GetStatusResponse>): Promise<string | undefined> {
+  try {
+    const obstacle = obstacleOf(await status);
+    return obstacle && `no node is configured while ${printable(obstacle.message)}`;
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}
+
+/** Prints the {@link obstacleWarning}, if there is one. */
+export async function warnAboutObstacle(
+  { client, call }: Connection<ProvisionerServiceService>,
+  terminal: Pick<Terminal, 'err'>,
+): Promise<void> {
+  const warning = await obstacleWarning(call(client.getStatus, {}));
+  if (warning !== undefined) terminal.err(`warning: ${warning}\n`);
+}
