@@ -1,6 +1,6 @@
 // Converts generated message objects to canonical protobuf JSON.
 
-import type { JsonValue } from '@bufbuild/protobuf';
+import type { JsonObject } from '@bufbuild/protobuf';
 import { decodeToJson } from '../../shared/grpc/json.js';
 
 /** The encoder that ts-proto generates for a message type. */
@@ -9,6 +9,6 @@ export interface MessageCodec<T> {
 }
 
 /** @param name the full message name, such as `slipway.provisioner.v1.Event` */
-export function toDocument<T>(name: string, codec: MessageCodec<T>, message: T): JsonValue {
-  return decodeToJson(name, codec.encode(message).finish());
+export function toDocument<T>(name: string, codec: MessageCodec<T>, message: T): JsonObject {
+  return decodeToJson(name, codec.encode(message).finish()) as JsonObject;
 }

@@ -1,5 +1,6 @@
 // Formats `slipway status` to fit one screen. Problems are shown in red and are also clear without colour.
 
+import type { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import {
   type GetStatusResponse,
   type HostCounts,
@@ -9,6 +10,7 @@ import {
   type Rates,
   WorkerStatus,
 } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { ListWebhooksResponse } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { clusterLines } from '../cluster/lines.js';
 import { outcomeName } from '../describe/outcomes.js';
@@ -20,19 +22,25 @@ import { formatDistance, formatSince, formatWireDuration } from '../text/time.js
 import type { View } from '../text/view.js';
 import { nonBreakingSpace } from '../text/wrap.js';
 import { breakerLine, credentialLine, discoveryLines, logLines } from './dependencies.js';
+import { type Extra, failedNodesLine, webhookStatusLines } from './extras.js';
 
-export function statusLines(status: GetStatusResponse, view: View): string[] {
+export interface StatusExtras {
+  readonly webhooks?: Extra<ListWebhooksResponse>;
+  readonly totals?: Extra<GetFleetTotalsResponse>;
+}
+
+export function statusLines(status: GetStatusResponse, view: View, extras: StatusExtras = {}): string[] {
   const { site, provisioner, version, startedAt } = status;
   const up = startedAt === undefined ? '' : `, up for ${formatDistance(startedAt, view)}`;
   const title = `site ${printable(site)}: provisioner ${printable(provisioner)}, version ${printable(version)}${up}`;
   return [
     colourise({ text: title, style: 'title' }, view),
-    ...formatFields(statusFields(status, view), view),
+    ...formatFields(statusFields(status, view, extras), view),
   ];
 }
 
 /** Returns the named lines below the title. */
-export function statusFields(status: GetStatusResponse, view: View): Field[] {
+export function statusFields(status: GetStatusResponse, view: View, extras: StatusExtras): Field[] {
   return [
     ['ready', readyLine(status)],
     ['cluster', clusterLines(status.cluster)],
@@ -43,11 +51,13 @@ export function statusFields(status: GetStatusResponse, view: View): Field[] {
     ['per second', ratesLine(status.rates)],
     ['runs', runsLine(status.outcomes)],
     ['failed', failedLine(status.outcomes)],
+    ['nodes', failedNodesLine(extras.totals)],
     ['refused', refusalSummaryLines(status.refusals, view)],
     ['confirmed', confirmationsLine(status)],
     ['helper', breakerLine(status.breaker, view)],
     ['discovery', status.discoveries.flatMap((each) => discoveryLines(each, view))],
     ['events', logLines(status.log)],
+    ['webhooks', webhookStatusLines(extras.webhooks)],
     ['keys', status.credentials.map((each) => credentialLine(each, view))],
   ];
 }

@@ -5,9 +5,11 @@ import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/ref
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
 import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { type Connection, withProvisioner } from '../connection/connect.js';
 import type { ConnectionOptions } from '../connection/options.js';
 import { watch } from '../events/watch.js';
+import { extraTimeoutMs } from '../status/extras.js';
 import type { Terminal } from '../terminal.js';
 
 /** One function for each RPC that the dashboard uses. They reject with a CommandError. */
@@ -42,6 +44,7 @@ function apiOf(connection: Connection<ProvisionerServiceService>) {
     getFleetTotals: rpc(FleetServiceService.getFleetTotals),
     listNodeRecords: rpc(FleetServiceService.listNodeRecords),
     listRefusals: rpc(RefusalServiceService.listRefusals),
+    listWebhooks: rpc(WebhookServiceService.listWebhooks, extraTimeoutMs),
     listEvents: rpc(ProvisioningEventServiceService.listEvents),
     watchEvents: (options: Parameters<typeof watch>[1]) => watch(connection, options),
   };

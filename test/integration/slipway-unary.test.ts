@@ -12,6 +12,7 @@ import {
   DiscoverResponse as Discovered,
   ListNodesResponse as Nodes,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
+import { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   GetHostResponse,
@@ -51,6 +52,20 @@ describe('slipway status', () => {
     const { code, out, err } = await runWithFakes({ provisioner }, ['status']);
     expect({ code, err }).toEqual({ code: 0, err: '' });
     expect(out).toMatch(/^site lab: .*up for 1 min\nready +yes\n/);
+  });
+
+  test('shows the failed nodes, or that they are unknown', async () => {
+    const show = async (answer: () => GetFleetTotalsResponse) =>
+      (await runWithFakes({ provisioner, fleet: { getFleetTotals: answering(answer).handler } }, ['status']))
+        .out;
+    const reasons = [{ reason: 'ACTIVATION_FAILED', count: 2 }];
+    expect(await show(() => GetFleetTotalsResponse.create({ reasons }))).toMatch(
+      /^nodes +2 failing: 2 ACTIVATION_FAILED; see slipway fleet$/m,
+    );
+    const outage = () => {
+      throw new RpcError(status.UNAVAILABLE, 'no database', { reason: 'STORE_UNAVAILABLE' });
+    };
+    expect(await show(outage)).toMatch(/^nodes +unknown: no database$/m);
   });
 
   test('--json prints every field under its proto JSON name', async () => {

@@ -32,6 +32,12 @@ it('shows the lag and the last error, and skips the failing event', async () => 
   await run('resume');
   await expect.poll(async () => (await run('webhooks')).out).toMatch(/^cmdb +retrying +2 /m);
   expect((await run('webhooks')).out).toContain('  HTTP 400: bad \\u{1b}[2Jevent\n  Attempt ');
+  expect((await run('status')).out).toMatch(
+    /^webhooks +cmdb: retrying, 2 events behind; last error: HTTP 400/m,
+  );
+  expect(JSON.parse((await run('status', '--json')).out).webhooks).toMatchObject([
+    { name: 'cmdb', state: 'WEBHOOK_STATE_RETRYING' },
+  ]);
 
   expect((await run('webhooks', 'skip', 'cmdb')).out).toContain('skipped event 1: slipway.paused, ID ');
   await expect.poll(async () => (await run('webhooks')).out).toMatch(/^cmdb +ok +0 +- .* ago$/m);

@@ -10,6 +10,7 @@ function setUp() {
   const api = {
     getStatus: vi.fn(async () => GetStatusResponse.create()),
     getFleetTotals: vi.fn(async () => GetFleetTotalsResponse.create({ total: 7 })),
+    listWebhooks: async () => ({ webhooks: [] }),
     listRefusals: async () => ListRefusalsResponse.create(),
   };
   const clock = new FakeClock();

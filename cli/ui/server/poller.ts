@@ -2,11 +2,12 @@
 
 import type { Clock, Timer } from '../../../shared/async/clock.js';
 import { CommandError } from '../../command-error.js';
+import { extra } from '../../status/extras.js';
 import type { ProvisionerApi } from '../provisioner-api.js';
 import { History } from '../views/history.js';
 import type { Snapshot } from '../views/overview.js';
 
-type PolledApi = Pick<ProvisionerApi, 'getStatus' | 'getFleetTotals' | 'listRefusals'>;
+type PolledApi = Pick<ProvisionerApi, 'getStatus' | 'getFleetTotals' | 'listRefusals' | 'listWebhooks'>;
 
 const watchedIntervalMs = 1000;
 const idleIntervalMs = 5000;
@@ -68,9 +69,10 @@ export class Poller {
   /** Polls once, and returns the failure if there is one. */
   async poll(): Promise<CommandError | undefined> {
     try {
-      const [status, { totals, totalsError }] = await Promise.all([
+      const [status, { totals, totalsError }, webhooks] = await Promise.all([
         this.#api.getStatus({}),
         this.#fetchTotals(),
+        extra(this.#api.listWebhooks({})),
       ]);
       const refusals =
         status.refusals && (await this.#api.listRefusals({ identity: '', limit: shownRefusals }));
@@ -83,6 +85,7 @@ export class Poller {
         totals,
         totalsError,
         refusals,
+        webhooks,
         confirmedPerSecond: this.history.recentConfirmationRate,
         isGrowing: now < this.#growingUntil,
       };

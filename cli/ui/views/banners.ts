@@ -4,10 +4,12 @@ import type {
   GetStatusResponse,
   PauseStatus,
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { unownedNote } from '../../cluster/lines.js';
 import { sentence } from '../../hosts/why.js';
 import { breakerLine, credentialLine, discoveryLines, logLines } from '../../status/dependencies.js';
+import { type Extra, webhookStatusLines } from '../../status/extras.js';
 import type { StyledText } from '../../text/style.js';
 import { formatSince } from '../../text/time.js';
 import type { View } from '../../text/view.js';
@@ -22,6 +24,12 @@ export function bannersOf(status: GetStatusResponse, totalsError: string | undef
     ...banners,
     { title: 'The node totals are out of date.', text: sentence(capitalise(totalsError)), tone: 'bad' },
   ];
+}
+
+export function webhookBanners(webhooks: Extra<ListWebhooksResponse>): Banner[] {
+  return webhookStatusLines(webhooks)
+    .filter((line) => toned(line).tone === 'bad')
+    .flatMap((line) => ifHighlighted('A webhook is failing.', line));
 }
 
 function statusBanners(status: GetStatusResponse, view: View): Banner[] {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { ListWebhooksResponse, WebhookState } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { fromNoon, plainView } from '../../../test/support/views.js';
 import { overviewOf } from './overview.js';
 
@@ -79,4 +80,19 @@ test("shows each cluster member's share and problem, and a banner for unowned pa
     { name: 'c', share: 0, state: { text: 'Down', tone: 'bad' }, problem: '' },
   ]);
   expect(shown.banners).toMatchObject([{ text: expect.stringContaining('64 partitions') }]);
+});
+
+test('has a banner for each failing webhook, which does not hide that the provisioner is not ready', () => {
+  const webhooks = ListWebhooksResponse.create({
+    webhooks: [
+      { name: 'chat', state: WebhookState.OK, lastError: 'HTTP 500' },
+      { name: 'cmdb', state: WebhookState.STALLED, lagEvents: 3n },
+    ],
+  });
+  const [status, totals] = [GetStatusResponse.create(), GetFleetTotalsResponse.create()];
+  const snapshot = { status, totals, webhooks, refusals: undefined, confirmedPerSecond: 0, isGrowing: false };
+  expect(overviewOf(snapshot, plainView).banners).toMatchObject([
+    { title: 'The provisioner is not ready.' },
+    { title: 'A webhook is failing.', text: 'cmdb: stalled, 3 events behind.', tone: 'bad' },
+  ]);
 });

@@ -4,18 +4,20 @@ import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery
 import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
 import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
 import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { problemOf } from '../../cluster/lines.js';
 import { describeReason } from '../../describe/reasons.js';
 import { retryNote } from '../../fleet/lines.js';
 import { sentence } from '../../hosts/why.js';
+import type { Extra } from '../../status/extras.js';
 import { statusFields } from '../../status/lines.js';
 import { count } from '../../text/count.js';
 import { enumName } from '../../text/enum-name.js';
 import { formatClock, formatDistance, formatSpan } from '../../text/time.js';
 import type { View } from '../../text/view.js';
 import type { Member, Overview, Progress } from '../protocol.js';
-import { bannersOf } from './banners.js';
+import { bannersOf, webhookBanners } from './banners.js';
 import { stateNameOf } from './nodes.js';
 import { capitalise, factsOf, labelOf } from './tones.js';
 
@@ -26,6 +28,7 @@ export interface Snapshot {
   readonly totalsError?: string | undefined;
   /** Undefined if there are none. */
   readonly refusals: ListRefusalsResponse | undefined;
+  readonly webhooks?: Extra<ListWebhooksResponse>;
   readonly confirmedPerSecond: number;
   /** True if new nodes have appeared in the last few seconds. */
   readonly isGrowing: boolean;
@@ -47,14 +50,14 @@ const shownElsewhere = new Set([
 ]);
 
 export function overviewOf(snapshot: Snapshot, view: View): Overview {
-  const { status, totals } = snapshot;
+  const { status, totals, webhooks } = snapshot;
   const { site, caller, version, startedAt } = status;
   const up = startedAt === undefined ? '' : `, up for ${formatDistance(startedAt, view)}`;
   return {
     site: printable(site),
     caller: { name: printable(caller?.name ?? ''), canOperate: caller?.roles.includes('operator') ?? false },
     paused: status.pause?.byOperator ?? false,
-    banners: bannersOf(status, snapshot.totalsError, view),
+    banners: [...bannersOf(status, snapshot.totalsError, view), ...webhookBanners(webhooks)],
     totals: [...doneStates, ...activeStates, ...blockedStates].map((state) => ({
       ...stateNameOf(state),
       count: countIn(totals, [state]),
@@ -71,7 +74,7 @@ export function overviewOf(snapshot: Snapshot, view: View): Overview {
     members: membersOf(status),
     status: factsOf([
       ['version', `${printable(version)}${up}`],
-      ...statusFields(status, view).filter(([name]) => !shownElsewhere.has(name)),
+      ...statusFields(status, view, { webhooks }).filter(([name]) => !shownElsewhere.has(name)),
     ]),
   };
 }

@@ -1,0 +1,57 @@
+// Fetches and formats the parts of the status that GetStatus lacks: webhooks and failed nodes.
+
+import { status } from '@grpc/grpc-js';
+import type { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type ListWebhooksResponse, WebhookState } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
+import { RpcError } from '../../shared/grpc/errors.js';
+import { printable } from '../../shared/telemetry/printable.js';
+import { CommandError } from '../command-error.js';
+import { count } from '../text/count.js';
+import { enumName } from '../text/enum-name.js';
+import { summariseLines } from '../text/multiline.js';
+import type { StyledText } from '../text/style.js';
+import { nonBreakingSpace } from '../text/wrap.js';
+
+/** A response, the call's failure, or undefined if the provisioner is too old to have the RPC. */
+export type Extra<Response> = Response | CommandError | undefined;
+
+/** These calls need the cluster's database, whose outage must not hold up the status that reports it. */
+export const extraTimeoutMs = 3000;
+
+export async function extra<Response>(call: Promise<Response>): Promise<Extra<Response>> {
+  try {
+    return await call;
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return error.cause instanceof RpcError && error.cause.code === status.UNIMPLEMENTED ? undefined : error;
+  }
+}
+
+/** Returns a line for each failing webhook, and one for all the others. */
+export function webhookStatusLines(response: Extra<ListWebhooksResponse>): StyledText[] {
+  if (response instanceof CommandError) return [unknownLine(response)];
+  const { webhooks = [] } = response ?? {};
+  const failing = webhooks.filter(({ state }) => state !== WebhookState.OK);
+  const lines = failing.map(({ name, state, lagEvents, lastError }): StyledText => {
+    const summary = `${printable(name)}: ${enumName(WebhookState, state).toLowerCase()}, ${count(lagEvents, 'event')} behind`;
+    return {
+      text: lastError === '' ? summary : `${summary}; last error: ${summariseLines(lastError)}`,
+      style: 'bad',
+    };
+  });
+  return failing.length === webhooks.length ? lines : [...lines, `${webhooks.length - failing.length} ok`];
+}
+
+/** Unlike the counts of runs, this includes rollbacks and the failures from before a restart. */
+export function failedNodesLine(totals: Extra<GetFleetTotalsResponse>): StyledText {
+  if (totals instanceof CommandError) return unknownLine(totals);
+  if (totals === undefined || totals.reasons.length === 0) return '';
+  // A node keeps its reason while it is retried, so the count of the state FAILED can be lower.
+  const failing = totals.reasons.reduce((sum, each) => sum + each.count, 0);
+  const reasons = totals.reasons.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`);
+  return { text: `${failing} failing: ${reasons.join(', ')}; see slipway fleet`, style: 'bad' };
+}
+
+function unknownLine({ message }: CommandError): StyledText {
+  return { text: `unknown: ${message}`, style: 'busy' };
+}
