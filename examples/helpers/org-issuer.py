@@ -22,7 +22,7 @@ class Later(Exception):
 def issuer_key():
     try:
         with open(ISSUER_FILE, encoding="ascii") as file:
-            return file.read().strip()
+            return file.read().strip() or sys.exit(f"org-issuer.py: {ISSUER_FILE} is empty")
     except OSError as error:
         raise Later(f"the public key of the organisation cannot be read: {ISSUER_FILE}: {error.strerror}") from error
 

@@ -26,6 +26,7 @@ directory=$(value '[a-z0-9._-]*","csr":null,"ed25519_pubkey":{"public_key":"[0-9
 [ -n "$directory" ] || later 'there is no key of the node: is features.ed25519 set?'
 [ -r "$issuer_file" ] || later "the public key of the organisation cannot be read: $issuer_file"
 issuer=$(tr -d '[:space:]' <"$issuer_file")
+[ -n "$issuer" ] || { echo "org-issuer.sh: $issuer_file is empty" >&2; exit 1; }
 
 # Without "plugin.choria.server.provision", the node can restart into provisioning mode.
 # server_claims go into the server token; "exp" is in seconds from now (one year).

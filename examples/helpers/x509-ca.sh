@@ -5,8 +5,8 @@
 #   x509-ca.sh sign IDENTITY <request.pem >certificate.pem
 #   x509-ca.sh ca >ca.pem
 #
-# Exit codes: 0 on success; 75 for a temporary failure, which defers the node. Any other code is an error, with the
-# reason on standard error.
+# Exit codes: 0 on success. Any other code is an error, with the reason on standard error. Your own command can exit
+# with 75 for a temporary failure, which defers the node.
 #
 # The CA is created on first use in X509_CA_DIR (default ~/.slipway-example-ca). Only the owner can read it, because
 # its key can sign any name. Certificates are valid for X509_DAYS days (default 365).
@@ -17,7 +17,13 @@ dir=${X509_CA_DIR:-${HOME:?set HOME or X509_CA_DIR}/.slipway-example-ca}
 file=$dir/ca-with-key.pem
 days=${X509_DAYS:-365}
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+new=
+trap 'rm -rf "$work" ${new:+"$new"}' EXIT
+
+fail() {
+  printf 'x509-ca.sh: %s\n' "$1" >&2
+  exit 1
+}
 
 # Prints the certificate profiles, so that the result does not depend on the system's openssl.cnf.
 settings() {
@@ -54,15 +60,14 @@ CONFIG
 # wins.
 make_ca() {
   if [ -e "$file" ]; then return; fi
-  mkdir -p "$dir"
+  mkdir -p "$dir" && [ -w "$dir" ] || fail "cannot create the CA in $dir; set X509_CA_DIR to a writable directory"
   settings example >"$work/settings"
   run openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -config "$work/settings" \
     -keyout "$work/key.pem" -out "$work/request.pem"
   issue -selfsign -keyfile "$work/key.pem" -extensions authority -days 3650
   new=$(mktemp "$dir/new.XXXXXX")
   cat "$work/key.pem" "$work/certificate.pem" >"$new"
-  ln "$new" "$file" 2>/dev/null || [ -e "$file" ] || exit 75
-  rm "$new"
+  ln "$new" "$file" 2>"$work/log" || [ -e "$file" ] || fail "$(cat "$work/log")"
 }
 
 # Slipway has already validated the CSR's signature, key and common name, and applied the deny list. Extensions in
@@ -88,12 +93,17 @@ issue() {
 # Hides the command's standard error unless it fails.
 run() { "$@" 2>"$work/log" || { cat "$work/log" >&2; exit 1; }; }
 
+# A function on the left of && would run without set -e.
 case "${1-} $#" in
-'ca 1') make_ca && openssl x509 -in "$file" ;;
+'ca 1')
+  make_ca
+  openssl x509 -in "$file"
+  ;;
 'sign 2')
   # The name goes into an OpenSSL configuration file, so a line break would inject a setting.
   case $2 in '' | *[!a-z0-9._-]*) echo "x509-ca.sh: that is no identity: $2" >&2 && exit 2 ;; esac
-  make_ca && sign "$2"
+  make_ca
+  sign "$2"
   ;;
 *) echo 'usage: x509-ca.sh ca | x509-ca.sh sign IDENTITY <request.pem' >&2 && exit 2 ;;
 esac

@@ -161,6 +161,15 @@ describe('the CA of the examples', () => {
     expect(new Set(seen).size).toBe(1);
   });
 
+  test('fails with the cause, instead of deferring, if it cannot create its directory', () => {
+    writeFileSync(join(folder, 'file'), '');
+    const env = { ...process.env, X509_CA_DIR: join(folder, 'file/ca') };
+    expect(spawnSync(example('x509-ca.sh'), ['ca'], { env, encoding: 'utf8' })).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('set X509_CA_DIR'),
+    });
+  });
+
   test('rejects a name with a line break, which would inject an OpenSSL setting', () => {
     const env = { ...process.env, X509_CA_DIR: join(folder, 'ca') };
     const { status, stderr } = spawnSync(example('x509-ca.sh'), ['sign', 'a\nb = c'], {
@@ -194,6 +203,15 @@ describe.each(languages)('the organisation-issuer example in $language', ({ exte
       'plugin.security.issuer.choria.public': issuer,
       'plugin.security.choria.token_file': '/etc/choria/server.jwt',
       'plugin.security.choria.seed_file': '/etc/choria/server.seed',
+    });
+  });
+
+  test.skipIf(missing)('fails if the issuer key is empty', () => {
+    const file = join(folder, 'issuer.public');
+    writeFileSync(file, '\n');
+    expect(run(name, inputOf({ key }), { ORG_ISSUER_FILE: file })).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('is empty'),
     });
   });
 
