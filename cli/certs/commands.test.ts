@@ -116,6 +116,21 @@ describe('slipway certs dev', () => {
     expect(after['discovery.pem']).not.toBe(before['discovery.pem']);
     expect(after['discovery-key.pem']).not.toBe(before['discovery-key.pem']);
   });
+
+  test('keeps the host names when it renews, without repeating any', async () => {
+    const folder = await createCertificates(
+      '--host',
+      'gw.example.net',
+      '--host',
+      'fd00::1',
+      '--host',
+      '10.0.0.1',
+    );
+    const namesIn = () => certificate(folder, 'discovery').subjectAltName?.split(', ').toSorted() ?? [];
+    const before = namesIn();
+    await slipway(['certs', 'dev', folder, '--force', '--host', 'fd00::1', '--host', 'new.example.net']);
+    expect(namesIn()).toEqual([...before, 'DNS:new.example.net'].toSorted());
+  });
 });
 
 describe('slipway certs dev fails without changing files', () => {

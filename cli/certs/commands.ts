@@ -49,6 +49,7 @@ in DIR or does not cover every --host, the command fails without changes.
 
 --force renews all certificates and keys, which services reload without a restart. It never replaces the CA,
 because provisioning tokens pin it. To create a new CA, remove ca.pem and ca-key.pem and use --force.
+A renewed certificate keeps its host names. To drop one, remove the certificate first.
 
 Anyone with ca-key.pem can issue a certificate for any role. Use these certificates for development and tests,
 and your own CA in production.

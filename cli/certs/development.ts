@@ -10,13 +10,13 @@ import {
 import { CommandError } from '../command-error.js';
 import { writeAtomically } from '../files/write.js';
 import { parseHost } from './hosts.js';
-import { inspectAuthority, inspectCertificate, pathsOf } from './inspect.js';
+import { inspectAuthority, inspectCertificate, namesOf, pathsOf } from './inspect.js';
 
 export interface DevelopmentOptions {
   readonly directory: string;
   /** Certificate validity, capped at the expiry of the CA. */
   readonly days: number;
-  /** Host names and IP addresses of the services, in addition to localhost. */
+  /** Host names and IP addresses of the services, in addition to localhost and their certificates' current names. */
   readonly hosts: readonly string[];
   /** Renews existing certificates. The CA is always kept. */
   readonly force: boolean;
@@ -66,6 +66,7 @@ export async function makeDevelopmentCertificates(
   const inspected = await Promise.all(
     members.map(async (member) => ({
       member,
+      names: await namesOf(directory, member.name),
       existing: await inspectCertificate(directory, member.name, {
         authority: authority.certificatePem,
         hosts: member.isService ? options.hosts : [],
@@ -86,11 +87,15 @@ export async function makeDevelopmentCertificates(
   await mkdir(directory, { recursive: true });
   const issuer = authority.certificatePem === undefined ? await newAuthority(options) : authority.issuer;
   const results: DevelopmentFile[] = [];
-  for (const { member, existing } of inspected) {
+  for (const { member, names, existing } of inspected) {
     if (existing.kind === 'VALID' && !force) {
       results.push({ name: member.name, state: 'kept', certificatePem: existing.certificatePem });
     } else if (issuer !== undefined) {
-      const issued = await issueCertificate(certificateRequest(member, issuer, options), issuer);
+      const hosts = [...names, ...options.hosts];
+      const issued = await issueCertificate(
+        certificateRequest(member, issuer, { ...options, hosts }),
+        issuer,
+      );
       await writePair(directory, member.name, issued, true);
       const state = existing.kind === 'MISSING' ? 'new' : 'renewed';
       results.push({ name: member.name, state, certificatePem: issued.certificatePem });

@@ -90,6 +90,13 @@ export async function inspectCertificate(
   return { kind: 'VALID', certificatePem };
 }
 
+/** Returns the host names and IP addresses in an existing certificate, even an expired one. */
+export async function namesOf(directory: string, name: string): Promise<string[]> {
+  const certificate = parseCertificate((await readIfExists(pathsOf(directory, name).certificate)) ?? '');
+  const entries = certificate?.subjectAltName?.split(', ') ?? [];
+  return entries.flatMap((entry) => /^(?:DNS|IP Address):(.+)$/.exec(entry)?.[1] ?? []);
+}
+
 /** Returns the paths of a certificate and its key. */
 export function pathsOf(directory: string, name: string): { certificate: string; key: string } {
   return { certificate: join(directory, `${name}.pem`), key: join(directory, `${name}-key.pem`) };

@@ -1,4 +1,9 @@
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
+  chmodSync,
+  chownSync,
+  lchownSync,
+  linkSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -9,8 +14,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { writeAtomically } from './write.js';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { assertDistinctPaths, writeAtomically } from './write.js';
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'slipway-write-'));
@@ -44,3 +49,69 @@ test.each(['a file', 'a dangling symlink'])('does not overwrite %s', async (what
   await expect(writeAtomically({ path, text: 'new', isPrivate: true }, false)).rejects.toThrow('--force');
   expect(readdirSync(directory)).toEqual(['site.seed']);
 });
+
+const isRoot = process.geteuid?.() === 0;
+
+function existingKey(mode: number) {
+  const directory = folder();
+  const path = join(directory, 'key.pem');
+  writeFileSync(path, 'the old key');
+  chmodSync(path, mode);
+  const renew = (name = path) => writeAtomically({ path: name, text: 'new', isPrivate: true }, true);
+  return { directory, path, renew };
+}
+
+test.each([
+  [0o640, 0o640],
+  [0o400, 0o400],
+  [0o644, 0o600],
+])('a replaced key keeps its mode, unless all users could read it: %d', async (before, after) => {
+  const { directory, path, renew } = existingKey(before);
+  await renew();
+  expect(statSync(path).mode & 0o777).toBe(after);
+  expect(readFileSync(path, 'utf8')).toBe('new');
+  expect(readdirSync(directory)).toEqual(['key.pem']);
+});
+
+test.skipIf(!isRoot || spawnSync('setfacl', ['--version']).error).each(['with', 'without'])(
+  'a replaced file keeps its owner, group and ACL, %s GNU cp (needs root and setfacl)',
+  async (cp) => {
+    const { path, renew } = existingKey(0o600);
+    chownSync(path, 12345, 12346);
+    execFileSync('setfacl', ['-m', 'u:12347:r', path]);
+    const access = () => execFileSync('getfacl', ['-np', path], { encoding: 'utf8' });
+    const [before, { ino }] = [access(), statSync(path)];
+    if (cp === 'without') vi.stubEnv('PATH', '/nowhere');
+    await renew().finally(() => vi.unstubAllEnvs());
+    expect(access()).toBe(before);
+    expect(readFileSync(path, 'utf8')).toBe('new');
+    expect(statSync(path).ino === ino).toBe(cp === 'without');
+  },
+);
+
+test.each([symlinkSync, linkSync])(
+  'writes through a link, which counts as the same file: %o',
+  async (link) => {
+    const { directory, path, renew } = existingKey(0o600);
+    const other = join(directory, 'other.pem');
+    link(path, other);
+    expect(() => assertDistinctPaths([path, other])).toThrow('named twice');
+    await renew(other);
+    expect([path, other].map((each) => readFileSync(each, 'utf8'))).toEqual(['new', 'new']);
+  },
+);
+
+test.skipIf(!isRoot)(
+  "does not give a secret to another user's file or link in a shared directory",
+  async () => {
+    const { directory, path, renew } = existingKey(0o600);
+    chmodSync(directory, 0o1777);
+    chownSync(path, 12345, 12345);
+    const link = join(directory, 'link');
+    symlinkSync(path, link);
+    lchownSync(link, 12345, 12345);
+    await expect(renew(link)).rejects.toThrow('belongs to user 12345');
+    await renew();
+    expect(statSync(path).uid).toBe(0);
+  },
+);

@@ -1,31 +1,35 @@
 // Writes files atomically and guards against overwriting them by accident.
 
+import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { lstat, open, rename, rm } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { constants, type Stats, statSync } from 'node:fs';
+import { type FileHandle, lstat, open, readlink, realpath, rename, rm, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
 import { CommandError, UsageError } from '../command-error.js';
 
 export interface NewFile {
   readonly path: string;
   readonly text: string;
-  /** Selects mode 0600 instead of 0644. */
+  /** Gives a new file mode 0600 instead of 0644. */
   readonly isPrivate: boolean;
+  /** Adds an execute bit for each read bit, unless the file has one. */
+  readonly isProgram?: boolean;
 }
 
 /**
- * Writes a temporary file, syncs it and renames it, so that readers never see a partial file.
+ * Writes a temporary file, syncs it and renames it, so that readers never see a partial file. A replaced file
+ * keeps its owner, group, mode, ACL, extended attributes and links, but a private one never stays open to all users.
  *
  * @param force allows replacing an existing file
  * @throws CommandError if the file exists and `force` is false, or if the write fails
  */
 export async function writeAtomically(file: NewFile, force: boolean): Promise<void> {
-  const temporary = `${file.path}.${randomUUID()}`;
   let claimed = false;
   try {
     if (!force) await claim(file.path);
     claimed = !force;
-    await writeSynced(temporary, file);
-    await rename(temporary, file.path);
+    const { path, old } = force ? await findTarget(file.path) : { path: file.path, old: undefined };
+    await replace({ ...file, path }, old);
   } catch (error) {
     if (error instanceof CommandError) throw error;
     // The empty placeholder would block the next attempt and could be mistaken for a key.
@@ -33,9 +37,77 @@ export async function writeAtomically(file: NewFile, force: boolean): Promise<vo
     throw new CommandError(`cannot write ${file.path}: ${error instanceof Error ? error.message : error}`, {
       cause: error,
     });
+  }
+}
+
+/** The kernel's limit. */
+const maxLinks = 40;
+
+/** Follows symbolic links. `old` describes the file whose metadata is to be kept, if there is one. */
+async function findTarget(path: string, links = 0): Promise<{ path: string; old: Stats | undefined }> {
+  if (!(await exists(path))) return { path, old: undefined };
+  const [old, folder] = await Promise.all([lstat(path), stat(dirname(path))]);
+  const isOurs = old.uid === 0 || old.uid === process.geteuid?.();
+  if (old.isFile()) {
+    // In a directory such as /tmp, another user may have created the file in order to own its next content.
+    return { path, old: isOurs || (folder.mode & 0o002) === 0 ? old : undefined };
+  }
+  if (!old.isSymbolicLink()) throw new Error('it is not a regular file');
+  if (links === maxLinks) throw new Error('it leads through too many symbolic links');
+  const target = await findTarget(resolve(await realpath(dirname(path)), await readlink(path)), links + 1);
+  if (isOurs || ((folder.mode & 0o002) === 0 && old.uid === target.old?.uid)) return target;
+  throw new Error(`it is a symbolic link that belongs to user ${old.uid}; remove it, or name its target`);
+}
+
+async function replace(file: NewFile, old: Stats | undefined): Promise<void> {
+  const temporary = `${file.path}.${randomUUID()}`;
+  const mode = modeOf(file, old);
+  const handle = await open(temporary, 'wx', 0o600);
+  try {
+    const isCopy = old !== undefined && old.nlink === 1 && (await copyMetadata(file.path, old, handle));
+    if (isCopy || old === undefined) await handle.chmod(mode);
+    // This also shows that there is room for the content before an existing file is changed.
+    await handle.writeFile(file.text);
+    await handle.sync();
+    if (old !== undefined && !isCopy) return await overwrite(file, old, mode);
+    await rename(temporary, file.path).catch((error: unknown) => {
+      if (old === undefined || codeOf(error) !== 'EBUSY') throw error;
+      return overwrite(file, old, mode);
+    });
   } finally {
+    await handle.close();
     // A cleanup error must not hide the result of the write.
     await rm(temporary, { force: true }).catch(() => {});
+  }
+}
+
+function modeOf({ isPrivate, isProgram }: NewFile, old: Stats | undefined): number {
+  const kept = old === undefined ? 0o644 : old.mode & 0o7777;
+  if (isPrivate && (kept & 0o007) !== 0) return 0o600;
+  return isProgram && (kept & 0o111) === 0 ? kept | ((kept & 0o444) >> 2) : kept;
+}
+
+/** Node.js cannot read ACLs or extended attributes, so this needs GNU cp. Returns false if the copy is incomplete. */
+async function copyMetadata(path: string, old: Stats, to: FileHandle): Promise<boolean> {
+  const from = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW);
+  const { status } = spawnSync('cp', ['--attributes-only', '--preserve=all', '/dev/fd/3', '/dev/fd/4'], {
+    stdio: ['ignore', 'ignore', 'ignore', from.fd, to.fd],
+  });
+  await from.close();
+  const { uid, gid } = await to.stat();
+  return status === 0 && uid === old.uid && gid === old.gid;
+}
+
+/** Writes in place, if a rename cannot keep everything: for a hard link, a bind mount or incomplete metadata. */
+async function overwrite({ path, text }: NewFile, old: Stats, mode: number): Promise<void> {
+  const handle = await open(path, constants.O_WRONLY | constants.O_NOFOLLOW);
+  try {
+    if (mode !== (old.mode & 0o7777)) await handle.chmod(mode);
+    await handle.writeFile(text);
+    await handle.truncate(Buffer.byteLength(text));
+    await handle.sync();
+  } finally {
+    await handle.close();
   }
 }
 
@@ -58,9 +130,19 @@ export function assertDistinctPaths(paths: readonly (string | undefined)[]): voi
   const seen = new Set<string>();
   for (const path of paths) {
     if (path === undefined || path === '-') continue;
-    const full = resolve(path);
+    const full = identityOf(path);
     if (seen.has(full)) throw new UsageError(`${path} is named twice: use a different path for each file`);
     seen.add(full);
+  }
+}
+
+/** A write follows links, so different paths can name one file. */
+function identityOf(path: string): string {
+  try {
+    const { dev, ino } = statSync(path, { bigint: true });
+    return `${dev}:${ino}`;
+  } catch {
+    return resolve(path);
   }
 }
 
@@ -86,19 +168,6 @@ async function exists(path: string): Promise<boolean> {
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return false;
     throw error;
-  }
-}
-
-async function writeSynced(path: string, { text, isPrivate }: NewFile): Promise<void> {
-  const mode = isPrivate ? 0o600 : 0o644;
-  const handle = await open(path, 'wx', mode);
-  try {
-    // Sets the mode explicitly, because the umask may have removed the read bits of a public file.
-    await handle.chmod(mode);
-    await handle.writeFile(text);
-    await handle.sync();
-  } finally {
-    await handle.close();
   }
 }
 

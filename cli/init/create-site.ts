@@ -2,7 +2,6 @@
 
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';
-import { chmod } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { maxFileBytes, readTextFileAsync } from '../../shared/files/text-file.js';
 import { pinOf } from '../../shared/trust/ca-pin.js';
@@ -78,10 +77,9 @@ export async function createSite({ directory, host, force, now }: SiteOptions): 
     { path: path('discovery'), text: discoveryYaml(network), isPrivate: false },
     { path: path('provisioner'), text: provisionerYaml(network, resolve(directory)), isPrivate: false },
     { path: path('agent'), text: agentYaml(network), isPrivate: false },
-    { path: path('helper'), text: helperScript, isPrivate: false },
+    { path: path('helper'), text: helperScript, isPrivate: false, isProgram: true },
   ];
   for (const file of files) await writeAtomically(file, force);
-  await chmod(path('helper'), 0o755);
 }
 
 function refuseConflicts(directory: string, force: boolean): void {
