@@ -28,7 +28,7 @@ export function serveDashboard(
     const dashboard = await startDashboard({ api, port: options.port ?? 0, warn });
     terminal.out(`${dashboard.url}\n`);
     terminal.err('serving the dashboard until Ctrl-C\n');
-    if (options.open) openBrowser(dashboard.launchUrl(), terminal.env, warn);
-    await run().finally(dashboard.close);
+    const removeRedirect = options.open ? openBrowser(dashboard.url, terminal.env, warn) : undefined;
+    await run().finally(removeRedirect).finally(dashboard.close);
   });
 }

@@ -1,11 +1,12 @@
-// Tests the `slipway ui` process and its HTTP server without a browser: guards, bad input and startup.
+// Tests the `slipway ui` process and its HTTP server: guards, bad input and startup.
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
+import { launchChromium } from './chromium.js';
 import { startSite, startUi } from './support.js';
 import { connectionFlags, startUiProcess } from './ui-process.js';
 
@@ -108,7 +109,7 @@ test('answers bad input with its cause', async () => {
   expect(ui.output()).not.toContain('dashboard error');
 });
 
-test('opens the browser with a single-use URL, and starts although the provisioner is down', async () => {
+test('opens the browser with a private file, and starts although the provisioner is down', async () => {
   const { stack } = await startSite();
   const flags = connectionFlags(stack, 'operator');
   await expect(startUi(stack, 'provisioner')).rejects.toThrow(/^exited with 5: .*denied the request/);
@@ -122,11 +123,16 @@ test('opens the browser with a single-use URL, and starts although the provision
   const ui = await startUiProcess(['ui', ...flags], { BROWSER: program });
   onTestFinished(async () => void (await ui.stop()));
   await expect.poll(() => existsSync(opened)).toBe(true);
-  const launchUrl = readFileSync(opened, 'utf8');
+  const launchUrl = new URL(readFileSync(opened, 'utf8'));
   const { pathname, port } = new URL(ui.url);
-  expect(launchUrl).not.toContain(pathname.slice(1, -1));
-  expect(await send(launchUrl)).toMatchObject({ status: 303, headers: { location: pathname } });
-  expect((await send(launchUrl)).status).toBe(401);
+  expect(launchUrl.href).not.toContain(pathname.slice(1, -1));
+  expect(statSync(launchUrl).mode & 0o077).toBe(0);
+  const browser = await launchChromium();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(launchUrl.href, { waitUntil: 'commit' });
+  await page.waitForURL(ui.url, { waitUntil: 'domcontentloaded' });
+  expect(await page.title()).toContain('Slipway');
 
   expect(ui.output()).toContain('cannot reach the provisioner');
   expect((await send(`${ui.url}api/nodes`)).status).toBe(503);
@@ -134,4 +140,6 @@ test('opens the browser with a single-use URL, and starts although the provision
     /^exited with 1: .*the port is in use/s,
   );
   await expect(startUi(stack, 'operator', ['--port', '70000'])).rejects.toThrow(/^exited with 2/);
+  await ui.stop();
+  expect(existsSync(launchUrl)).toBe(false);
 });

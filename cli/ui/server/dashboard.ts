@@ -26,8 +26,6 @@ export interface DashboardOptions {
 export interface Dashboard {
   /** The page's URL, including the access token. */
   readonly url: string;
-  /** Returns a URL that leads to the page only once, for a browser's command line. */
-  launchUrl(): string;
   close(): Promise<void>;
 }
 
@@ -107,7 +105,6 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
   poller.start();
   return {
     url: origin + guard.path,
-    launchUrl: () => origin + guard.launchPath(),
     close: async () => {
       poller.stop();
       const closed = once(server.close(), 'close');

@@ -14,18 +14,11 @@ export type Admission =
  * host, and so to other users' servers on this machine.
  */
 export class Guard {
-  readonly #token = newSecret();
-  #launchCode: string | undefined;
+  readonly #token = randomBytes(16).toString('hex');
 
   /** The path of the page. */
   get path(): string {
     return `/${this.#token}/`;
-  }
-
-  /** Returns a path that redirects to the page once. Other users can read it from a browser's command line. */
-  launchPath(): string {
-    this.#launchCode = newSecret();
-    return `/${this.#launchCode}`;
   }
 
   /** @throws HttpError 403 for a foreign Host or Origin, 401 without the token */
@@ -46,10 +39,6 @@ export class Guard {
       throw new HttpError(403, `The Origin header must be http://${host}.`);
     }
     const [, secret = '', path, query] = /^\/([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/.exec(url) ?? [];
-    if (this.#launchCode !== undefined && matches(secret, this.#launchCode)) {
-      this.#launchCode = undefined;
-      return { kind: 'redirect', location: this.path };
-    }
     if (!matches(secret, this.#token)) {
       throw new HttpError(
         401,
@@ -59,10 +48,6 @@ export class Guard {
     if (path === undefined) return { kind: 'redirect', location: this.path };
     return { kind: 'serve', path, query: new URLSearchParams(query) };
   }
-}
-
-function newSecret(): string {
-  return randomBytes(16).toString('hex');
 }
 
 function matches(given: string, secret: string): boolean {
