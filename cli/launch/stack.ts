@@ -148,6 +148,6 @@ export class Stack {
   }
 
   #write(service: ServiceName, config: Readonly<Record<string, unknown>>): void {
-    writeFileSync(this.configFile(service), stringify(config));
+    writeFileSync(this.configFile(service), stringify(config), { mode: 0o600 });
   }
 }

@@ -6,6 +6,7 @@ import { ConfigError, type Problem } from '../config-error.js';
 import { expandHome } from '../files/home.js';
 import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.js';
 import { configVariable, type Overlaid, overlayEnvironment, variableOf } from './environment.js';
+import { exposedSecretWarnings } from './exposed-secrets.js';
 import { type DeepReadonly, deepFreeze } from './freeze.js';
 import { defaultIssueMessage, problemsOf } from './issues.js';
 import { resolvePaths } from './paths.js';
@@ -69,6 +70,7 @@ export function loadConfig<S extends z.ZodObject>(
   const config = deepFreeze(parsed.data);
   const warnings = [
     ...file.warnings,
+    ...exposedSecretWarnings(file, schema, options.ignoredChoriaKeys ?? []),
     ...overlaid.warnings,
     ...keys.warnings,
     ...valueWarnings,

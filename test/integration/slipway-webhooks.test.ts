@@ -1,11 +1,13 @@
 // Tests `slipway webhooks` and the HTTP sender against a running provisioner.
 
 import { once } from 'node:events';
+import { chmodSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { makeCertificate } from '../support/certificates.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
 import { Receiver } from '../support/webhooks/receiver.js';
 import { Site } from './provisioner-support.js';
 
@@ -47,6 +49,16 @@ it('shows the lag and the last error, and skips the failing event', async () => 
     event_id: receiver.requests[0]?.id,
     by: '127.0.0.1',
   });
+});
+
+it('warns if the secret file becomes world-readable while the provisioner runs', async () => {
+  const file = join(testFolder(), 'cmdb.secret');
+  const receiver = await Receiver.start();
+  writeFileSync(file, receiver.secret, { mode: 0o600 });
+  const { site, test } = await start(receiver.settings('cmdb', { secret_file: file }));
+  expect(await test()).toMatchObject({ delivered: true });
+  chmodSync(file, 0o644);
+  expect(await site.line(({ event }) => event === 'file_world_readable')).toMatchObject({ webhook: 'cmdb' });
 });
 
 it('says that there are no webhooks, and rejects unknown and invalid names', async () => {

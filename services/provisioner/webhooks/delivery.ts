@@ -21,7 +21,7 @@ export interface DeliveryObserver {
 }
 
 export interface DeliveryOptions {
-  readonly settings: Pick<WebhookSettings, 'name' | 'batch'>;
+  readonly settings: Pick<WebhookSettings, 'name' | 'batch' | 'secret_file'>;
   readonly source: MessageSource;
   readonly store: WebhookStore;
   readonly sender: Sender;

@@ -3,6 +3,7 @@
 import { backoffMs } from '../../../shared/async/backoff.js';
 import { sleep } from '../../../shared/async/clock.js';
 import { messageOf } from '../../../shared/errors.js';
+import { watchWorldReadable } from '../../../shared/files/world-readable.js';
 import { printable } from '../../../shared/telemetry/printable.js';
 import { newCursor, type WebhookCursor } from '../model/webhook.js';
 import { sampleEvent } from './cloud-events.js';
@@ -27,6 +28,7 @@ const restartBackoff = { initialMs: 250, maxMs: 10_000 } as const;
 export class Webhook {
   readonly name: string;
   readonly #options: DeliveryOptions;
+  readonly #unwatchSecret: () => void;
   /** The last cursor that this process knows. It applies if the store has none. */
   #known: WebhookCursor;
   #ownership: AbortController | undefined;
@@ -38,6 +40,7 @@ export class Webhook {
   constructor(options: DeliveryOptions) {
     this.name = options.settings.name;
     this.#options = options;
+    this.#unwatchSecret = watchWorldReadable('secret_file', options.settings.secret_file, options.log);
     this.#known = newCursor(options.source.log.logId, options.source.log.last);
   }
 
@@ -86,6 +89,7 @@ export class Webhook {
   }
 
   async close(): Promise<void> {
+    this.#unwatchSecret();
     this.setOwned(false);
     await this.#running;
     this.#options.sender.close();

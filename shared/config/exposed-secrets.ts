@@ -1,0 +1,42 @@
+// Warns about secrets in a configuration file that every local user can read.
+
+import { statSync } from 'node:fs';
+import { z } from 'zod';
+import type { ConfigFile } from './config-file.js';
+import { isMap } from './freeze.js';
+import { coreOf } from './schema.js';
+
+/** @param ignoredKeys settings that the schema lacks and that are accepted all the same */
+export function exposedSecretWarnings(
+  { source, settings }: ConfigFile,
+  schema: z.ZodObject,
+  ignoredKeys: readonly string[],
+): string[] {
+  const passwords = ignoredKeys.filter((key) => key.endsWith('password') && settings[key]);
+  const names = new Set([...secretsIn(settings, schema, ''), ...passwords]);
+  const stats = names.size === 0 ? undefined : statSync(source, { throwIfNoEntry: false });
+  if (!stats?.isFile() || (stats.mode & 0o004) === 0) return [];
+  return [
+    `${[...names].join(', ')}: ${source} is readable by every user of this machine and contains a secret; ` +
+      `restrict it with: chmod o-rwx ${source}`,
+  ];
+}
+
+function secretsIn(value: unknown, field: z.core.$ZodType, path: string): string[] {
+  const schema = coreOf(field);
+  if (schema instanceof z.ZodArray)
+    return [value].flat().flatMap((item) => secretsIn(item, schema.element, path));
+  if (schema instanceof z.ZodObject && isMap(value)) {
+    return Object.entries(schema.shape).flatMap(([key, each]) =>
+      secretsIn(value[key], each, path ? `${path}.${key}` : key),
+    );
+  }
+  const isSecret = schema instanceof z.ZodString && schema.meta()?.format === 'secret';
+  return isSecret && typeof value === 'string' && !isPlainAddress(value.trim()) ? [path] : [];
+}
+
+/** An HTTP URL may have a token in its path or query. A database URL is secret only if it has a password. */
+function isPlainAddress(value: string): boolean {
+  if (/^https?:\/\//i.test(value)) return /^https?:\/\/[^/?@]*\/?$/i.test(value);
+  return /^postgres(?:ql)?:\/\//i.test(value) && !/\/\/[^@]*:[^@]*@|password=/i.test(value);
+}
