@@ -101,11 +101,21 @@ describe('settings', () => {
     ['tls:\n\u00a0\u00a0mode: insecure\n', 'line 2, column 1: a non-breaking'],
     ['tls:\n  mode: insecure\n\tca: x\n', 'line 3, column 1: tabs cannot indent'],
     ['targets:\n\t- a:1\n\t- b:1\n', 'line 2, column 1: tabs cannot indent'],
+    ['tls:\n  mode: insecure\n  \tca: x\n', 'line 3, column 3: tabs cannot indent'],
+    ['site\tlab\n', 'line 1, column 5: a tab cannot separate'],
     ['tls:\n', 'tls: is empty'],
     ['```yaml\nsite: lab\n```\n', 'line 1, column 1: remove the Markdown'],
   ])('the error for %j names the cause', (yaml, cause) => {
     const { source } = site('discovery', {}, { 'slipway.yaml': yaml });
     expect(() => loadDiscoveryConfig(source)).toThrow(cause);
+  });
+
+  test('a special space gives a warning if the file is valid, except in a comment', () => {
+    const yaml = 'tls: { mode: insecure } # a\u00a0b\nlogfile: /var/log/x\u00a0# the log\n';
+    const { warnings } = loadDiscoveryConfig(site('discovery', {}, { 'slipway.yaml': yaml }).source);
+    expect(warnings.filter((warning) => warning.includes('U+00A0'))).toEqual([
+      expect.stringContaining('line 2, column 20: a non-breaking'),
+    ]);
   });
 });
 

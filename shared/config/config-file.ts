@@ -6,7 +6,7 @@ import { ConfigError, type Problem } from '../config-error.js';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
 import { describeKind } from './describe.js';
 import { isMap } from './freeze.js';
-import { whitespaceProblems } from './whitespace.js';
+import { whitespaceProblems, whitespaceWarnings } from './whitespace.js';
 
 export interface ConfigFile {
   /** The file's path for use in messages, with a note if the file does not exist. */
@@ -70,9 +70,12 @@ function parseConfig(text: string, absolute: string): ConfigFile {
     folder: dirname(absolute),
     settings: readSettings(document, absolute, whitespaceHints),
     whitespaceHints,
-    warnings: document.warnings.map(
-      (warning) => `${absolute}, ${positionOf(warning.pos[0])}: ${describeYamlError(warning, text)}`,
-    ),
+    warnings: [
+      ...document.warnings.map(
+        (warning) => `${positionOf(warning.pos[0])}: ${describeYamlError(warning, text)}`,
+      ),
+      ...whitespaceWarnings(text),
+    ].map((warning) => `${absolute}, ${warning}`),
     lineOf: (path) => lineOf(document, lines, path),
   };
 }

@@ -9,19 +9,36 @@ const unusualSpace = /[\u00a0\u2000-\u200b\u202f\u205f\u2060\u3000]/;
 
 /** Use the result only for a file that is invalid, because these characters are allowed inside values. */
 export function whitespaceProblems(text: string): Problem[] {
-  const problems: Problem[] = [];
+  return findCauses(text, causeIn).map((message) => ({ path: '', message }));
+}
+
+/** For a valid file, in which a special space becomes part of a name, a path or a command. */
+export function whitespaceWarnings(text: string): string[] {
+  return findCauses(text, unusualSpaceIn);
+}
+
+function findCauses(text: string, find: (line: string) => string | undefined): string[] {
+  const causes: string[] = [];
   for (const [index, line] of text.split('\n').entries()) {
-    const cause = causeIn(line.replace(/(?:^|[ \t])#.*/s, ''));
-    if (cause !== undefined) problems.push({ path: '', message: `line ${index + 1}, ${cause}` });
-    if (problems.length === maxProblems) break;
+    const cause = find(line.replace(/(?:^|[ \t])#.*/s, ''));
+    if (cause !== undefined) causes.push(`line ${index + 1}, ${cause}`);
+    if (causes.length === maxProblems) break;
   }
-  return problems;
+  return causes;
 }
 
 function causeIn(line: string): string | undefined {
   if (line.startsWith('```')) return 'column 1: remove the Markdown code fence';
   const indent = /^[ \t]*/.exec(line)?.[0] ?? '';
-  if (indent.includes('\t') && line.trim() !== '') return 'column 1: tabs cannot indent YAML; use spaces';
+  if (indent.includes('\t') && line.trim() !== '')
+    return `column ${indent.indexOf('\t') + 1}: tabs cannot indent YAML; use spaces`;
+  const name = /^ *\w+(?=\t+[^\s:])/.exec(line)?.[0];
+  if (name !== undefined)
+    return `column ${name.length + 1}: a tab cannot separate a name from its value; use ": "`;
+  return unusualSpaceIn(line);
+}
+
+function unusualSpaceIn(line: string): string | undefined {
   const found = unusualSpace.exec(line);
   if (found === null) return undefined;
   const code = found[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');

@@ -18,6 +18,12 @@ test.each([
     'The server does not implement the method /slipway.x/Report: the address belongs to a different service or ' +
       'listener; check the port',
   ],
+  [
+    'attributes an HTTP demand for credentials to a proxy',
+    'Received HTTP status code 401',
+    'Received HTTP status code 401: a proxy or load balancer in front of the service requires HTTP authentication; ' +
+      "exempt Slipway's gRPC calls from it",
+  ],
   ['describes a deadline without timings', 'Deadline exceeded', 'no answer in time'],
   [
     'describes a timeout after connecting',

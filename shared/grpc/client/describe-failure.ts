@@ -10,6 +10,9 @@ export function describeCallFailure(message: string): string {
   if (cause.startsWith('The server does not implement the method ')) {
     return `${cause}: the address belongs to a different service or listener; check the port`;
   }
+  if (/ HTTP status (?:code )?40[17]$/.test(cause)) {
+    return `${cause}: a proxy or load balancer in front of the service requires HTTP authentication; exempt Slipway's gRPC calls from it`;
+  }
   return describeTimeout(cause) ?? cause;
 }
 
