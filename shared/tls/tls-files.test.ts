@@ -294,8 +294,10 @@ describe('TLS files that change', () => {
     for (let attempt = 0; attempt < 5; attempt++) await files.refresh();
     expect(files.current.keyPem).toBe(service.keyPem);
     expect(lines).toEqual([expect.stringMatching(/^warn: .*tls\.key: .*cannot be read: ENOENT/)]);
+    expect(files.problem).toContain('ENOENT');
     folder.write('key', service.keyPem);
     for (let attempt = 0; attempt < 5; attempt++) await files.refresh();
+    expect(files.problem).toBeUndefined();
     expect(lines.slice(1)).toEqual([expect.stringMatching(/^info: .* match the loaded ones again/)]);
     rmSync(folder.paths.key);
     for (let attempt = 0; attempt < 5; attempt++) await files.refresh();

@@ -88,6 +88,11 @@ export class TlsFiles {
     return `the TLS certificate ${this.#paths.cert} expired at ${when}: peers refuse it until it is replaced`;
   }
 
+  /** Why the files on disk are not in use, or undefined if they are. */
+  get problem(): string | undefined {
+    return this.#lastWarning === '' ? undefined : `${this.#lastWarning}; the previous files stay in use`;
+  }
+
   /** Calls the listener within about a second after the certificate expires or an expired one is replaced. */
   onExpiryChange(listener: () => void): void {
     this.#expiryListeners.add(listener);

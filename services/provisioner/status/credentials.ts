@@ -25,6 +25,8 @@ export interface CertificateSource {
   readonly current: { readonly expiresAt: number };
   /** Undefined while the certificate is valid. */
   readonly expiryMessage: string | undefined;
+  /** Why a changed certificate, key or CA file is not in use. */
+  readonly problem?: string | undefined;
 }
 
 /** The signer of server tokens. */
@@ -58,8 +60,8 @@ export function credentialStates({
     whyNot: undefined,
   }));
   if (certificate !== undefined) {
-    const { current, expiryMessage: whyNot } = certificate;
-    states.push({ name: 'tls.cert', expiresAt: current.expiresAt, whyNot });
+    const { current, expiryMessage: whyNot, problem } = certificate;
+    states.push({ name: 'tls.cert', expiresAt: current.expiresAt, whyNot, ...(problem && { problem }) });
   }
   if (signer === undefined) return states;
   const seen = signer.lastSeen;
