@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { projectRoot } from '../../cli/launch/project.js';
 import { bundleAgent } from './bundle.js';
 import { PackagingError, type Runtime } from './runtime.js';
@@ -49,7 +50,8 @@ async function stageTree(prefix: string, { runtime, version }: PackageOptions): 
   };
   const others = {
     'lib/systemd/system/slipway-agent.service': join(root, 'deploy/systemd/slipway-agent.service'),
-    'share/doc/slipway-agent/copyright': join(root, 'LICENSE'),
+    'share/doc/slipway-agent/LICENSE': join(root, 'LICENSE'),
+    'share/doc/slipway-agent/copyright': join(root, 'packaging/agent/copyright'),
     'share/doc/slipway-agent/LICENSE.node': runtime.licenseFile,
   };
   for (const [path, source] of Object.entries({ ...executables, ...others })) {
@@ -57,6 +59,10 @@ async function stageTree(prefix: string, { runtime, version }: PackageOptions): 
   }
   const notices = await bundleAgent(join(prefix, 'lib/slipway-agent'), version);
   writeFileSync(join(prefix, 'share/doc/slipway-agent/LICENSE.third-party'), notices);
+  writeFileSync(
+    join(prefix, 'share/doc/slipway-agent/changelog.gz'),
+    gzipSync(changelog(version), { level: 9 }),
+  );
 
   // The modes must not depend on the builder's umask.
   for (const path of ['.', ...listTree(prefix)]) {
@@ -74,8 +80,7 @@ function buildTarball(prefix: string, { runtime, version, outputDirectory }: Pac
 }
 
 function buildDeb(staging: string, { runtime, version, outputDirectory }: PackageOptions): string {
-  // In Debian versions, a tilde marks a pre-release.
-  const debianVersion = version.replace('-', '~');
+  const debianVersion = toDebianVersion(version);
   const bytes = listTree(staging).reduce((sum, path) => sum + statSync(join(staging, path)).size, 0);
   const control = join(staging, 'DEBIAN');
   cpSync(join(projectRoot(), 'packaging/agent/debian'), control, { recursive: true });
@@ -85,9 +90,9 @@ function buildDeb(staging: string, { runtime, version, outputDirectory }: Packag
     `Package: slipway-agent
 Version: ${debianVersion}
 Architecture: ${runtime.architecture}
-Maintainer: The Slipway authors
+Maintainer: ${maintainerOf(process.env)}
 Installed-Size: ${Math.ceil(bytes / 1024)}
-Depends: ${[...runtime.depends, 'init-system-helpers'].join(', ')}
+Depends: ${[...runtime.depends, 'init-system-helpers (>= 1.54~)'].join(', ')}
 Section: admin
 Priority: optional
 Description: Slipway provisioning agent
@@ -99,6 +104,32 @@ Description: Slipway provisioning agent
   // Every dpkg reads gzip, and it compresses the runtime much faster than xz does.
   run('dpkg-deb', ['--build', '--root-owner-group', '-Zgzip', '-z6', staging, output]);
   return output;
+}
+
+/** In Debian versions, a tilde marks a pre-release. */
+function toDebianVersion(version: string): string {
+  return version.replace('-', '~');
+}
+
+function changelog(version: string): string {
+  return `slipway-agent (${toDebianVersion(version)}) unstable; urgency=medium
+
+  * See CHANGELOG.md in the Slipway source for the changes.
+
+ -- ${maintainerOf(process.env)}  ${new Date().toUTCString().replace('GMT', '+0000')}
+`;
+}
+
+/**
+ * Returns `NAME <ADDRESS>`. As in Debian's tools, DEBEMAIL may have that form too.
+ *
+ * @throws PackagingError if the variables do not give that form
+ */
+export function maintainerOf({ DEBFULLNAME: fullName, DEBEMAIL: email = '' }: NodeJS.ProcessEnv): string {
+  const [, name, address = email.trim()] = /^(.*)<(.*)>$/.exec(email.trim()) ?? [];
+  const maintainer = `${fullName?.trim() || name?.trim() || 'The Slipway authors'} <${address || 'unknown@slipway.invalid'}>`;
+  if (/^[^<>\p{Cc}]{1,200} <[^<>@\s]{1,64}@[^<>@\s]{1,253}>$/u.test(maintainer)) return maintainer;
+  throw new PackagingError('DEBFULLNAME must be a name and DEBEMAIL an email address, each on one line.');
 }
 
 function listTree(directory: string): string[] {

@@ -137,12 +137,15 @@ test('systemd does not restart the agent after a Shutdown call', async () => {
   expect(await agentUnit()).toMatchObject({ SubState: 'dead', Result: 'success', ExecMainStatus: '0' });
 });
 
-test('reinstalling starts a configured agent, and purging stops it and keeps the delivered files', async () => {
+test('reinstalling starts a configured agent, and purging deletes only its token and state', async () => {
   await operator('pause');
   await node.run(`dpkg --install /packages/slipway-agent_${nextVersion}_*.deb`);
   expect(await agentUnit()).toMatchObject({ ActiveState: 'active' });
 
-  await node.run('dpkg --purge slipway-agent');
+  await node.run('cp -p /etc/slipway/provisioning.jwt /root/ && dpkg --purge slipway-agent');
+  expect(await node.run('find /etc/slipway /var/lib -name provisioning.jwt -o -name "slipway-agent*"')).toBe(
+    '',
+  );
   expect(await agentUnit()).toMatchObject({ ActiveState: 'inactive' });
   expect(await node.run('find /usr /etc/systemd -name "slipway*"')).toBe('');
   await node.run('systemctl restart nginx');
@@ -152,6 +155,7 @@ test('reinstalling starts a configured agent, and purging stops it and keeps the
 test('the agent from the .tar.gz provisions the node', async () => {
   await setPlan({ location: 'return 200 "fourth";' });
   await node.run(`tar -xzf /packages/slipway-agent-${version}-linux-*.tar.gz -C /usr/local
+    cp -p /root/provisioning.jwt /etc/slipway/
     systemctl enable --now slipway-agent`);
   await operator('resume');
   await operator(`release ${identity}`);
