@@ -72,6 +72,10 @@ describe('hostPortOrFile', () => {
     const { config, folder } = load('targets: [node1:7430, nodes.txt, /etc/nodes.txt]');
     expect(config.targets).toEqual(['node1:7430', join(folder, 'nodes.txt'), '/etc/nodes.txt']);
   });
+
+  it('accepts an address with a prefix length', () => {
+    expect(load('targets: [10.0.0.11/24]').config.targets).toEqual(['10.0.0.11:7430']);
+  });
 });
 
 describe('network', () => {

@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { z } from 'zod';
 import { AddressError, parseHostPort } from '../net/addresses.js';
 import { parseCidr } from '../net/dial-policy.js';
-import { defaultPorts, tryNormaliseAddress } from '../net/typed-address.js';
+import { defaultPorts, tryNormaliseAddress, withoutPrefixLength } from '../net/typed-address.js';
 import { Secret } from '../trust/secret.js';
 import { describeKind, expectedButGot } from './describe.js';
 import { DurationError, durationMs, formatDuration } from './durations.js';
@@ -159,10 +159,11 @@ export function hostPortOrFile() {
     const file = resolve(folder, value);
     if (tryNormaliseAddress(value) === value) return value;
     const isUrl = value.includes('://');
-    if (!isUrl && (existsSync(file) || listFileName.test(value))) return file;
-    const address = tryNormaliseAddress(value, defaultPorts.agent);
+    const isNamedLikeFile = listFileName.test(withoutPrefixLength(value));
+    if (!isUrl && (existsSync(file) || isNamedLikeFile)) return file;
+    const address = tryNormaliseAddress(withoutPrefixLength(value), defaultPorts.agent);
     if (typeof address !== 'string') return value.includes(':') ? value : file;
-    if (isIP(value) === 0 && !value.includes(':'))
+    if (isIP(value) === 0 && !/[:/]/.test(value))
       warn(
         `there is no file ${file}, so ${value} is treated as a host; write ${address} if that is intended`,
       );

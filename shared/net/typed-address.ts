@@ -1,6 +1,6 @@
 // Normalises the address of a peer as people type it: without a port, or as a URL.
 
-import { AddressError, formatHostPort, isAddressRange, isIpv6, parseHostPort } from './addresses.js';
+import { AddressError, formatHostPort, isAddressRange, isIpv6, parseHostPort, parseIp } from './addresses.js';
 
 export const defaultPorts = { reports: 7410, discovery: 7412, provisioner: 7420, agent: 7430 } as const;
 
@@ -30,6 +30,24 @@ export function tryNormaliseAddress(text: string, defaultPort?: number): string 
     if (error instanceof AddressError) return error;
     throw error;
   }
+}
+
+/**
+ * Removes the prefix length from an interface address such as `10.0.0.11/24`, and puts IPv6 in brackets. Other text,
+ * including a network such as `10.0.0.0/24`, is unchanged.
+ */
+export function withoutPrefixLength(text: string): string {
+  const [, host = '', length] = /^([\da-f.:]+)\/(\d{1,3})$/i.exec(text) ?? [];
+  const bits =
+    parseIp(host)
+      ?.toByteArray()
+      .map((byte) => byte.toString(2).padStart(8, '0'))
+      .join('') ?? '';
+  const hostBits = bits.slice(Number(length));
+  // A point-to-point link has no network address (RFC 3021).
+  const isHost = Number(length) <= bits.length && (hostBits.length <= 1 || hostBits.includes('1'));
+  if (bits === '' || !isHost) return text;
+  return isIpv6(host) ? `[${host}]` : host;
 }
 
 function hostWithoutPort(text: string): string | undefined {

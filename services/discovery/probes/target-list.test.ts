@@ -21,6 +21,16 @@ test.each(Object.entries(lists))('reads %s', (_name, text) => {
   expect(parseTargetList(text)).toEqual({ targets: ['n1.example.net:7430', '[fd00::1]:7431'], warnings: [] });
 });
 
+test.each([
+  'Name,Status,Primary IPv4,Primary IPv6\r\na,Active,10.0.0.11/24,\r\nb,Active,\u2014,fd00::1:11/64\r\nn1,Active,None,\r\n',
+  '"name","primary_ip4"\n"a","10.0.0.11/32"\n"name","primary_ip4"\n"b","fd00::1:11/128"\n"n1",""\n',
+  'IPv4 Address;Port\n10.0.0.11/31;7430\nfd00::1:11/64;7430\nn1;\n',
+  '10.0.0.11/24\nfd00::1:11/64\nn1\n',
+])('reads the addresses with prefix lengths in %j', (text) => {
+  const targets = ['10.0.0.11:7430', '[fd00::1:11]:7430', 'n1:7430'];
+  expect(parseTargetList(text)).toEqual({ targets, warnings: [] });
+});
+
 test('does not take a host further down for a header', () => {
   expect(parseTargetList('web\nserver\n').targets).toEqual(['web:7430', 'server:7430']);
 });
@@ -40,6 +50,8 @@ test("keeps a list with section headings if every line has the agent's port", ()
 
 test.each([
   ['10.0.0.0/24', 'is a network'],
+  ['fd00::/64', 'is a network'],
+  ['10.0.0.1/33', 'is a network'],
   ['10.0.0.1 node1', 'has several values'],
   ['10.0.0.1-20', 'is a range'],
   ['web[01:20].example.net', 'is a range'],

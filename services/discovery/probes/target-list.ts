@@ -3,7 +3,7 @@
 import { parse as parseCsv } from 'csv-parse/sync';
 import { messageOf } from '../../../shared/errors.js';
 import { AddressError, isIpv6 } from '../../../shared/net/addresses.js';
-import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.js';
+import { defaultPorts, tryNormaliseAddress, withoutPrefixLength } from '../../../shared/net/typed-address.js';
 import { clip } from '../../../shared/text.js';
 
 /** The file as a whole is unusable. */
@@ -98,7 +98,8 @@ function addressesOf(values: readonly string[]): Row['result'] {
 }
 
 /** @param port empty if the host may include one */
-function addressOf(host: string, port: string): Row['result'] {
+function addressOf(given: string, port: string): Row['result'] {
+  const host = withoutPrefixLength(given);
   const text = port === '' ? host : `${isIpv6(host) ? `[${host}]` : host}:${port}`;
   const address = tryNormaliseAddress(text, defaultPorts.agent);
   return typeof address === 'string' ? [address] : address;
@@ -116,12 +117,21 @@ interface Header {
 /** In order of preference, in lower case and without separators. */
 const hostColumns = [
   ...['target', 'targets', 'endpoint', 'hostport', 'address', 'addr', 'ip', 'ipaddress', 'ipv4', 'ipv6'],
+  ...['primary', '', 'management', 'mgmt', 'private', 'internal'].flatMap((kind) =>
+    ['ip', 'ipv4', 'ip4', 'ipv6', 'ip6'].flatMap((family) => [kind + family, `${kind}${family}address`]),
+  ),
   ...['fqdn', 'host', 'hosts', 'hostname', 'dnsname', 'identity', 'node', 'nodes', 'server', 'name'],
 ];
+/** What exports write in an empty cell. */
+const placeholder = /^(?:[-\u2013\u2014]*|none|null|n\/a)$/i;
 const portColumns = ['agentport', 'port'];
 
 /** An export may have a title above its header. */
 const maxLinesBeforeHeader = 10;
+
+function columnName(heading: string): string {
+  return heading.toLowerCase().replaceAll(/[\s"'_:-]/g, '');
+}
 
 function findHeader(lines: readonly string[]): Header | undefined {
   const headers: Header[] = [];
@@ -130,7 +140,7 @@ function findHeader(lines: readonly string[]): Header | undefined {
     // A line with an address is data, so no header can follow it.
     if (/[\w\]]:\d+\W*$|\d\.\d+\.\d+\.\d/.test(line.slice(0, 1000))) break;
     const delimiter = /[,;\t|]/.exec(line)?.[0] ?? ',';
-    const names = line.split(delimiter).map((name) => name.toLowerCase().replaceAll(/[\s"'_:-]/g, ''));
+    const names = line.split(delimiter).map(columnName);
     const columnsOf = (known: readonly string[]) =>
       known.map((name) => names.indexOf(name)).filter((column) => column !== -1);
     const hosts = columnsOf(hostColumns);
@@ -173,9 +183,12 @@ function* tableRows(lines: readonly string[], { index, delimiter, hosts, port }:
   for (const { line, cells } of rows) {
     const cell = (column: number) => withoutComment(cells[column] ?? '').replace(/^["'](.*)["']$/, '$1');
     if (cells.every((_, column) => cell(column) === '')) continue;
-    const host = hosts.map(cell).find((value) => value !== '');
+    const host = hosts.map(cell).find((value) => !placeholder.test(value));
     // Concatenated exports repeat the header.
-    if (hostColumns.includes(host?.toLowerCase() ?? '') && cells.join(delimiter) === lines[index]?.trimEnd())
+    if (
+      hostColumns.includes(columnName(host ?? '')) &&
+      cells.join(delimiter) === lines[index]?.replaceAll('"', '').trimEnd()
+    )
       continue;
     const result =
       host === undefined
