@@ -35,6 +35,21 @@ describe('runProcess', { timeout: 30_000 }, () => {
     expect(await run.end()).toMatchObject({ code: 0, messages: ['started', 'stopping', 'stopped'] });
   });
 
+  it("logs a library's warning as JSON", async () => {
+    const run = runScript(script(`process.emitWarning('old API'), ${idle}`));
+    await run.line(started);
+    run.kill('SIGTERM');
+    const { messages, stderr } = await run.end();
+    expect(messages).toContain('Warning: old API');
+    expect(stderr).not.toContain('old API');
+  });
+
+  it('writes only JSON if a start fails and the log goes to stderr', async () => {
+    const source = script(`Promise.reject(new StartError('no database'))`).replace("'stdout'", "'stderr'");
+    const { stderr } = await runScript(source).end();
+    expect(JSON.parse(stderr)).toMatchObject({ event: 'start_failed' });
+  });
+
   it('exits at once, with 1, on a second signal', async () => {
     const run = runScript(script(`{ addresses: {}, stop: () => new Promise(() => {}) }`));
     await run.line(started);

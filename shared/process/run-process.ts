@@ -40,6 +40,9 @@ const startGraceMs = 5000;
 export async function runProcess(options: ProcessOptions, process: NodeJS.Process): Promise<void> {
   const { log } = options;
   routeLibraryLog(log);
+  // Node.js prints its own and its libraries' warnings as plain text, which would break a JSON log.
+  process.removeAllListeners('warning');
+  process.on('warning', ({ name, message }) => log.warn({ event: 'process_warning' }, `${name}: ${message}`));
   const crash = (error: unknown, origin: string): never => {
     log.fatal({ event: 'crashed', err: error, origin }, 'crashed');
     process.exit(1);
@@ -54,7 +57,7 @@ export async function runProcess(options: ProcessOptions, process: NodeJS.Proces
     const actionable = actionableMessage(error);
     if (actionable === undefined) return crash(error, 'run');
     log.fatal({ event: 'start_failed' }, `cannot start: ${actionable}`);
-    process.stderr.write(`cannot start: ${actionable}\n`);
+    if (!log.sharesStderr) process.stderr.write(`cannot start: ${actionable}\n`);
     process.exit(error instanceof ConfigError ? 2 : 1);
   } finally {
     clearInterval(keepAlive);

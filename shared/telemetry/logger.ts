@@ -1,6 +1,7 @@
 // The pino logger for services: JSON lines that include the service and site. Fields with secret names are
 // redacted as a second line of defence; callers should still wrap secrets in `Secret`.
 
+import { fstatSync } from 'node:fs';
 import pino from 'pino';
 import { prettyFactory } from 'pino-pretty';
 import { messageOf } from '../errors.js';
@@ -56,6 +57,8 @@ const maxDepth = 6;
 export interface ProcessLogger extends pino.Logger {
   /** Opens the log file again, after it was rotated. Keeps the previous file if that fails. */
   reopen(): void;
+  /** True if text written to stderr would land among the JSON lines, as after `2>&1`. */
+  readonly sharesStderr: boolean;
 }
 
 /**
@@ -86,7 +89,9 @@ export function createLogger(options: LoggerOptions): ProcessLogger {
       );
     }
   };
-  return Object.assign(log, { reopen });
+  const [out, err] = [fstatSync(logfile === 'stderr' ? 2 : 1), fstatSync(2)];
+  const sharesStderr = isStandard && !process.stderr.isTTY && out.dev === err.dev && out.ino === err.ino;
+  return Object.assign(log, { reopen, sharesStderr });
 }
 
 /** Like {@link createLogger}, but writes to the given stream. */
