@@ -1,7 +1,9 @@
 // Enables tracing if the standard OpenTelemetry variables ask for it. The SDK is loaded only then.
 
+import { proxyVariableFor } from '../../../shared/net/proxy-variables.js';
 import type { Tracer } from '../model/trace.js';
 import type { TracerOptions } from './otlp-tracer.js';
+import { variableWarnings } from './variables.js';
 
 /** Returns undefined if tracing is off. */
 export async function openTracer(
@@ -21,11 +23,17 @@ export function tracingEndpoint(env: NodeJS.ProcessEnv, log: TracerOptions['log'
   const exporterSetting = (name: string) =>
     read(`OTEL_EXPORTER_OTLP_TRACES_${name}`) ?? read(`OTEL_EXPORTER_OTLP_${name}`);
   const endpoint = exporterSetting('ENDPOINT');
-  const isDisabled =
-    read('OTEL_SDK_DISABLED')?.toLowerCase() === 'true' || read('OTEL_TRACES_EXPORTER') === 'none';
-  if (endpoint === undefined || isDisabled) return undefined;
-  const problem = problemWith(endpoint, exporterSetting('PROTOCOL'));
-  if (problem === undefined) return endpoint;
+  const exporter = read('OTEL_TRACES_EXPORTER')?.toLowerCase();
+  const isDisabled = read('OTEL_SDK_DISABLED')?.toLowerCase() === 'true' || exporter === 'none';
+  if (isDisabled || (endpoint ?? exporter) === undefined) return undefined;
+  const problem = problemWith(endpoint ?? '', exporterSetting('PROTOCOL'));
+  if (endpoint !== undefined && problem === undefined) {
+    const warnings = variableWarnings(env);
+    const proxy = proxyVariableFor(new URL(endpoint), env);
+    if (proxy !== undefined) warnings.push(`${proxy} is ignored: traces go directly to the collector`);
+    for (const warning of warnings) log.warn({ event: 'config_warning' }, warning);
+    return endpoint;
+  }
   log.warn({ event: 'tracing_disabled' }, `traces are not exported: ${problem}`);
   return undefined;
 }
