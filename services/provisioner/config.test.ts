@@ -194,6 +194,11 @@ describe("the provisioner's settings", () => {
     );
   });
 
+  it('warn that an empty cert_deny_list does not mean the default', () => {
+    const { warnings } = load(`${minimal}features: {pki: true}\ncert_deny_list: []\n`);
+    expect(warnings.join('\n')).toMatch(/cert_deny_list is empty/);
+  });
+
   it('warn about unsafe and ineffective settings', () => {
     const warnings = load(
       `${minimal}cert_deny_list: [x]\njwt_verify_cert: k\njwt_signing_key: k\njwt_signing_token: t\nupgrades_repository: https://repo\nchoria_insecure: true\n`,

@@ -21,6 +21,7 @@ import {
 import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
 import { rule } from '../../shared/config/rule.js';
 import { ConfigError } from '../../shared/config-error.js';
+import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
 import { defaultPorts } from '../../shared/net/typed-address.js';
 import type { Secret } from '../../shared/trust/secret.js';
 import { allowedNameProblem } from './enrolment/csr.js';
@@ -253,7 +254,7 @@ export function loadProvisionerConfig(source: ConfigSource): Loaded<ProvisionerC
   const features = { ...settings.features, jwt: needsTokens(settings.features) };
   const member = memberConfigOf(settings.cluster);
   const config = { ...settings, features, tokens: tokensOf(settings), ...(member && { member }) };
-  return { config, warnings: [...warnings, ...warningsAbout(config)] };
+  return { config, warnings: [...warnings, ...warningsAbout(config, source.env)] };
 }
 
 /**
@@ -284,12 +285,16 @@ function tokensOf({ token, token_file: file }: Settings): readonly Secret[] {
   }
 }
 
-function warningsAbout(config: ProvisionerConfig): string[] {
+function warningsAbout(config: ProvisionerConfig, env: ConfigSource['env']): string[] {
   const warnings = [
     ...insecureWarnings(config),
-    ...clusterWarnings(config.cluster),
+    ...clusterWarnings(config.cluster, config.member, env),
     ...webhookWarnings(config.webhooks),
   ];
+  for (const { name, url } of config.webhooks) {
+    const proxy = proxyVariableFor(new URL(url.reveal()), env);
+    if (proxy !== undefined) warnings.push(`${proxy} is ignored: the webhook ${name} connects directly`);
+  }
   const { jwt, ed25519, pki, upgrades } = config.features;
   if (!jwt && !ed25519 && !pki) {
     warnings.push(
@@ -319,6 +324,10 @@ function warningsAbout(config: ProvisionerConfig): string[] {
   if (config.jwt_signing_key !== undefined && !ed25519) withoutEffect('jwt_signing_key', 'ed25519');
   if (config.jwt_signing_token !== undefined && !ed25519) withoutEffect('jwt_signing_token', 'ed25519');
   if (config.cert_deny_list !== undefined && !pki) withoutEffect('cert_deny_list', 'pki');
+  if (config.cert_deny_list?.length === 0 && pki)
+    warnings.push(
+      'cert_deny_list is empty, so no name is denied; remove it to get the default list, as in Choria',
+    );
   if (config.upgrades_repository !== undefined && !upgrades) withoutEffect('upgrades_repository', 'upgrades');
   if (config.upgrades_optional && !upgrades) withoutEffect('upgrades_optional', 'upgrades');
   if (upgrades && config.upgrades_repository === undefined) {

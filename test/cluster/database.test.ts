@@ -105,6 +105,22 @@ test("verifies the server's certificate, and survives the loss of the CA file", 
   expect(results).toContainEqual({ status: 'rejected', reason: expect.objectContaining({ code: 'ENOENT' }) });
 });
 
+test("restores a dump as the guide says, without waiting for a member's table locks", async () => {
+  const { name, url } = await postgres().createDatabase();
+  const db = await openTestDatabase(url);
+  const dump = await postgres().dump(name);
+  await db.query(`insert into ${db.schema}.pause values (true, 1, '', '')`);
+  const member = await db.separatePool({ connections: 1, timeoutMs: 60_000 });
+  onTestFinished(() => member.close());
+  await member.transaction(async (transaction) => {
+    await transaction.query(`select from ${db.schema}.log_head, ${db.schema}.events for update`);
+    await postgres().sql(name, `alter schema ${db.schema} rename to slipway_replaced`);
+    await postgres().restore(name, dump, ['--single-transaction']);
+  });
+  await postgres().sql(name, 'drop schema slipway_replaced cascade');
+  expect(await db.query(`select from ${db.schema}.pause`)).toEqual([]);
+});
+
 test('fails while the server is down, and reconnects when it is back', async () => {
   const { url } = await postgres().createDatabase();
   const db = await openTestDatabase(url);

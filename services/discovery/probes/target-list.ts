@@ -122,7 +122,7 @@ const hostColumns = [
   ),
   ...['fqdn', 'host', 'hosts', 'hostname', 'dnsname', 'identity', 'node', 'nodes', 'server', 'name'],
 ];
-/** What exports write in an empty cell. */
+/** Placeholders for an empty cell. */
 const placeholder = /^(?:[-\u2013\u2014]*|none|null|n\/a)$/i;
 const portColumns = ['agentport', 'port'];
 

@@ -9,7 +9,7 @@ import { describeUrl } from '../store/postgres/url.js';
 
 const url = 'postgres://slipway:hunter2@db.example.net/slipway';
 
-function load(settings: Readonly<Record<string, unknown>>, urlFile: string | Buffer = '') {
+function load(settings: Readonly<Record<string, unknown>>, urlFile: string | Buffer = '', env = {}) {
   const folder = temporaryDirectory();
   const file = join(folder, 'provisioner.yaml');
   writeFileSync(
@@ -17,7 +17,7 @@ function load(settings: Readonly<Record<string, unknown>>, urlFile: string | Buf
     JSON.stringify({ discovery: 'd:1', helper: 'true', tls: { mode: 'insecure' }, ...settings }),
   );
   writeFileSync(join(folder, 'url'), urlFile);
-  return loadProvisionerConfig({ file, env: {} });
+  return loadProvisionerConfig({ file, env });
 }
 
 it('accepts leader_election with a URL, names the member after the host, and hides the URL', () => {
@@ -45,6 +45,9 @@ it.each([
   [url, 'db.example.net:5432/slipway'],
   ['postgresql://u:hun%40ter%2F2@[::1]:6432/db?sslmode=verify-full', '[::1]:6432/db'],
   ['postgres://u:hunter2@/db?host=/run/postgresql', '/run/postgresql:5432/db'],
+  ['postgres://u@x:hunter2@a,[::1]:6432/db', 'a:5432,[::1]:6432/db'],
+  ['postgres://u:hunter2@?host=a,b&port=1&dbname=db', 'a:1,b:1/db'],
+  ['postgres://%2Frun%2Fpostgresql/db', '/run/postgresql:5432/db'],
   ['postgres://db/x?user=a@b&password=hunter2', 'db:5432/x'],
 ])('accepts %s and describes it without the password', (given, described) => {
   expect(describeUrl(load({ cluster: { url: given } }).config.member?.url.reveal() ?? '')).toBe(described);
@@ -58,7 +61,8 @@ it.each([
   [{ url: 'postgres://u:12?hunter2@db/x' }, 'percent-encode'],
   [{ url: 'postgres://u:hunter2#@db/x' }, 'percent-encode'],
   [{ url: 'postgres://u:hunter2%@db/x' }, 'percent-encode'],
-  [{ url: 'postgres://u:hunter2@a,b/x' }, 'name one host'],
+  [{ url: 'postgres://u:hunter2@a,b/x?port=1,2,3' }, '3 ports for 2 hosts'],
+  [{ url: 'postgres://u:hunter2@a:65536/x' }, 'from 1 to 65535'],
   [{ url: `${url}\n${url}` }, 'line break'],
   [{ url, url_file: 'url' }, 'got both'],
   [{ url_file: url }, 'got a URL'],
@@ -87,5 +91,43 @@ it.each([
 it('warns about cluster settings without a URL', () => {
   expect(load({ cluster: { name: 'a' } }).warnings).toContain(
     'cluster.name has no effect: cluster.url is not set',
+  );
+});
+
+const urlWarnings = (query: string, env: object) =>
+  load({ cluster: { url: `${url}?${query}` } }, '', env).warnings.filter((text) =>
+    text.startsWith('cluster.url'),
+  );
+
+it.each([
+  ['ssl_mode=verify-full', {}, 'ssl_mode is ignored; did you mean sslmode?'],
+  ['channel_binding=require', {}, 'channel_binding is not supported'],
+  ['sslmode=verify_full', {}, 'using require'],
+  ['sslmode=prefer', {}, 'does not verify the server'],
+  ['sslmode=prefer&sslrootcert=system', {}, 'overridden'],
+  ['sslmode=disable&ssl=true', {}, 'ssl is ignored'],
+  ['target_session_attrs=standby', {}, 'always uses the primary'],
+  ['lock_timeout=5s', {}, 'read as milliseconds'],
+  ['dbname=other', {}, 'dbname is ignored'],
+  ['password=a&hunter2', {}, 'write & in a password as %26'],
+  ['password=hunter2+', {}, 'read as a space'],
+  ['', { PGSERVICE: 'a' }, 'PGSERVICE is not supported'],
+  ['', { PGSSLMODE: 'Require' }, 'PGSSLMODE is not one of'],
+  ['sslmode=require', { PGSSLROOTCERT: '/no/ca.pem' }, '/no/ca.pem: ENOENT'],
+])('warns about ?%s with %j', (query, env, warning) => {
+  const warnings = urlWarnings(query, env);
+  expect(warnings).toEqual([expect.stringContaining(warning)]);
+  expect(warnings.join()).not.toContain('hunter2');
+});
+
+it('does not warn about parameters that it honours', () => {
+  const query = 'sslmode=verify-full&sslrootcert=system&target_session_attrs=read-write&gssencmode=disable';
+  expect(urlWarnings(query, { PGSSLMODE: 'disable', PGDATA: '/srv' })).toEqual([]);
+});
+
+it('warns that a webhook does not use the proxy in the environment', () => {
+  const webhooks = [{ name: 'cmdb', url: 'https://cmdb.example.net/', secret_file: 'url' }];
+  expect(load({ webhooks }, '', { HTTPS_PROXY: 'http://proxy:3128' }).warnings).toContain(
+    'HTTPS_PROXY is ignored: the webhook cmdb connects directly',
   );
 });

@@ -10,7 +10,8 @@ import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
 import { defaultPorts } from '../../../shared/net/typed-address.js';
 import { Secret } from '../../../shared/trust/secret.js';
 import { readTlsFiles } from '../store/postgres/tls-files.js';
-import { describeUrl, passwordOf, urlProblem } from '../store/postgres/url.js';
+import { describeUrl, parametersOf, urlProblem } from '../store/postgres/url.js';
+import { urlWarnings } from '../store/postgres/url-warnings.js';
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/;
 const nameFormat = 'a name of 1 to 253 letters, digits, dots, hyphens and underscores';
@@ -63,7 +64,7 @@ export function memberConfigOf(settings: ClusterSettings): MemberConfig | undefi
   const url = settings.url_file === undefined ? settings.url : new UrlFile(settings.url_file);
   if (url === undefined) return undefined;
   try {
-    readTlsFiles(url.reveal());
+    readTlsFiles(parametersOf(url.reveal()), {});
   } catch (error) {
     throw problem(settings.url_file === undefined ? 'cluster.url' : 'cluster.url_file', messageOf(error));
   }
@@ -74,21 +75,28 @@ export function memberConfigOf(settings: ClusterSettings): MemberConfig | undefi
   return { url, name, advertise, synchronousFailover, leaseMs: settings.lease };
 }
 
-/** Returns a warning for each setting that has no effect without a database. */
-export function clusterWarnings(settings: ClusterSettings): string[] {
-  if (settings.url !== undefined || settings.url_file !== undefined) return [];
+/** Returns a warning for each setting, URL parameter and libpq variable that has no effect. */
+export function clusterWarnings(
+  settings: ClusterSettings,
+  member: MemberConfig | undefined,
+  env: NodeJS.ProcessEnv,
+): string[] {
+  if (member !== undefined) {
+    const setting = settings.url_file === undefined ? 'cluster.url' : 'cluster.url_file';
+    return urlWarnings(member.url.reveal(), env).map((warning) => `${setting}: ${warning}`);
+  }
   return (['name', 'advertise', 'synchronous_failover'] as const)
     .filter((key) => settings[key])
     .map((key) => `cluster.${key} has no effect: cluster.url is not set`);
 }
 
-/** Removes PGPASSWORD if it is the member's password. The driver uses that variable if the URL has none. */
+/** Removes PGPASSWORD if it is the member's password. That variable applies if the URL has none. */
 export function withoutDatabasePassword(
   env: NodeJS.ProcessEnv,
   member: MemberConfig | undefined,
 ): NodeJS.ProcessEnv {
   const { PGPASSWORD: password, ...others } = env;
-  return member !== undefined && ['', password].includes(passwordOf(member.url.reveal())) ? others : env;
+  return member !== undefined && parametersOf(member.url.reveal(), env).password === password ? others : env;
 }
 
 /**

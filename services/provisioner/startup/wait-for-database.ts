@@ -1,4 +1,4 @@
-// Waits at start for a cluster's database that is down, and serves the monitor endpoints in the meantime.
+// Waits at start for a cluster's database that is unavailable, and serves the monitor endpoints in the meantime.
 
 import { type Clock, sleep } from '../../../shared/async/clock.js';
 import type { Logger } from '../../../shared/telemetry/logger.js';
@@ -8,13 +8,14 @@ import type { ProvisionerConfig } from '../config.js';
 import { OutageTracker } from '../events/log/outage.js';
 import { registerDatabaseMetrics } from '../metrics/database.js';
 import { DatabaseUnavailableError } from '../store/database-health.js';
+import { DatabaseError } from '../store/postgres/database.js';
 
 const retryMs = 1_000;
 
 /**
  * Calls `open` until the database is available. There is no time limit, as for an outage after the start.
  *
- * @throws any error of `open` except DatabaseUnavailableError; ListenError
+ * @throws any error of `open` that is not transient; ListenError
  */
 export async function waitForDatabase<T>(
   open: () => Promise<T>,
@@ -30,7 +31,7 @@ export async function waitForDatabase<T>(
         health.succeeded('poll');
         return opened;
       } catch (error) {
-        if (!(error instanceof DatabaseUnavailableError)) throw error;
+        if (!isTransient(error)) throw error;
         health.failed('poll', error.message);
       }
       if (monitor === undefined && config.monitor_port > 0) {
@@ -50,4 +51,9 @@ export async function waitForDatabase<T>(
   } finally {
     await monitor?.close();
   }
+}
+
+function isTransient(error: unknown): error is Error {
+  if (error instanceof DatabaseError) return error.isTransient;
+  return error instanceof DatabaseUnavailableError || (error instanceof Error && isTransient(error.cause));
 }

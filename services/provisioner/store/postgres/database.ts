@@ -1,14 +1,22 @@
 // A pool of PostgreSQL connections for one site, with timeouts and errors that are safe to log.
 
 import { createHash } from 'node:crypto';
-import type { Pool, PoolClient, PoolConfig, QueryConfig, QueryResultRow } from 'pg';
+import type { ClientConfig, Pool, PoolClient, QueryConfig, QueryResultRow } from 'pg';
 import type { Secret } from '../../../../shared/trust/secret.js';
 import { StoreError } from '../log-store.js';
-import { readTlsFiles } from './tls-files.js';
+import { Connection } from './connection.js';
 import { describeUrl } from './url.js';
 
-/** Network errors, too many connections, and the SQLSTATE class 57: timeouts, shutdown and startup. */
-const transientCodes = /^(ECONN\w+|E(HOST|NET)\w+|ETIMEDOUT|EPIPE|ENOTFOUND|EAI_AGAIN|53300|57...)$/;
+const networkCodes =
+  /^(ECONN\w+|E(HOST|NET)\w+|EADDRNOTAVAIL|ETIMEDOUT|EPIPE|ENOTFOUND|EAI_AGAIN|CERT_NOT_YET_VALID)$/;
+/**
+ * SQLSTATE classes: 08 connection lost, 25 read-only or idle for too long, 40 deadlock, 53 out of connections, memory or
+ * disk, 55 locked or closed to connections, 57 timeout, shutdown or startup.
+ */
+const transientStates = /^(08|25|40|53|55|57)...$/;
+/** PgBouncer gives all its errors the SQLSTATE 08P01, including these permanent ones. */
+const poolerRefusals =
+  /authentication|no such|not allowed|login rejected|unsupported|SSL required|does not exist/i;
 
 /** A statement failed, or its result is unknown. The message never contains the password. */
 export class DatabaseError extends StoreError {
@@ -20,12 +28,18 @@ export class DatabaseError extends StoreError {
     this.code = code;
   }
 
-  /** True if the server is unreachable, starting, stopping or overloaded. */
+  /** True if a later attempt may succeed without a change of settings. */
   get isTransient(): boolean {
     // The driver's own timeouts and disconnections have no code.
-    if (this.code === undefined) return /timeout|terminated/i.test(this.message);
+    if (this.code === undefined)
+      return /timeout|terminated|error establishing|restore may be/i.test(this.message);
+    if (this.code === '08P01') return !poolerRefusals.test(this.message);
     // A Unix socket is missing while its server is down.
-    return transientCodes.test(this.code) || this.message.includes('connect ENOENT');
+    return (
+      networkCodes.test(this.code) ||
+      transientStates.test(this.code) ||
+      this.message.includes('connect ENOENT')
+    );
   }
 }
 
@@ -42,7 +56,7 @@ export interface Queryable {
 
 export interface PoolLimits {
   readonly connections: number;
-  /** The time limit for getting a connection, and separately for each statement. */
+  /** The time limit for getting a connection to each server, and separately for each statement. */
   readonly timeoutMs: number;
 }
 
@@ -63,59 +77,45 @@ export class Database implements Queryable {
   readonly #url: Secret;
   readonly #site: string;
   readonly #pool: Pool;
+  readonly #primary: { index: number };
   #closing: Promise<void> | undefined;
 
-  private constructor(url: Secret, site: string, pool: Pool) {
+  private constructor(url: Secret, site: string, pool: Pool, primary: { index: number }) {
     this.schema = schemaOf(site);
-    this.address = describeUrl(url.reveal());
+    this.address = describeUrl(url.reveal(), process.env);
     this.#url = url;
     this.#site = site;
     this.#pool = pool;
+    this.#primary = primary;
   }
 
   /** Loads the driver and creates a pool. Connections are opened on demand. */
-  static async create(url: Secret, site: string, limits = defaultLimits): Promise<Database> {
+  static async create(
+    url: Secret,
+    site: string,
+    limits = defaultLimits,
+    primary = { index: 0 },
+  ): Promise<Database> {
     const { default: pg } = await import('pg');
     const types = new pg.TypeOverrides();
     types.setTypeParser(int8, Number);
-    // Each connection rereads the URL and its TLS files. The pool would turn a read error into an uncaught exception.
-    function Client(settings: PoolConfig) {
-      try {
-        const connectionString = url.reveal();
-        const files = readTlsFiles(connectionString);
-        const client = new pg.Client({ ...settings, connectionString });
-        if (typeof client.ssl === 'object') Object.assign(client.ssl, files);
-        return client;
-      } catch (error) {
-        return Object.assign(new pg.Client(), {
-          connect: (done: (error: unknown) => void) => setImmediate(done, error),
-        });
-      }
-    }
-    const config: PoolConfig = {
-      Client: Client as unknown as typeof pg.Client,
-      fallback_application_name: 'slipway',
+    const newClient = (config: ClientConfig) => new pg.Client({ ...config, types });
+    const settings = { url, env: process.env, timeoutMs: limits.timeoutMs, primary, newClient };
+    const pool = new pg.Pool({
+      Client: Connection.bind(null, settings) as unknown as typeof pg.Client,
       max: limits.connections,
       connectionTimeoutMillis: limits.timeoutMs,
-      statement_timeout: limits.timeoutMs,
-      // A frozen client must not keep its locks.
-      idle_in_transaction_session_timeout: limits.timeoutMs,
-      // The server's timeout does not help if the server is unreachable.
-      query_timeout: limits.timeoutMs + 500,
       idleTimeoutMillis: 60_000,
-      keepAlive: true,
-      types,
-    };
-    const pool = new pg.Pool(config);
+    });
     // An unhandled 'error' event would end the process. The pool discards the connection, and queries report the error.
     pool.on('error', () => {});
     pool.on('connect', (client) => client.on('error', () => {}));
-    return new Database(url, site, pool);
+    return new Database(url, site, pool, primary);
   }
 
   /** Creates another pool for the same site, for statements that must not queue behind others. The caller closes it. */
   separatePool(limits: PoolLimits): Promise<Database> {
-    return Database.create(this.#url, this.#site, limits);
+    return Database.create(this.#url, this.#site, limits, this.#primary);
   }
 
   query<Row extends QueryResultRow>(text: string, values?: readonly unknown[]): Promise<Row[]> {
@@ -172,8 +172,11 @@ export class Database implements Queryable {
 
   /** Omits the cause, because the driver's errors can refer to the connection and its password. */
   #translate(error: unknown): DatabaseError {
-    const first = error instanceof AggregateError ? error.errors[0] : error;
-    const { message, code } = first as NodeJS.ErrnoException;
-    return new DatabaseError(`PostgreSQL at ${this.address}: ${message}`, code);
+    const failures: NodeJS.ErrnoException[] = error instanceof AggregateError ? error.errors : [error];
+    // If one of several servers may come back as the primary, the failure is transient.
+    const decisive =
+      failures.find(({ message, code }) => new DatabaseError(message, code).isTransient) ?? failures[0];
+    const causes = failures.map(({ message }) => message).join('; ');
+    return new DatabaseError(`PostgreSQL at ${this.address}: ${causes}`, decisive?.code);
   }
 }

@@ -36,24 +36,34 @@ export function toStartError(error: DatabaseError): StartError {
   return error.isTransient ? new DatabaseUnavailableError(message) : new StartError(message);
 }
 
-function adviceFor({ code, isTransient }: DatabaseError): string {
+const verifies = "unlike psql, Slipway verifies the server's certificate even with sslmode=require";
+const skip = 'skip verification with sslmode=no-verify';
+
+function adviceFor({ code = '', message, isTransient }: DatabaseError): string {
   if (code === '42501') return 'grant the role CREATE on the database, or ownership of the schema';
   if (code === '3D000') return 'create the database, or correct cluster.url';
-  if (code?.startsWith('28')) return 'check the user and password in cluster.url, and pg_hba.conf';
-  if (!isTransient && /CERT|^ENOENT$|^EACCES$/.test(code ?? ''))
+  if (code.startsWith('28') || (code === '08P01' && message.includes('authentication')))
+    return 'check the user and password in cluster.url, and pg_hba.conf';
+  if (code === '25006')
+    return 'promote it, or let cluster.url name every server or an address that follows the primary';
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return `${verifies}: use a host name that is in the certificate, or set sslrootcert to its CA with sslmode=verify-ca, or ${skip}`;
+  if (/CERT|^UNABLE_TO_/.test(code))
+    return `${verifies}: set sslrootcert in cluster.url to the file of its CA, or ${skip}`;
+  if (message.includes('not support SSL'))
+    return 'enable TLS on the server, or set sslmode=disable in cluster.url';
+  if (!isTransient && /SSL|^ENOENT$|^EACCES$/.test(code))
     return 'check the host and the TLS files in cluster.url';
   return 'check cluster.url, and that the server is running';
 }
 
 async function checkServer(database: Database): Promise<void> {
-  const [server] = await database.query<{ version: number; encoding: string; standby: boolean }>(
-    `select current_setting('server_version_num')::int as version, current_setting('server_encoding') as encoding,
-            pg_is_in_recovery() as standby`,
+  const [server] = await database.query<{ version: number; encoding: string }>(
+    `select current_setting('server_version_num')::int as version, current_setting('server_encoding') as encoding`,
   );
   const refuse = (why: string) => new StartError(`cannot use PostgreSQL at ${database.address}: ${why}`);
   if (server === undefined || server.version < minServerVersion)
     throw refuse('version 15 or later is required');
-  if (server.standby) throw refuse('it is a standby; set cluster.url to an address that follows the primary');
   if (!['UTF8', 'SQL_ASCII'].includes(server.encoding)) {
     throw refuse(`the database's encoding is ${server.encoding}; create it with ENCODING 'UTF8'`);
   }
@@ -87,7 +97,7 @@ async function versionOf(transaction: Queryable): Promise<number> {
     await transaction.query(`create table ${schema}.schema_version as select 0 as version`);
   const [row] = await transaction.query<{ version: number }>(`select version from ${schema}.schema_version`);
   if (row !== undefined) return row.version;
-  throw new StartError(
+  throw new DatabaseUnavailableError(
     `the table ${schema}.schema_version is empty; if a restore is in progress, wait for it`,
   );
 }

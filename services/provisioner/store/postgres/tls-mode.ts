@@ -1,0 +1,70 @@
+// Decides how a database connection is encrypted and verified. See "TLS" in docs/guides/operate-the-database.md.
+
+import type { ConnectionOptions } from 'node:tls';
+import { readTlsFiles, withStandardFiles } from './tls-files.js';
+import { parametersOf, type UrlParameters } from './url.js';
+
+export const tlsModes = [
+  'disable',
+  'allow',
+  'prefer',
+  'no-verify',
+  'require',
+  'verify-ca',
+  'verify-full',
+] as const;
+export type TlsMode = (typeof tlsModes)[number];
+
+/** Returns the driver's `ssl` option, which is false for plain text. Throws if a file is unreadable. */
+export type TlsAttempt = () => ConnectionOptions | false;
+
+/** The mode for each value of the `ssl` parameter. */
+export const sslValues = new Map<string | undefined, TlsMode>([
+  ['true', 'require'],
+  ['1', 'require'],
+  ['false', 'disable'],
+  ['0', 'disable'],
+  ['no-verify', 'no-verify'],
+]);
+
+/** Returns the mode in effect. The environment cannot weaken what the URL asks for. */
+export function tlsModeOf(url: string, env: NodeJS.ProcessEnv): TlsMode {
+  const { sslmode, sslrootcert, sslcert, sslkey, ssl, uselibpqcompat } = parametersOf(url);
+  const all = parametersOf(url, env);
+  const known = tlsModes.find((mode) => mode === all.sslmode);
+  if (sslmode === undefined) {
+    if (sslrootcert || sslcert || sslkey) return 'require';
+    const mode = sslValues.get(ssl) ?? (all.sslnegotiation === 'direct' ? 'require' : known);
+    return mode ?? (all.sslrootcert === 'system' ? 'require' : 'prefer');
+  }
+  if (uselibpqcompat === 'true' && sslmode === 'require') return sslrootcert ? 'verify-ca' : 'no-verify';
+  if (uselibpqcompat === 'true' && sslmode === 'prefer') return 'no-verify';
+  if (sslrootcert && (known === 'allow' || known === 'prefer')) return 'require';
+  return known ?? 'require';
+}
+
+/** Returns the ways to connect to a server over TCP, in order. */
+export function tlsAttempts(url: string, env: NodeJS.ProcessEnv): TlsAttempt[] {
+  const mode = tlsModeOf(url, env);
+  const plain = () => false as const;
+  if (mode === 'disable') return [plain];
+  const own = parametersOf(url);
+  const all = withStandardFiles(parametersOf(url, env), env);
+  // Files that the URL does not name may be meant for another database, such as a helper's.
+  const hasOthers =
+    all.sslrootcert !== own.sslrootcert || all.sslcert !== own.sslcert || all.sslkey !== own.sslkey;
+  const encrypted = (hasOthers ? [all, own] : [own]).map(
+    (parameters) => () => tlsOptions(mode, parameters, env),
+  );
+  return mode === 'prefer' || mode === 'allow' ? [...encrypted, plain] : encrypted;
+}
+
+function tlsOptions(mode: TlsMode, parameters: UrlParameters, env: NodeJS.ProcessEnv): ConnectionOptions {
+  const { sslrootcert = 'system', sslpassword: passphrase } = parameters;
+  const options = { ...readTlsFiles(parameters, env), ...(passphrase && { passphrase }) };
+  if (['allow', 'prefer', 'no-verify'].includes(mode)) return { ...options, rejectUnauthorized: false };
+  // Anyone can get a certificate from a public CA, so only a private CA makes the name check optional.
+  if (mode === 'verify-ca' && sslrootcert !== 'system')
+    return { ...options, checkServerIdentity: () => undefined };
+  return options;
+}
