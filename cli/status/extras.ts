@@ -1,4 +1,4 @@
-// Fetches and formats the parts of the status that GetStatus lacks: webhooks and failed nodes.
+// Fetches and formats the parts of the status that GetStatus lacks: webhooks and the nodes' states.
 
 import { status } from '@grpc/grpc-js';
 import type { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
@@ -6,10 +6,12 @@ import { type ListWebhooksResponse, WebhookState } from '../../shared/gen/slipwa
 import { RpcError } from '../../shared/grpc/errors.js';
 import { printable } from '../../shared/telemetry/printable.js';
 import { CommandError } from '../command-error.js';
+import { totalsLine } from '../fleet/lines.js';
 import { count } from '../text/count.js';
 import { enumName } from '../text/enum-name.js';
 import { summariseLines } from '../text/multiline.js';
 import type { StyledText } from '../text/style.js';
+import type { View } from '../text/view.js';
 import { nonBreakingSpace } from '../text/wrap.js';
 
 /** A response, the call's failure, or undefined if the provisioner is too old to have the RPC. */
@@ -43,13 +45,14 @@ export function webhookStatusLines(response: Extra<ListWebhooksResponse>): Style
 }
 
 /** Unlike the counts of runs, this includes rollbacks and the failures from before a restart. */
-export function failedNodesLine(totals: Extra<GetFleetTotalsResponse>): StyledText {
-  if (totals instanceof CommandError) return unknownLine(totals);
-  if (totals === undefined || totals.reasons.length === 0) return '';
+export function nodesLines(totals: Extra<GetFleetTotalsResponse>, view: View): StyledText[] {
+  if (totals === undefined || totals instanceof CommandError) return totals ? [unknownLine(totals)] : [];
+  const states = totalsLine(totals, { ...view, colour: false });
+  if (totals.reasons.length === 0) return [states];
   // A node keeps its reason while it is retried, so the count of the state FAILED can be lower.
   const failing = totals.reasons.reduce((sum, each) => sum + each.count, 0);
   const reasons = totals.reasons.map((each) => `${each.count}${nonBreakingSpace}${printable(each.reason)}`);
-  return { text: `${failing} failing: ${reasons.join(', ')}; see slipway fleet`, style: 'bad' };
+  return [states, { text: `${failing} failing: ${reasons.join(', ')}; see slipway fleet`, style: 'bad' }];
 }
 
 function unknownLine({ message }: CommandError): StyledText {

@@ -22,7 +22,7 @@ import { formatDistance, formatSince, formatWireDuration } from '../text/time.js
 import type { View } from '../text/view.js';
 import { nonBreakingSpace } from '../text/wrap.js';
 import { breakerLine, credentialLine, discoveryLines, logLines } from './dependencies.js';
-import { type Extra, failedNodesLine, webhookStatusLines } from './extras.js';
+import { type Extra, nodesLines, webhookStatusLines } from './extras.js';
 
 export interface StatusExtras {
   readonly webhooks?: Extra<ListWebhooksResponse>;
@@ -45,13 +45,13 @@ export function statusFields(status: GetStatusResponse, view: View, extras: Stat
     ['ready', readyLine(status)],
     ['cluster', clusterLines(status.cluster)],
     ['paused', pauseLine(status.pause, view)],
+    ['nodes', nodesLines(extras.totals, view)],
     ['queue', queueLine(status.queue)],
     ['workers', workersLine(status.workers)],
     ['hosts', hostsLine(status.hosts)],
     ['per second', ratesLine(status.rates)],
     ['runs', runsLine(status.outcomes)],
     ['failed', failedLine(status.outcomes)],
-    ['nodes', failedNodesLine(extras.totals)],
     ['refused', refusalSummaryLines(status.refusals, view)],
     ['confirmed', confirmationsLine(status)],
     ['helper', breakerLine(status.breaker, view)],

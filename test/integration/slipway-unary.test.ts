@@ -12,7 +12,7 @@ import {
   DiscoverResponse as Discovered,
   ListNodesResponse as Nodes,
 } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { GetFleetTotalsResponse, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
 import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
 import {
   GetHostResponse,
@@ -59,9 +59,11 @@ describe('slipway status', () => {
       (await runWithFakes({ provisioner, fleet: { getFleetTotals: answering(answer).handler } }, ['status']))
         .out;
     const reasons = [{ reason: 'ACTIVATION_FAILED', count: 2 }];
-    expect(await show(() => GetFleetTotalsResponse.create({ reasons }))).toMatch(
-      /^nodes +2 failing: 2 ACTIVATION_FAILED; see slipway fleet$/m,
-    );
+    expect(
+      await show(() =>
+        GetFleetTotalsResponse.create({ total: 2, states: [{ state: NodeState.FAILED, count: 2 }], reasons }),
+      ),
+    ).toMatch(/^nodes +2 nodes: 2 failed\n +2 failing: 2 ACTIVATION_FAILED; see slipway fleet$/m);
     const outage = () => {
       throw new RpcError(status.UNAVAILABLE, 'no database', { reason: 'STORE_UNAVAILABLE' });
     };
