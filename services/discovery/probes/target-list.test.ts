@@ -26,6 +26,7 @@ test.each([
   '"name","primary_ip4"\n"a","10.0.0.11/32"\n"name","primary_ip4"\n"b","fd00::1:11/128"\n"n1",""\n',
   'IPv4 Address;Port\n10.0.0.11/31;7430\nfd00::1:11/64;7430\nn1;\n',
   '10.0.0.11/24\nfd00::1:11/64\nn1\n',
+  'Management IP,Name\n10.0.0.11/24,\nfd00::1:11/64,\n10.9.0.1/24,n1\n',
 ])('reads the addresses with prefix lengths in %j', (text) => {
   const targets = ['10.0.0.11:7430', '[fd00::1:11]:7430', 'n1:7430'];
   expect(parseTargetList(text)).toEqual({ targets, warnings: [] });

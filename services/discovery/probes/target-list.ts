@@ -117,10 +117,10 @@ interface Header {
 /** In order of preference, in lower case and without separators. */
 const hostColumns = [
   ...['target', 'targets', 'endpoint', 'hostport', 'address', 'addr', 'ip', 'ipaddress', 'ipv4', 'ipv6'],
-  ...['primary', '', 'management', 'mgmt', 'private', 'internal'].flatMap((kind) =>
-    ['ip', 'ipv4', 'ip4', 'ipv6', 'ip6'].flatMap((family) => [kind + family, `${kind}${family}address`]),
-  ),
+  ...addressColumns('primary', ''),
   ...['fqdn', 'host', 'hosts', 'hostname', 'dnsname', 'identity', 'node', 'nodes', 'server', 'name'],
+  // These may belong to another interface than the agent's, such as a management controller.
+  ...addressColumns('management', 'mgmt', 'private', 'internal'),
 ];
 /** Placeholders for an empty cell. */
 const placeholder = /^(?:[-\u2013\u2014]*|none|null|n\/a)$/i;
@@ -128,6 +128,11 @@ const portColumns = ['agentport', 'port'];
 
 /** An export may have a title above its header. */
 const maxLinesBeforeHeader = 10;
+
+function addressColumns(...kinds: readonly string[]): string[] {
+  const families = ['ip', 'ipv4', 'ip4', 'ipv6', 'ip6'];
+  return kinds.flatMap((kind) => families.flatMap((family) => [kind + family, `${kind}${family}address`]));
+}
 
 function columnName(heading: string): string {
   return heading.toLowerCase().replaceAll(/[\s"'_:-]/g, '');
