@@ -105,6 +105,6 @@ it("keeps a confirmed node's record if another machine reports an unknown run un
 
   const clone = { ...wire, bootId: boot(9), address: '127.0.0.1:9', labels: { rack: 'other' } };
   discovery.send(eventMessage({ type: NodeEventType.PROVISIONED, node: clone, runId: newRunId() }));
-  await site.line(({ on_its_own_word }) => on_its_own_word === true);
+  await site.line(({ event }) => event === 'report_rejected');
   expect(await recordsOf(app)).toEqual(before);
 });

@@ -182,6 +182,7 @@ it('prints the totals when they change under --watch', async () => {
 it.each([
   [['fleet', '--match', 'web[12]'], 'is not a valid pattern'],
   [['fleet', '--reason', ''], 'is not a reason'],
+  [['fleet', '--reason', 'helper-exit,helper-exti'], 'is not a reason; did you mean HELPER_EXIT?'],
   [['fleet', '--label', 'a=\u0000'], 'without control characters'],
   [['shutdown', '--match', '', '--yes'], 'Expected a pattern'],
   [['shutdown', '--label', '__proto__=x', '--yes'], 'is not a label name'],

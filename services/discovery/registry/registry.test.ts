@@ -218,6 +218,19 @@ describe('a configured node', () => {
     expect(harness.takeEvents()).toEqual(['PROVISIONED a.example at 10.0.0.1']);
   });
 
+  it('emits PROVISIONED again, once, if it regains its identity from another machine', async () => {
+    const harness = new RegistryHarness();
+    const [node, other] = [harness.boot('a.example'), harness.boot('a.example', '10.0.0.2:7430')];
+    const { eventId, runId } = announcement(node, 'PROVISIONED');
+    harness.report(node, 'PROVISIONED', { eventId, runId });
+    await harness.advance(120_000);
+    harness.report(other, 'STARTUP');
+    harness.report(other, 'SHUTDOWN');
+    harness.takeEvents();
+    for (let repeat = 0; repeat < 3; repeat++) harness.report(node, 'PROVISIONED', { eventId, runId });
+    expect(harness.takeEvents()).toEqual(['PROVISIONED a.example at 10.0.0.1']);
+  });
+
   it('is not live, and emits neither SIGHTED nor EXPIRED', async () => {
     const harness = new RegistryHarness();
     const node = harness.boot('a.example');
