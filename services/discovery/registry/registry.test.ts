@@ -226,6 +226,7 @@ describe('a configured node', () => {
     await harness.advance(120_000);
     harness.report(other, 'STARTUP');
     harness.report(other, 'SHUTDOWN');
+    await harness.advance(40_000);
     harness.takeEvents();
     for (let repeat = 0; repeat < 3; repeat++) harness.report(node, 'PROVISIONED', { eventId, runId });
     expect(harness.takeEvents()).toEqual(['PROVISIONED a.example at 10.0.0.1']);
